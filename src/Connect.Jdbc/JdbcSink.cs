@@ -51,6 +51,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
     public bool HoldsTransactions(ConnectorConfig config) => new JdbcSettings(config, flavor) is
     { Url.Product: Product.Postgres or Product.MySql, OffsetsTable.Length: > 0 };
 
+    public bool FollowsMigrations(ConnectorConfig config) => config[JdbcProperties.MigrationsEnabled];
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);
@@ -58,7 +60,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
     }
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
-        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log);
+        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);
 
     public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         IsKeyed(config) ? new JdbcReader(await ConnectAsync(config, cancellation)) : null;

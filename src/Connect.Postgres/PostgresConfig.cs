@@ -18,6 +18,7 @@ public static class PostgresConfig
         new("postgres", "io.debezium.connector.postgresql.PostgresConnector", PostgresProperties.Own)
         {
             Original = PostgresLeftovers.Original,
+            HasMigrations = true,
             Foreign = PostgresLeftovers.Foreign,
             Renamed = LegacyProperties.Renamed,
             Unsupported = LegacyProperties.Unsupported,

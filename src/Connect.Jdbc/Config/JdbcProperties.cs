@@ -55,6 +55,15 @@ internal static class JdbcProperties
         "Applies truncate events.");
     public static readonly StringSetting OffsetsTable = new(Shared, "offsets.table", "millrace_sink_offsets",
         "The table that keeps the offsets in the rows' transaction. If it is empty, delivery is at least once.");
+    public static readonly BoolSetting CascadesEnabled = new(Shared, "cascades.enabled", false,
+        "Carries out CASCADE and SET NULL of the target's foreign keys while the session has them off, for a MySQL "
+        + "source, which does not log them");
+    public static readonly BoolSetting MigrationsEnabled = new(Shared, "migrations.enabled", false,
+        "Applies the migrations of a source with provide.migrations to PostgreSQL, MySQL or MariaDB");
+    public static readonly BoolSetting MigrationsDropEnabled = new(Shared, "migrations.drop.enabled", false,
+        "Whether a migration may drop tables, columns and partitions. Otherwise it stops the task");
+    public static readonly ListSetting MigrationsSkip = new(Shared, "migrations.skip", "",
+        "Migrations to leave out, each as TOPIC-PARTITION-OFFSET");
     public static readonly BoolSetting DialectSqlserverIdentityInsert = new(Shared, "dialect.sqlserver.identity.insert",
         false, "Writes the records' values into SQL Server's identity columns.");
     public static readonly StringSetting RedshiftIamRole = new(Shared, "aws.redshift.iam.role", "default",

@@ -65,6 +65,14 @@ internal sealed class JdbcSettings
 
     public bool FollowsTransactions => _config[SinkProperties.Transactions].Length > 0;
 
+    public bool AppliesCascades => _config[JdbcProperties.CascadesEnabled];
+
+    public bool FollowsMigrations => _config[JdbcProperties.MigrationsEnabled];
+
+    public bool AppliesDrops => _config[JdbcProperties.MigrationsDropEnabled];
+
+    public IReadOnlyList<string> SkippedMigrations => _config[JdbcProperties.MigrationsSkip];
+
     public JdbcUrl Url { get; }
 
     public DriverSettings Driver { get; }
@@ -142,6 +150,10 @@ internal sealed class JdbcSettings
             report.Add(KeyFieldsProperty, null, "must name three columns, for topic, partition and offset, or none");
         if (Included.Count > 0 && Excluded.Count > 0)
             report.Add(JdbcProperties.FieldExcludeList, null, "cannot be combined with field.include.list");
+        if (AppliesCascades && !(FollowsTransactions && Deletes && Url.Product is Product.Postgres or Product.MySql))
+            report.Add(JdbcProperties.CascadesEnabled, "true",
+                "needs transactions.topic, delete.enabled, and PostgreSQL, MySQL or MariaDB");
+        CheckMigrations(report);
         if (Keys == KeyMode.None && KeyFields.Count > 0)
             report.Warn(KeyFieldsProperty, $"{KeyModeProperty} is none");
         if (Url.Parameters.Count > 0)
@@ -154,6 +166,26 @@ internal sealed class JdbcSettings
         foreach (var key in S3Properties.All.Select(p => p.Name).Append("s3.staging.prefix")
             .Append("aws.redshift.iam.role").Where(_config.Given.ContainsKey))
             report.Warn(key, "files are staged only for Redshift, and only with s3.bucket.name");
+    }
+
+    private void CheckMigrations(ConfigReport report)
+    {
+        var key = JdbcProperties.MigrationsEnabled;
+        if (!FollowsMigrations)
+        {
+            if (AppliesDrops)
+                report.Warn(JdbcProperties.MigrationsDropEnabled, $"{key.Name} is false");
+            if (SkippedMigrations.Count > 0)
+                report.Warn(JdbcProperties.MigrationsSkip, $"{key.Name} is false");
+            return;
+        }
+        if (Url.Product is not (Product.Postgres or Product.MySql) || !FollowsTransactions)
+            report.Add(key, "true", "needs transactions.topic, and PostgreSQL, MySQL or MariaDB");
+        if (!KeepsCase || Included.Count + Excluded.Count > 0 || _config.Given.Keys.Any(IsColumnNaming))
+            report.Add(key, "true", "needs all columns under the source's names: quote the identifiers, and remove "
+                + "the lists of fields and column.naming.*");
+
+        static bool IsColumnNaming(string name) => name.StartsWith("column.naming.", StringComparison.Ordinal);
     }
 
     private T Named<T>(T debezium, T confluent) => _isDebezium ? debezium : confluent;

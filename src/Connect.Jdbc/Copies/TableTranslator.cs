@@ -35,17 +35,13 @@ internal sealed class TableTranslator
 
     private bool IsPostgres => _dialect.Product == TypeMapping.Postgres;
 
-    /// <summary>Texts that differ in the source must not collide in a key.</summary>
-    private string Options => IsPostgres ? "" : " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE="
-        + (_dialect.Product == TypeMapping.MariaDb ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin");
-
     public TableDefinition Translate(CopiedTable table)
     {
         var (outline, name) = (table.Outline!, _dialect.Quote(table.Name));
         var copy = new TableDefinition(table.Name, table.Source.FullName) { Key = table.Source.Key };
         var lines = table.Columns.Select(column => "  " + Definition(table, column))
             .Append($"  PRIMARY KEY ({Quote(table.Source.Key)})");
-        copy.Create.Add($"CREATE TABLE {name} (\n{string.Join(",\n", lines)}\n){Options}");
+        copy.Create.Add($"CREATE TABLE {name} (\n{string.Join(",\n", lines)}\n){TypeMapping.TableOptions(_dialect)}");
         copy.Create.AddRange(table.Columns.Where(column => NeedsSequence(table, column))
             .SelectMany(column => Sequence(table, column)));
         LeftOut.AddRange(outline.Others.Select(other => $"{other} of {table.Source.FullName}"));

@@ -45,6 +45,12 @@ internal static partial class TypeMapping
             : target.Product == Postgres ? InPostgres(type) : WithinMySql(type, target.Product == MariaDb);
     }
 
+    /// <summary>What follows the columns of CREATE TABLE. Texts that differ in the source must not collide in a key.
+    /// </summary>
+    public static string TableOptions(SqlDialect target) => target.Product == Postgres ? ""
+        : " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE="
+            + (target.Product == MariaDb ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin");
+
     private static MappedType OfPostgres(SourceType type, bool isMariaDb, int? keyLength)
     {
         var json = isMariaDb ? new MappedType("longtext") : new("json", "JSON numbers that a double cannot hold");

@@ -91,6 +91,15 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SELECT @@read_only", cancellation) is [["1" or "ON"]] ? [ReadOnly()] : [];
 
+    public override string CascadeQuery(TableName name) => "SELECT r.constraint_schema, r.table_name, "
+        + "r.constraint_name, column_name, referenced_column_name, delete_rule, update_rule "
+        + "FROM information_schema.referential_constraints r JOIN information_schema.key_column_usage k "
+        + "ON (k.constraint_schema, k.table_name, k.constraint_name) = (r.constraint_schema, r.table_name, "
+        + $"r.constraint_name) WHERE r.constraint_schema = {SchemaOf(name)} AND k.table_schema = {SchemaOf(name)} "
+        + $"AND unique_constraint_schema = {SchemaOf(name)} AND r.referenced_table_name = {Dialect.Literal(name.Name)} "
+        + "AND referenced_column_name IS NOT NULL AND NOT @@foreign_key_checks "
+        + "AND (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))";
+
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     protected override string VersionQuery(TableName name) => "SELECT column_name, column_type, column_key "
@@ -196,9 +205,10 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         ViolatesUniqueKey = e.Number is 1062 or MySqlDialect.OtherKey,
     };
 
+    private string SchemaOf(TableName name) => name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema);
+
     private string Matching(TableName name) =>
-        $"table_schema = {(name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema))} "
-        + $"AND table_name = {Dialect.Literal(name.Name)}";
+        $"table_schema = {SchemaOf(name)} AND table_name = {Dialect.Literal(name.Name)}";
 
     private Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!))
     {

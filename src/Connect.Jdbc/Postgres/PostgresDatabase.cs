@@ -24,7 +24,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override string ReactionsRemedy => "add options=-c%20session_replication_role=replica to connection.url, "
         + "which turns off foreign keys and triggers for the sink";
 
-    protected override bool HasTransactionalDdl => true;
+    public override bool HasTransactionalDdl => true;
 
     protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED";
 
@@ -90,6 +90,18 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
+
+    public override string CascadeQuery(TableName name) => $"""
+        SELECT nspname, relname, conname, own.attname, parent.attname,
+          CASE confdeltype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END,
+          CASE confupdtype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END
+        FROM pg_constraint CROSS JOIN unnest(conkey, confkey) pair (own, parent)
+          JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
+          JOIN pg_attribute own ON (own.attrelid, own.attnum) = (conrelid, pair.own)
+          JOIN pg_attribute parent ON (parent.attrelid, parent.attnum) = (confrelid, pair.parent)
+        WHERE confrelid = {OidOf(name)} AND conparentid = 0 AND (confdeltype IN ('c', 'n') OR confupdtype IN ('c', 'n'))
+          AND current_setting('session_replication_role') = 'replica'
+        """;
 
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
     protected override string VersionQuery(TableName name) => $"""

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
@@ -63,7 +64,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public bool IsInTransaction { get; private set; }
 
     /// <summary>Whether a change of the schema leaves the open transaction open.</summary>
-    protected virtual bool HasTransactionalDdl => false;
+    public virtual bool HasTransactionalDdl => false;
 
     protected virtual string BeginStatement => "BEGIN";
 
@@ -91,6 +92,47 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         await GuardAsync(() => RunAsync("COMMIT", cancellation));
         IsInTransaction = false;
     }
+
+    /// <summary>Runs several calls in the open transaction, so that a failure undoes them all.</summary>
+    public Task AtomicallyAsync(Func<Task> calls, CancellationToken cancellation) => GuardAsync(() => InSavepointAsync(
+        "whole", async () =>
+        {
+            await calls();
+            return 0;
+        }, cancellation));
+
+    /// <summary>
+    /// A query for the foreign keys with CASCADE or SET NULL that refer to a table and are turned off. Each column has
+    /// a row: schema, table, constraint, column, the column that it refers to, and the actions on delete and on update.
+    /// </summary>
+    public virtual string CascadeQuery(TableName name) => throw new NotSupportedException();
+
+    /// <summary>Rolls back the open transaction. Returns false if there is none.</summary>
+    public async Task<bool> AbortAsync(CancellationToken cancellation)
+    {
+        if (!IsInTransaction)
+            return false;
+        await GuardAsync(() => RunAsync("ROLLBACK", cancellation));
+        IsInTransaction = false;
+        return true;
+    }
+
+    /// <summary>Runs DDL, and returns the database's refusal; null if it has run. Only passing failures throw.
+    /// </summary>
+    public Task<DbException?> TryAsync(string sql, CancellationToken cancellation) => GuardAsync(async () =>
+    {
+        try
+        {
+            await RunAsync(IsInTransaction ? $"SAVEPOINT ddl; {sql}; RELEASE SAVEPOINT ddl" : sql, cancellation);
+            return null;
+        }
+        catch (DbException e) when (e.SqlState is ['4', '2', ..] || Classify(e)?.Kind != FailureKind.Transient)
+        {
+            if (IsInTransaction)
+                await RunAsync("ROLLBACK TO SAVEPOINT ddl; RELEASE SAVEPOINT ddl", cancellation);
+            return (DbException?)e;
+        }
+    });
 
     /// <exception cref="SinkUnavailableException">The schema is changed, but the open transaction had to end.
     /// </exception>
@@ -209,20 +251,24 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         "set connection.url to the primary server")
     { Severity = Severity.Wait };
 
-    private async Task<T> InSavepointAsync<T>(Func<Task<T>> action, CancellationToken cancellation)
+    private Task<T> InSavepointAsync<T>(Func<Task<T>> action, CancellationToken cancellation) =>
+        InSavepointAsync("part", action, cancellation);
+
+    private async Task<T> InSavepointAsync<T>(string name, Func<Task<T>> action, CancellationToken cancellation)
     {
         if (!IsInTransaction)
             return await action();
-        await RunAsync("SAVEPOINT part", cancellation);
+        await RunAsync($"SAVEPOINT {name}", cancellation);
         try
         {
             var result = await action();
-            await RunAsync("RELEASE SAVEPOINT part", cancellation);
+            await RunAsync($"RELEASE SAVEPOINT {name}", cancellation);
             return result;
         }
-        catch (Exception e) when (e is not OperationCanceledException && Classify(e)?.Kind != FailureKind.Transient)
+        catch (Exception e) when (e is not (OperationCanceledException or SinkUnavailableException)
+            && Classify(e)?.Kind != FailureKind.Transient)
         {
-            Task undoing = RunAsync("ROLLBACK TO SAVEPOINT part; RELEASE SAVEPOINT part", cancellation);
+            Task undoing = RunAsync($"ROLLBACK TO SAVEPOINT {name}; RELEASE SAVEPOINT {name}", cancellation);
             await undoing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (undoing.IsCompletedSuccessfully)
                 throw;

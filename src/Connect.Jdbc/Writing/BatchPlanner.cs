@@ -66,7 +66,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             if (_settings.Keys == KeyMode.RecordValue && record.IsOfDeletedRow
                 && applied is not (null or Operation.Insert))
                 Fillers.RefuseAsKey(record, layout.Keys.Select(key => key.Name));
-            if (_settings.FollowsTransactions && applied is not null)
+            if (_settings.FollowsTransactions && applied is not null && !record.IsTombstone)
                 RefuseKeyChange(record, layout.Table);
             if (!ReferenceEquals(layout.Table, last) && !byTable.TryGetValue(layout.Table.Name, out changes))
                 byTable[layout.Table.Name] = changes = [];
@@ -96,7 +96,9 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     /// <summary>Called when the steps of the last plan are committed.</summary>
     public void CommitBatch() => _unchanged.CommitBatch();
 
-    /// <summary>A changed key arrives as a delete and a create, and the delete could cascade to rows that stay.
+    /// <summary>
+    /// The delete of a changed key could cascade to rows that stay. <see cref="ForeignKeyActions"/> takes it out,
+    /// unless a transform has flattened it.
     /// </summary>
     private void RefuseKeyChange(SinkRecord record, Table table)
     {

@@ -1,5 +1,8 @@
 using Millrace.Client;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
 using Millrace.Schemas.Data;
@@ -17,8 +20,18 @@ internal sealed class JdbcTask : ISinkTask
     private readonly BatchPlanner _planner;
     private readonly Widening? _widening;
     private readonly OffsetTable? _offsets;
+    private readonly Migrator? _migrator;
+    private readonly ForeignKeyActions? _actions;
 
-    public JdbcTask(Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log)
+    /// <summary>The tables that the open transaction has written.</summary>
+    private readonly HashSet<TableName> _written = [];
+
+    /// <summary>The offsets of migrations, which are stored with the next batch. Storing them at once would open a
+    /// transaction that the next migration has to roll back in MySQL.</summary>
+    private List<SinkRange> _unstored = [];
+
+    public JdbcTask(
+        Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log, Action<Finding>? found = null)
     {
         (_database, _partitions) = (database, partitions);
         _tables = new Tables(database, log);
@@ -26,6 +39,9 @@ internal sealed class JdbcTask : ISinkTask
         _widening = database.Settings.AddsColumns ? new Widening(database, _tables, log) : null;
         _offsets = database.Settings.OffsetsTable.Length > 0
             ? new OffsetTable(database, _tables, database.Settings.Connector) : null;
+        _actions = database.Settings.FollowsTransactions ? new ForeignKeyActions(database, _tables) : null;
+        _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
+            database, new OffsetTable(database, _tables, $"/migrations {database.Settings.Connector}"), log, found);
     }
 
     public IOriginStore? Origins => _offsets;
@@ -49,18 +65,65 @@ internal sealed class JdbcTask : ISinkTask
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
+        if (_migrator is not null && batch.Records is [{ IsMigration: true } record])
+        {
+            await MigrateAsync(_migrator, record, cancellation);
+            if (batch.IsPartial)
+            {
+                _unstored = WithUnstored(batch.Ranges);
+                return;
+            }
+        }
+        var offsets = _offsets?.Advance(_unstored.Count == 0 ? batch.Ranges : WithUnstored(batch.Ranges));
+        var parts = _actions is null ? null : await _actions.SplitAsync(batch.Records, cancellation);
+        if (parts?.Exists(part => part.HasAction) == true)
+            await WriteAsync(parts, offsets, cancellation);
+        else
+            await WriteAsync(parts?[0].Records ?? batch.Records, offsets, batch.IsPartial, cancellation);
+        _actions?.CommitBatch();
+        _unstored.Clear();
+        if (batch.IsPartial)
+            return;
+        if (_database.IsInTransaction)
+            await _database.EndAsync(cancellation);
+        _written.Clear();
+    }
+
+    public Task SetOffsetsAsync(IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation) =>
+        _offsets?.SetAsync(offsets, cancellation) ?? Task.CompletedTask;
+
+    public ValueTask DisposeAsync() => _database.DisposeAsync();
+
+    private async Task WriteAsync(List<BatchPart> parts, OffsetUpdate? offsets, CancellationToken cancellation)
+    {
+        if (!_database.IsInTransaction)
+            await _database.BeginAsync(cancellation);
+        await _database.AtomicallyAsync(async () =>
+        {
+            await _database.CommitAsync([], offsets, cancellation);
+            foreach (var part in parts)
+            {
+                await _actions!.ApplyAsync(part, cancellation);
+                await WriteAsync(part.Records, null, isPartial: true, cancellation);
+            }
+        }, cancellation);
+    }
+
+    private async Task WriteAsync(
+        IReadOnlyList<SinkRecord> records, OffsetUpdate? offsets, bool isPartial, CancellationToken cancellation)
+    {
         for (var attempt = 1; ; attempt++)
         {
             List<Step> steps = [];
             try
             {
-                steps = await _planner.PlanAsync(batch.Records, cancellation);
-                if (batch.IsPartial && !_database.IsInTransaction)
+                steps = await _planner.PlanAsync(records, cancellation);
+                if (isPartial && !_database.IsInTransaction)
                     await _database.BeginAsync(cancellation);
-                await _database.CommitAsync(steps, _offsets?.Advance(batch.Ranges), cancellation);
-                if (!batch.IsPartial && _database.IsInTransaction)
-                    await _database.EndAsync(cancellation);
+                await _database.CommitAsync(steps, offsets, cancellation);
                 _planner.CommitBatch();
+                if (isPartial)
+                    _written.UnionWith(_planner.Used.Select(table => table.Name));
                 return;
             }
             catch (SinkRecordException refusal) when (attempt < MaxAttempts)
@@ -73,8 +136,27 @@ internal sealed class JdbcTask : ISinkTask
         }
     }
 
-    public Task SetOffsetsAsync(IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation) =>
-        _offsets?.SetAsync(offsets, cancellation) ?? Task.CompletedTask;
+    private async Task MigrateAsync(Migrator migrator, SinkRecord record, CancellationToken cancellation)
+    {
+        var migration = Migration.Parse(record.Raw.Header(Migration.Header));
+        var name = _tables.NameOf(record.Topic, record.Source);
 
-    public ValueTask DisposeAsync() => _database.DisposeAsync();
+        // These rows could not be written again after the DDL, which would commit them anyway.
+        if (!_database.HasTransactionalDdl && migration.OutdatesEvents && _written.Contains(name))
+        {
+            await _database.CommitAsync([], _offsets?.Advance(_unstored), cancellation);
+            await _database.EndAsync(cancellation);
+            _unstored.Clear();
+            _written.Clear();
+        }
+        await migrator.ApplyAsync(record, migration, name, cancellation);
+        _tables.Forget();
+        _actions?.Forget();
+    }
+
+    private List<SinkRange> WithUnstored(IReadOnlyList<SinkRange> ranges) =>
+    [
+        .. _unstored.Concat(ranges).GroupBy(range => range.Partition)
+            .Select(same => new SinkRange(same.Key, same.First().From, same.Last().To)),
+    ];
 }

@@ -69,6 +69,13 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         return hasChanged;
     }
 
+    /// <summary>Forgets all tables, after a migration.</summary>
+    public void Forget()
+    {
+        _tables.Clear();
+        _layouts.Clear();
+    }
+
     /// <summary>Runs DDL that another task may be running too, and returns the table as it is afterwards.</summary>
     public async Task<Table> ChangeAsync(
         TableName name, string sql, Func<Table, bool> isDone, CancellationToken cancellation)

@@ -23,6 +23,9 @@ internal sealed class UnchangedValues(Database database)
     public static bool BeginsKeyChange(SinkRecord record) =>
         record.Kind == ChangeKind.Delete && Header(record, "__debezium.newkey") is not null;
 
+    public static bool EndsKeyChange(SinkRecord record, SinkRecord delete) =>
+        record.Topic == delete.Topic && Header(record, "__debezium.oldkey") is { } old && old == delete.Key.Text;
+
     /// <summary>Forgets the effects of a batch that was not committed.</summary>
     public void BeginBatch() => _planned = new(_committed);
 

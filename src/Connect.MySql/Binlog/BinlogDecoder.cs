@@ -19,6 +19,7 @@ internal sealed class BinlogDecoder : IDisposable
     public const int HeaderSize = 19;
     private const int ChecksumSize = 4;
     private const int FlagsOffset = 17;
+    private const int NoForeignKeyChecks = 2;
     private const int FileInUse = 0x01;
     private const int Artificial = 0x20;
     private const int MaxTables = 4096;
@@ -287,7 +288,7 @@ internal sealed class BinlogDecoder : IDisposable
     {
         var reader = new ByteReader(body.Span);
         var id = reader.Integer(6);
-        reader.UInt16();
+        _event.SkipsForeignKeys = (reader.UInt16() & NoForeignKeyChecks) != 0;
         if (hasExtra)
             reader.Take(reader.UInt16() - 2);
         var width = reader.Packed();

@@ -119,6 +119,9 @@ internal sealed class BinlogEvent
     /// <summary>Rows.</summary>
     public Operation Operation { get; set; }
 
+    /// <summary>Rows: whether their session had foreign_key_checks off.</summary>
+    public bool SkipsForeignKeys { get; set; }
+
     /// <summary>Rows: whether the images have every column, as with binlog_row_image=FULL.</summary>
     public bool HasAllColumns { get; set; }
 

@@ -110,6 +110,7 @@ internal static class MySqlProperties
         new(name, connectorClass, Own)
         {
             Original = Original,
+            HasMigrations = true,
             Renamed = new Dictionary<string, string>
             {
                 ["database.whitelist"] = "database.include.list",

@@ -11,10 +11,16 @@ internal sealed class Lexer(string sql, StatementContext context)
     private bool _isInCodeComment;
     private bool _followsName;
 
+    /// <summary>Where the last token begins in the text.</summary>
+    public int TokenStart { get; private set; }
+
+    public int TokenEnd => _at;
+
     public Token Next()
     {
         var before = _at;
         SkipSpace();
+        TokenStart = _at;
         var token = Read(isAdjacent: before == _at);
         _followsName = token.IsName;
         return token;

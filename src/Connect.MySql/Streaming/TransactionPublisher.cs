@@ -8,6 +8,7 @@ using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Protocol;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.MySql.Streaming;
 
@@ -23,8 +24,11 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     private readonly SchemaChanges _schemaChanges = new(server.Context.Config, (BinlogSource)output.Source);
     private readonly RowChange _change = new();
     private readonly bool _hasMetadata = server.Context.Config[CaptureProperties.ProvideTransactionMetadata];
+    private readonly bool _isExact = ExactProfile.IsOn(server.Context.Config.All);
     private readonly DdlEffects _effects = new(tables.Schemas, tables, output);
     private readonly StatementSessions _sessions = new(server, tables);
+    private readonly DdlMigrations? _migrations =
+        server.Context.Config[MigrationProperties.Provide] ? new(tables, output) : null;
     private int _storedVersion = tables.Catalog.Version;
     private bool _hasBegun;
 
@@ -66,10 +70,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             {
                 var table = await tables.OfAsync(next.Table, end, cancellation);
                 if (!_hasBegun)
-                {
-                    var id = _hasMetadata ? origin.Gtid ?? $"file={origin.File},pos={origin.Offset}" : null;
-                    await BeginAsync(id, micros, cancellation);
-                }
+                    await BeginAsync(_hasMetadata ? IdOf(origin) : null, micros, cancellation);
                 output.CommitMicros = micros;
                 await PublishRowsAsync(next, table, skippedRows, cancellation);
             }
@@ -86,6 +87,8 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             "keep the binlog for longer than an XA transaction stays prepared"), tables.Captured(null));
         await EndAsync(end, cancellation);
     }
+
+    private static string IdOf(EventOrigin origin) => origin.Gtid ?? $"file={origin.File},pos={origin.Offset}";
 
     private async ValueTask BeginAsync(string? id, long micros, CancellationToken cancellation)
     {
@@ -128,6 +131,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             _effects.Replaced(replaced.Stored, replaced.Present);
         if (table is { Schema: { } schema, Layout: { } layout } && rows.HasAllColumns)
         {
+            _change.IsUnchecked = _isExact && rows is { SkipsForeignKeys: true, Operation: not Operation.Create };
             try
             {
                 for (; layout.ReadChange(rows, _change); _source.Row++)
@@ -166,7 +170,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
         var changed = statement is RowStatement rows ? await _sessions.ChangedByAsync(rows, query, cancellation) : [];
         if (statement is RowStatement { Creates: false } && changed.Count == 0)
             return;
-        await BeginAsync(null, micros, cancellation);
+        await BeginAsync(_migrations is null ? null : IdOf(_source.Origin), micros, cancellation);
         output.CommitMicros = micros;
         if (changed.Count > 0)
         {
@@ -175,7 +179,13 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
                 "leave binlog_format at ROW in every session"), changed);
         }
         if (statement is not RowStatement { Creates: false })
+        {
+            var before = _migrations?.Before(statement);
             await _effects.ApplyAsync(statement, cancellation);
+            if (_migrations is not null)
+                await _migrations.PublishAsync(statement, sql,
+                    server.Session(query.Database) with { SqlMode = query.SqlMode }, before!, cancellation);
+        }
         foreach (var change in _schemaChanges.IsEnabled ? SchemaChanges.Of(statement, sql, tables.Catalog) : [])
         {
             var (key, value) = _schemaChanges.Write(change, new SourcePosition { CommitMicros = micros });

@@ -89,7 +89,8 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var members = before.Members.Where(m => m.Relation == 0 || existing.Contains(m.Relation) || IsFromStart(m));
         var name = config[PostgresProperties.PublicationName];
         var gaps = Gaps.OfPublication(
-            before with { Members = [.. members] }, now, chosen, PublicationPlanner.OperationsOf(config), name);
+            before with { Members = [.. members] }, now, chosen, PublicationPlanner.OperationsOf(config), name)
+            .FindAll(gap => !gap.IsMigration(config));
         if (gaps.Find(gap => !gap.IsWarning(config[SnapshotProperties.GapPolicy])) is { } found)
             throw new GapFoundException(found);
         if (now!.ViaRoot != before.ViaRoot)

@@ -39,6 +39,10 @@ internal sealed class VisibleChunks(CaptureContext context, SnapshotContext tabl
     private byte[] _key = new byte[256];
     private uint _transaction;
     private Lsn _keptSince;
+    private int _openedVersion;
+
+    /// <summary>Whether the migrations that a chunk's rows need are published; null if none are to be.</summary>
+    public Func<TableSchema, CancellationToken, Task<bool>>? IsMigrated { get; init; }
 
     /// <summary>The row state, which receives the rows of the tables that it keeps.</summary>
     public RowState? Rows { get; init; }
@@ -76,6 +80,7 @@ internal sealed class VisibleChunks(CaptureContext context, SnapshotContext tabl
         if (read.IsRead || IsOutdated || _window is { IsOverrun: true })
             _window = null;
         _published = cursor.Published;
+        _openedVersion = head.SchemaVersion;
         _unscanned.Clear();
         _sinceScans = read.IsRead ? [] : null;
         if (!read.IsRead)
@@ -147,6 +152,9 @@ internal sealed class VisibleChunks(CaptureContext context, SnapshotContext tabl
     {
         _held = null;
         if (IsOutdated || _window!.TakeAt(head.Offset.Wal.End) is null)
+            return false;
+        if (IsMigrated is not null
+            && (_openedVersion != head.SchemaVersion || !await IsMigrated(chunk.Schema, cancellation)))
             return false;
         var kept = chunk.Kept is var (relation, shape) ? Rows?.Table(relation, chunk.Schema, shape) : null;
         if (kept is not null && kept.Since != _keptSince)

@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Tables;
 
 namespace Millrace.Connect.Postgres.Publications;
@@ -21,6 +22,10 @@ internal sealed record Gap(string Name, string Missing)
     /// Whether the gap is only logged under this gap.policy: streaming continues, without a new snapshot.
     /// </summary>
     public bool IsWarning(string policy) => Risk == GapRisk.Unlikely || (Risk == GapRisk.Possible && policy == "warn");
+
+    /// <summary>Whether it is no gap, because a migration tells the topic's readers that the old table is gone.
+    /// </summary>
+    public bool IsMigration(ConnectorConfig config) => Name == "table_replaced" && config[MigrationProperties.Provide];
 
     public override string ToString() => $"{Name}: {Missing}";
 }

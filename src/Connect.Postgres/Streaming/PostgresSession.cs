@@ -4,6 +4,8 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Incremental;
+using Millrace.Connect.Postgres.Migrations;
+using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
@@ -40,10 +42,15 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     private volatile ReplicationStream? _stream;
     private TransactionPublisher? _transactions;
     private NpgsqlConnection? _heartbeats;
+    private TrackedTables? _migrated;
+    private TableMigrations? _migrations;
 
     private RowState? Rows => _start?.Rows;
 
     private CapturedTables Captured => new(_sql, _config, _filter);
+
+    private bool WatchesMigrations =>
+        _migrated is not null && _sql.PostgreSqlVersion.Major >= MigrationWatch.FirstVersion;
 
     private string ApplicationName => $"millrace {_config.Name}";
 
@@ -59,6 +66,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         {
             ApplicationName = ApplicationName,
             RowsStored = position => _stream?.Confirm(position),
+            TablesChosen = (tables, token) => TrackAsync(state.Offset is null ? null : stored.State, tables, token),
         };
         if (await _start.RunAsync(state, cancellation) is not { } start)
             return null;
@@ -89,6 +97,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         context.Progress.Enter(ConnectorState.Streaming); // The output is not used until the row state has caught up.
         using var inProgress = new StreamedTransactions(
             _config[PostgresProperties.StreamingSpoolDirectory] is { Length: > 0 } own ? own : Path.GetTempPath());
+        _migrations = _migrated is null ? null : new(_config, new(_sql, _filter), _reads.Schemas, output, _migrated);
         _transactions = new TransactionPublisher(_config, _tables, output, start.Wal, _cursor, _requests)
         {
             Xmin = _config[PostgresProperties.XminFetchIntervalMs] is var age and > 0
@@ -98,6 +107,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
                     reselected.CompleteAsync(_sql, table, relation, change, transaction, context.Log, token)
                 : null,
             Rows = Rows,
+            Migrations = _migrations,
         };
         await new ChangeStream(stream, _transactions, inProgress, _requests, context.Progress)
         {
@@ -110,12 +120,20 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         yield return new SourceWatch(
             _reads.Endpoint, _config, _filter, _newTables, context.Signals, context.Progress, context.Log).RunAsync;
         yield return token => _requests.RunAsync(_stream!, token);
+        if (WatchesMigrations)
+            yield return token =>
+                new MigrationWatch(_reads.Endpoint, $"{ApplicationName} migrations", _filter, _reads.Schemas)
+                .RunAsync(_migrations!, token);
         if (Rows is { } rows)
             yield return token => StoreRowsAsync(rows, head, token);
     }
 
     public override IChunkSource NewChunkSource(StreamHead head) =>
-        new VisibleChunks(context, _reads, head, _cursor, _requests) { Rows = Rows };
+        new VisibleChunks(context, _reads, head, _cursor, _requests)
+        {
+            Rows = Rows,
+            IsMigrated = WatchesMigrations ? (rows, token) => _migrations!.IsCurrentAsync(rows, token) : null,
+        };
 
     public override async Task HeartbeatActionAsync(CancellationToken cancellation)
     {
@@ -228,6 +246,19 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
             head.Leave();
             await Task.Delay(TimeSpan.FromMilliseconds(dueInMs), cancellation);
         }
+    }
+
+    /// <summary>Finds the tables' state from which migrations are published: the stored one, or else the catalog's.
+    /// </summary>
+    private async Task TrackAsync(
+        byte[]? stored, IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
+    {
+        if (!_config[MigrationProperties.Provide])
+            return;
+        var catalog = new Definitions(_sql, _filter);
+        _migrated = TrackedTables.Parse(stored) ?? TrackedTables.Of(await catalog.InTransactionAsync(
+            () => catalog.TablesAsync([.. tables.Select(table => table.Oid)], cancellation), cancellation));
+        context.Output.PositionState = new CaptureState(_migrated, null);
     }
 
     /// <summary>

@@ -40,6 +40,9 @@ internal sealed class PostgresStart(
     /// <summary>Called with each position up to which the row state is on stable storage.</summary>
     public required Action<Lsn> RowsStored { get; init; }
 
+    /// <summary>Called with the captured tables, before any position is stored.</summary>
+    public required Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesChosen { get; init; }
+
     /// <summary>Names the connector's sessions in pg_stat_activity.</summary>
     public required string ApplicationName { get; init; }
 
@@ -72,6 +75,7 @@ internal sealed class PostgresStart(
         };
         var gaps = await publication.CheckAsync(stored.Offset is null ? null : stored.Publication, cancellation);
         Tables = publication.Tables;
+        await TablesChosen(Tables, cancellation);
 
         _replication = await Opening.OpenAsync(reads.Endpoint, ApplicationName, cancellation);
         var slots = new SlotStart(sql, Connection, _config, context.Progress, context.Log);

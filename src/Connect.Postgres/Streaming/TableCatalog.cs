@@ -36,6 +36,9 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         ? table
         : throw new InvalidDataException($"pgoutput: change for relation {relation} without a Relation message");
 
+    /// <summary>The last Relation message of a table that <see cref="Find"/> knows.</summary>
+    public Relation MessageOf(uint relation) => _relations[relation];
+
     /// <summary>
     /// Returns the table's schema with the enum labels and attributes added to its types since it was described. Each
     /// label is looked up only once, because a renamed or dropped one is no longer in the catalog.

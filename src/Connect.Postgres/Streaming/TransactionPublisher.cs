@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Incremental;
+using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Rows;
@@ -41,6 +42,9 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     /// row state.
     /// </summary>
     public RowState? Rows { get; init; }
+
+    /// <summary>Null unless migrations are published.</summary>
+    public TableMigrations? Migrations { get; init; }
 
     /// <summary>Whether the stream is replaying transactions that may already be in the topics.</summary>
     public bool IsBehind => Rows is not null && Rows.Reached < _published;
@@ -154,6 +158,8 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
         _wal.Lsn = start.Value;
         _source.At = _wal;
         cursor.Relation = relation;
+        if (Migrations?.IsChecked(relation, table) == false)
+            await Migrations.CheckAsync(tables.MessageOf(relation), table, cancellation);
         if (Complete is not null && output.Publishes(table, change))
             await Complete(table, relation, change, _wal.TransactionId, cancellation);
         await output.PublishAsync(table, change, cancellation);
@@ -166,6 +172,13 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     private async ValueTask MessageAsync(LogicalMessage message, Lsn start, CancellationToken cancellation)
     {
         var isPublished = IsOpen ? _isPublished : Rows is not null && start <= _published;
+        if (message.Prefix == MigrationWatch.MessagePrefix)
+        {
+            _source.At = _wal with { Lsn = start.Value };
+            if (!isPublished && message.IsTransactional && Migrations is not null)
+                await Migrations.ApplyAsync(message.Content, cancellation);
+            return;
+        }
         if (isPublished || !_messageFilter.Includes(message.Prefix))
             return;
         if (message.IsTransactional)

@@ -1,7 +1,9 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
 using Millrace.Protocol;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -14,8 +16,10 @@ namespace Millrace.Connect.Cdc;
 /// </summary>
 internal sealed class ChangePublisher
 {
+    private static readonly RecordHeader Unchecked = RecordHeader.Text(ChangeReader.UncheckedHeader, "true");
     private readonly IRecordWriter _writer;
     private readonly IRecordWriter _keyedTruncates;
+    private readonly IRecordWriter _keyedMigrations;
     private readonly FieldNotes _notes;
     private readonly ICaptureProgress _progress;
     private readonly Envelope _envelope;
@@ -45,6 +49,7 @@ internal sealed class ChangePublisher
     {
         _writer = writer;
         _keyedTruncates = TableCompaction.Of(config)?.ForTruncates(writer) ?? writer;
+        _keyedMigrations = TableCompaction.Of(config)?.ForMigrations(writer) ?? writer;
         _notes = new FieldNotes(config);
         _progress = progress;
         _server = config[CaptureProperties.TopicPrefix];
@@ -88,6 +93,10 @@ internal sealed class ChangePublisher
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
         _output.Clear();
+        if (change.Migration is { } migration)
+            return _pipeline.WriteAsync(migration.Table.Key.Count > 0 ? _keyedMigrations : _writer,
+                table.Topic, default, EventOf(table, change, Operation.Migration, position),
+                [RecordHeader.Text(Migration.Header, migration.ToJson()), .. _context], cancellation);
         table = table.For(change, position.CommitOrder);
         try
         {
@@ -104,7 +113,7 @@ internal sealed class ChangePublisher
             var value = EventOf(table, change, change.Operation, position);
             if (change.Operation == Operation.Truncate && table.Keys.Count > 0)
                 return _pipeline.WriteAsync(_keyedTruncates, table.Topic, key, value, _context, cancellation);
-            var headers = _envelope.AddHeaders(_context);
+            var headers = _envelope.AddHeaders(change.IsUnchecked ? [Unchecked, .. _context] : _context);
             if (change.Operation is not (Operation.Delete or Operation.Truncate))
                 headers = _notes.AddTo(headers, table, change, _output.IsInexact);
             var written = SendAsync(table.Topic, key, value, headers, cancellation);
@@ -181,7 +190,7 @@ internal sealed class ChangePublisher
             position.CollectionOrder++;
         }
         var create = Skips(Operation.Create) ? default : EventOf(table, change, Operation.Create, position);
-        toOld = _notes.AddTo(toOld, table, change, _output.IsInexact);
+        toOld = _notes.AddTo(change.IsUnchecked ? [Unchecked, .. toOld] : toOld, table, change, _output.IsInexact);
         return SendBothAsync();
 
         async ValueTask SendBothAsync()

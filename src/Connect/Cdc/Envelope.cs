@@ -38,7 +38,7 @@ internal class Envelope(ISourceBlock source)
         {
             output.Raw("{\"before\":null,\"after\":"u8);
         }
-        if (operation is Operation.Delete or Operation.Truncate)
+        if (operation is Operation.Delete or Operation.Truncate or Operation.Migration)
             output.Null();
         else
             table.WriteRow(change.After, BeforeKind.None, change.Before, output);

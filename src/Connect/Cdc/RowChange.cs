@@ -1,3 +1,5 @@
+using Millrace.Connect.Migrations;
+
 namespace Millrace.Connect.Cdc;
 
 internal enum Operation : byte
@@ -7,6 +9,9 @@ internal enum Operation : byte
     Delete = (byte)'d',
     Read = (byte)'r',
     Truncate = (byte)'t',
+
+    /// <summary>Debezium's code for a message, which consumers of change events skip.</summary>
+    Migration = (byte)'m',
 }
 
 /// <summary>The columns that the old row of an update or delete contains.</summary>
@@ -33,6 +38,12 @@ internal sealed class RowChange
     public Row Before { get; set; } = new();
 
     public Row After { get; } = new();
+
+    /// <summary>Whether the event is to say that the change was made with foreign keys off.</summary>
+    public bool IsUnchecked { get; set; }
+
+    /// <summary>Set for <see cref="Operation.Migration"/>, which has no rows.</summary>
+    public Migration? Migration { get; init; }
 
     /// <summary>The row that has a column's new value: the old one if only that has an unchanged value.</summary>
     public Row RowWithNewValue(int column) =>

@@ -16,11 +16,15 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
     ];
 
     /// <summary>The source connector that the request can share; null if there is none.</summary>
-    public async Task<NearbySource?> FindSameAsync(CancellationToken cancellation)
+    public Task<NearbySource?> FindSameAsync(CancellationToken cancellation) =>
+        FindSameAsync(_ => Task.FromResult(true), cancellation);
+
+    /// <param name="isUsable">Given a connector's name, whether its topics are of use to the request.</param>
+    public async Task<NearbySource?> FindSameAsync(Func<string, Task<bool>> isUsable, CancellationToken cancellation)
     {
         foreach (var source in connectors.Sources())
         {
-            if (await IsSameAsync(source.Name, cancellation))
+            if (await IsSameAsync(source.Name, cancellation) && await isUsable(source.Name))
                 return source;
         }
         return null;
@@ -81,7 +85,8 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
         {
             Severity = Severity.Error,
             Cure = "if those actions never run, give --ignore-cascades. Otherwise the target would keep those rows "
-                + "unchanged: remove the actions from the foreign keys, or leave the table out with --exclude",
+                + "unchanged: let the pipeline create these tables and their parents in PostgreSQL, MySQL or MariaDB, "
+                + "remove the actions from the foreign keys, or leave the table out with --exclude",
         },
         "slot_in_use" or "slot_of_another" or "slot_without_position" => finding with
         {

@@ -23,6 +23,9 @@ public sealed record PipelineRequest(string Source, string Target)
     /// <summary>Accepts a MySQL source whose foreign keys change rows that its binlog does not have.</summary>
     public bool IgnoreCascades { get; init; }
 
+    /// <summary>Lets migrations drop tables, columns and partitions in the target.</summary>
+    public bool AllowDrops { get; init; }
+
     /// <summary>A record would print the passwords.</summary>
     public override string ToString() => nameof(PipelineRequest);
 }

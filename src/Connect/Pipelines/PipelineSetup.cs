@@ -16,6 +16,8 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 
     private CaptureSetup Captures => new(connectors, _source, request);
 
+    private PipelineMigrations Migrations => new(connectors, _source, _target, request);
+
     /// <summary>Whether the target gets the source's own definitions, or else the sink creates the tables.</summary>
     private bool CopiesSchema => (_source.HasCatalog && _target.HasCatalog) || (_source.IsMongo && _target.IsMongo);
 
@@ -26,16 +28,19 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         if (await ExistingAsync(cancellation) is not { } existing)
             return await CreateAsync(isDryRun, cancellation);
         if (!isDryRun)
+        {
             await UpdatePasswordsAsync(existing, cancellation);
+            await Migrations.AllowDropsAsync(existing.Name);
+        }
         return new PipelinePlan(existing.Name, Exists: true);
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun, CancellationToken cancellation)
     {
-        var shared = await Captures.FindSameAsync(cancellation);
+        var shared = await Captures.FindSameAsync(Migrations.CanShareAsync, cancellation);
         var name = ChooseName(needsCapture: shared is null);
         var prefix = shared?.Properties["topic.prefix"] ?? name;
-        var source = OfSource(prefix, _source, request);
+        var source = OfSource(prefix, _source, request).Concat(Migrations.OfSource()).ToDictionary();
         var sourceConfig = connectors.Resolve(source).Config;
         var survey = await Captures.SurveyAsync(sourceConfig, cancellation);
         var sink = SinkOf(name, prefix, survey.Selected);
@@ -46,6 +51,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             .. survey.All(), .. schema.Findings,
             .. shared is null ? await Captures.CheckAsync(sourceConfig, survey.Selected, cancellation) : [],
         ];
+        Migrations.PlanCascades(schema, found);
         var plan = new PipelinePlan(name, Exists: false)
         {
             Findings = found.ConvertAll(
@@ -68,6 +74,8 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
                 .CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
         if (shared is null)
             PipelineException.ThrowIf(await connectors.PutAsync(source["name"], source, TargetState.Started));
+        else
+            await Migrations.AddAsync(shared.Name, Migrations.OfSource());
         PipelineException.ThrowIf(await connectors.PutAsync(name, sink, TargetState.Started));
         return plan;
     }
@@ -79,7 +87,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         var sink = OfSink(name, prefix, _source, _target, HasSchemas(tables));
         if (((SinkPlugin)connectors.Plugins.Of(sink)).Sink.HoldsTransactions(connectors.Resolve(sink).Config))
             sink["transactions.topic"] = $"{prefix}.transaction";
-        return sink;
+        return sink.UnionBy(Migrations.OfSink(), property => property.Key).ToDictionary();
     }
 
     /// <summary>Plans and checks the target.</summary>

@@ -11,7 +11,11 @@ public sealed class PipelineStates(IConnectors connectors)
     [
         "table_new", "column_added", "column_changed", "column_no_longer_hidden", "key_changed", "key_not_sent",
         "old_key_not_sent", "snapshot_failed", "rows_left_behind", "definition_changed", "target_shared",
+        "migration_incomplete",
     ];
+
+    /// <summary>Those of them that concern only the topics if the target follows migrations.</summary>
+    private static readonly string[] Migrated = ["table_new", "key_changed", "rows_left_behind"];
 
     private readonly IReadOnlyList<ConnectorReport> _reports = connectors.States;
 
@@ -51,7 +55,8 @@ public sealed class PipelineStates(IConnectors connectors)
             EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
                 ? rows : null,
             Tables = PipelineTables.Of(source, sink, properties),
-            Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name))
+            Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name)
+                    && !(Migrated.Contains(finding.Name) && properties.ContainsKey(PipelineMigrations.Enabled)))
                 .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
         };
     }

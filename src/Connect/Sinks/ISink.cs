@@ -60,6 +60,9 @@ public interface ISink
     /// </summary>
     bool HoldsTransactions(ConnectorConfig config) => false;
 
+    /// <summary>Whether a task applies the records that are <see cref="SinkRecord.IsMigration"/>.</summary>
+    bool FollowsMigrations(ConnectorConfig config) => false;
+
     /// <summary>Whether an exception of the sink's driver may go away by itself.</summary>
     bool IsTransient(Exception error) => false;
 

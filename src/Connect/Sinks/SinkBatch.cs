@@ -10,7 +10,8 @@ namespace Millrace.Connect.Sinks;
 /// <param name="To">The offset after the last, where reading continues.</param>
 public readonly record struct SinkRange(TopicPartition Partition, long From, long To);
 
-/// <summary>Records to write at once, in each partition's order. A truncate is alone in its batch.</summary>
+/// <summary>Records to write at once, in each partition's order. A truncate or a migration is alone in its batch.
+/// </summary>
 /// <param name="records">The records; none if all in the ranges were filtered out or are dead letters.</param>
 /// <param name="ranges">At most one for each partition.</param>
 /// <param name="reject">Handles a refused record; without it, <see cref="RejectAsync"/> throws.</param>

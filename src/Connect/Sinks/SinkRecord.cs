@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Connect.Migrations;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
@@ -113,6 +114,9 @@ public sealed record SinkRecord
 
     /// <summary>The envelope's source block.</summary>
     public Struct? Source { get; init; }
+
+    /// <summary>Whether the record is a source's event about its table's definition. Its kind is Skip.</summary>
+    public bool IsMigration => Kind == ChangeKind.Skip && Raw.Header(Migration.Header) is not null;
 
     public bool IsTombstone => Value.IsNull;
 

@@ -54,6 +54,9 @@ internal sealed class TableCompaction
     /// </summary>
     public IRecordWriter ForTruncates(IRecordWriter writer) => new KeyingWriter(writer, _noKey);
 
+    /// <summary>The same for migrations in JSON. A space keeps their key from compacting a truncate away.</summary>
+    public IRecordWriter ForMigrations(IRecordWriter writer) => new KeyingWriter(writer, [.. _noKey, (byte)' ']);
+
     private sealed class KeyingWriter(IRecordWriter writer, byte[] key) : IRecordWriter
     {
         public ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation) =>

@@ -21,6 +21,10 @@ public sealed class ChangeReader
     /// <summary>The header with a JSON object of the fields whose type does not hold their value, and its text.
     /// </summary>
     public const string VerbatimHeader = "__millrace.verbatim";
+
+    /// <summary>The header of a change in MySQL whose session had foreign keys off, so that it had no cascades.
+    /// </summary>
+    public const string UncheckedHeader = "__millrace.unchecked";
     private readonly byte[] _bytes;
     private readonly byte[] _base64;
     private readonly Value _uuid;

@@ -16,7 +16,7 @@ namespace Millrace.Web.Rest;
 internal static class PipelineRoutes
 {
     private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
-        + "may also have name, source_password, target_password, ignore_cascades, "
+        + "may also have name, source_password, target_password, ignore_cascades, allow_drops, "
         + "and the lists tables, exclude and mask";
 
     public static void Map(IEndpointRouteBuilder routes, IConnectors connectors)

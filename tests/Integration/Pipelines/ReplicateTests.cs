@@ -149,12 +149,14 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             """);
         var server = $"{product}://root@127.0.0.1:{mysql.Port}";
         string[] urls = [$"{server}/shop", $"{server}/copy"];
-        Assert.Contains("--ignore-cascades", await RunAsync(2, ["replicate", .. urls, "--data", Data]));
+        Assert.Contains("--ignore-cascades",
+            await RunAsync(2, ["replicate", .. urls, "--exclude", "customers", "--data", Data]));
         Assert.Contains("are one database", await RunAsync(2, "replicate", urls[0], urls[0], "--data", Data));
-        await using (var first = await FollowAsync([.. urls, "--ignore-cascades"]))
+        await using (var first = await FollowAsync(urls))
             await first.Kill();
 
-        await mysql.ScriptAsync("DELETE FROM customers WHERE id = 3; UPDATE `order lines` SET total = 7");
+        await mysql.ScriptAsync("DELETE FROM customers WHERE id = 3; UPDATE `order lines` SET total = 7; "
+            + "UPDATE customers SET id = 0 WHERE id = 1; ALTER TABLE customers ADD n int NOT NULL DEFAULT 5");
         await using var second = await FollowAsync(urls);
         await RunAsync(0, "pipeline", "cutover", "shop", "--data", Data);
         Assert.Equal(await mysql.ScriptAsync(State), await mysql.ScriptAsync(State, "copy"));

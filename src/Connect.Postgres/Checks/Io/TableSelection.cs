@@ -150,5 +150,6 @@ internal sealed record SelectedTables(
 {
     /// <summary>Returns the gaps caused by changes to the publication since the connector last ran.</summary>
     public List<Gap> GapsOf(ConnectorConfig config) => Before is null ? [] : Gaps.OfPublication(
-        Before, Now, Tables, PublicationPlanner.OperationsOf(config), config[PostgresProperties.PublicationName]);
+        Before, Now, Tables, PublicationPlanner.OperationsOf(config), config[PostgresProperties.PublicationName])
+        .FindAll(gap => !gap.IsMigration(config));
 }

@@ -20,6 +20,9 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     /// <summary>Whether the source has tables with columns, and so the properties for them.</summary>
     public bool Relational { get; init; } = true;
 
+    /// <summary>Whether the source can publish migrations, and so has the properties for them.</summary>
+    public bool HasMigrations { get; init; }
+
     /// <summary>False if the records are not Debezium's, so that only the runtime's properties are common.</summary>
     public bool HasChangeEvents { get; init; } = true;
 
@@ -100,7 +103,8 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
         foreach (var property in Shared(CaptureProperties.Identity(defaultName, connectorClass)).Concat(own))
             table[property.Name] = property;
         IEnumerable<ConfigDefinition> relational = Relational ? CaptureProperties.Relational : [];
-        foreach (var property in Shared(relational.Concat(CaptureProperties.Common)))
+        IEnumerable<ConfigDefinition> migrations = HasMigrations ? MigrationProperties.All : [];
+        foreach (var property in Shared([.. relational, .. CaptureProperties.Common, .. migrations]))
             table.TryAdd(property.Name, property);
         return table;
 
@@ -163,6 +167,8 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             report.Check(() => ValueModes.Of(config));
         }
 
+        if (HasMigrations)
+            report.Check(() => MigrationProperties.Check(config, report));
         report.Check(() => Check(config, report));
     }
 }

@@ -154,6 +154,13 @@ internal interface IChangeOutput
     /// </summary>
     void Resync(string table);
 
+    /// <summary>Reports in the open transaction that a table's rows have changed, but not their keys. It is read again.
+    /// </summary>
+    void Backfill(string table);
+
+    /// <summary>Whether incremental snapshots have rows left to read. Any task may ask.</summary>
+    bool HasPendingReads { get; }
+
     /// <summary>Reports in the open transaction that a table is dropped, so a resync need not find it.</summary>
     void Dropped(string table);
 

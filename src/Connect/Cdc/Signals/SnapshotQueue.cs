@@ -25,6 +25,9 @@ internal sealed record SnapshotQueue
     /// <summary>Tables captured besides those that the configuration names.</summary>
     public IReadOnlyList<string> AddedTables { get; init; } = [];
 
+    /// <summary>Whether a migration has been published, so that older events may not fit their tables.</summary>
+    public bool HasMigrated { get; init; }
+
     /// <summary>The next offset to read from the signal topic; null before it is first read.</summary>
     public long? SignalOffset { get; init; }
 
@@ -39,6 +42,16 @@ internal sealed record SnapshotQueue
         var byName = added.ToLookup(t => t.Table);
         var staying = Tables.Where(t => byName[t.Table].All(a => t.IsRequired && !a.IsResync));
         return this with { Tables = [.. staying, .. added] };
+    }
+
+    /// <summary>Adds a read of all rows, unless a required one has not begun. An earlier backfill starts over.
+    /// </summary>
+    public SnapshotQueue WithBackfill(string table)
+    {
+        var backfill = new TableSnapshot(table, "migration") { IsAttach = true };
+        return Tables.Any(t => t.Table == table && t is { IsRequired: true, IsRead: false, Chunks: 0, Filter: null })
+            ? this
+            : this with { Tables = [.. Tables.Where(t => t.Table != table || t.Signal != backfill.Signal), backfill] };
     }
 
     /// <summary>Forgets the bounds of a table's unfinished reads. Its ranges become one read again.</summary>

@@ -45,6 +45,8 @@ internal sealed class ChangeOutput : IChangeOutput
     /// <summary>Completes when the source has connected to its log.</summary>
     public Task Started => _started.Task;
 
+    public bool HasPendingReads => _head.Queue.Tables.Count > 0;
+
     public long CommitMicros { set => _position.CommitMicros = value; }
 
     public ulong CommitOrder { set => _position.CommitOrder = value; }
@@ -68,7 +70,10 @@ internal sealed class ChangeOutput : IChangeOutput
         if (_publisher.EventsOf(table, change) is not (> 0 and var events))
             return default;
         _mustStore = true;
-        _snapshot.Changed(table, change);
+        if (change.Migration is null)
+            _snapshot.Changed(table, change);
+        else
+            _head.Queue = _head.Queue with { HasMigrated = true };
         if (!ReferenceEquals(table, _lastTable))
             _context.Progress.Capture((_lastTable = table).Topic, table.Names);
         // The counter is shared between threads, so a large transaction updates it in steps.
@@ -118,10 +123,16 @@ internal sealed class ChangeOutput : IChangeOutput
         SchemaChanged();
     }
 
+    public void Backfill(string table)
+    {
+        _head.Queue = _head.Queue.WithBackfill(table);
+        _mustStore = true;
+    }
+
     public void Dropped(string table)
     {
         _context.Notices.ClearFailure(table);
-        if (_head.Queue.Tables.Any(read => read.Table == table && read.IsResync))
+        if (_head.Queue.Tables.Any(read => read.Table == table && read.IsRequired))
             _head.Dropped.Add(table);
     }
 

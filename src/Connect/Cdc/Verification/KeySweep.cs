@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
 
@@ -69,8 +70,16 @@ internal sealed class KeySweep(TopicAccess access)
     {
         using var topic = new TopicFold(access, found.Topic);
         var live = new Dictionary<(UInt128 Digest, int Partition), long>();
+        TableState? last = null;
         await topic.ReadToAsync(high, CatchUpTimeout, record =>
         {
+            // The tombstone of a key of another form would not fit the target's table, or delete a row that it has.
+            if (record.Header(Migration.Header) is { } header && Migration.Parse(header) is var migration)
+            {
+                if ((migration.RenamesTable ? last : migration.Before ?? last)?.HasKeysOf(migration.Table) == false)
+                    live.Clear();
+                last = migration.Table;
+            }
             if (record.Key is not { } key || SweptKeys.Digest(key) is var digest && !isAbsent(digest))
                 return;
             var isRow = record.Value is null ? false : origin.IsRow(record);

@@ -19,8 +19,9 @@ internal sealed record RecordOrigin(string Server, TableNames Table, string Topi
     {
         var change = ChangeEvent.Parse(record.Value);
         if (change.Source("connector") is not null)
-            return change.Operation != ChangeOperation.Delete && change.Source("name") == Server
-                && change.Table == (Table.Schema, Table.Table);
+            return change.Operation
+                is not (ChangeOperation.Delete or ChangeOperation.Truncate or ChangeOperation.Control)
+                && change.Source("name") == Server && change.Table == (Table.Schema, Table.Table);
         var server = record.Header("__debezium.context.connectorLogicalName") is { } name
             ? Encoding.UTF8.GetString(ChangeEvent.PayloadOf(name)).Trim('"')
             : Topic == Table.Topic ? Server : null;

@@ -31,6 +31,7 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
     private TransactionLane? _ends;
     private TransactionEnd? _open;
     private bool _isMidTransaction;
+    private bool _isFirst = true;
 
     /// <summary>Whether an event is older than the END records that are read, so that it leaves without one.</summary>
     public Func<TransactionLane, EventPlace, bool>? IsHistory { get; init; }
@@ -107,6 +108,9 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
                     if (count > 0 && TopicOf(collection) is { } name)
                         _awaited.Add(new TableProgress(name, count));
                 }
+                if (_isFirst && record.Offset < _ends.FirstEnd)
+                    SkipWritten();
+                _isFirst = false;
                 return Next();
             }
             var passed = _ends.Take();
@@ -114,6 +118,26 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
                 return passed;
         }
         return null;
+    }
+
+    /// <summary>
+    /// Continues a transaction at a migration. A target whose DDL commits has to store what precedes one, if those
+    /// events no longer fit the table afterwards.
+    /// </summary>
+    private void SkipWritten()
+    {
+        var waiting = _tables.Values.SelectMany(lanes => lanes)
+            .Where(lane => lane.Event?.Place.Transaction == _open!.Id).ToList();
+        if (waiting.MinBy(lane => lane.Event!.Value.Place.Order)?.Event is not ({ Record.IsMigration: true }, var next)
+            || !_awaited.TrueForAll(table => _tables.ContainsKey(table.Topic)))
+            return;
+        var written = _awaited.ConvertAll(table => waiting.Where(lane => lane.Id.Topic == table.Topic)
+            .Min(lane => lane.Event?.Place.OrderInTable - 1) ?? table.Count);
+        if (written.Sum() != next.Order - 1)
+            return;
+        foreach (var (table, count) in _awaited.Zip(written))
+            table.Taken = count;
+        _awaited.RemoveAll(table => table.Taken == table.Count);
     }
 
     private SinkItem Close()

@@ -41,7 +41,7 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         for (var i = 0; i < items.Count; i++)
         {
             var failure = Tolerates ? null : items[i].Failure;
-            if (failure is null && items[i].Record?.Kind != ChangeKind.Truncate)
+            if (failure is null && items[i].Record is not ({ Kind: ChangeKind.Truncate } or { IsMigration: true }))
                 continue;
             await WriteOrSplitAsync(items[start..i], cancellation);
             if (failure is not null)

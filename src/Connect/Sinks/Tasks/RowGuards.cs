@@ -5,7 +5,8 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// <summary>What a task knows about its keys and tables. It lasts longer than a session.</summary>
 internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter router)
 {
-    private readonly ChangedFields? _fields = sink.IsKeyed(context.Config) ? new(sink, context, router) : null;
+    private readonly ChangedFields? _fields =
+        sink.IsKeyed(context.Config) && !sink.FollowsMigrations(context.Config) ? new(sink, context, router) : null;
 
     public SharedTargets Targets { get; } = new(sink, context, router);
 

@@ -22,7 +22,7 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     private static readonly TimeSpan DeletionTimeout = TimeSpan.FromMinutes(1);
     private readonly string _topic = config[KafkaProperties.OffsetStorageTopic];
     private ISourceOffset? _state;
-    private ISourceOffset? _written;
+    private (ISourceOffset? OfPosition, ISourceOffset? Own) _written;
     private int _untilState;
     private PartitionOffsets? _partitions;
 
@@ -32,6 +32,12 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
         get => Volatile.Read(ref _state);
         set => Volatile.Write(ref _state, value);
     }
+
+    /// <summary>
+    /// The last state that came with a position. Unlike <see cref="State"/>, it is never stored with an earlier one. A
+    /// source that has both sets this before its first position, and they are stored as one JSON object.
+    /// </summary>
+    public ISourceOffset? PositionState { get; set; }
 
     /// <summary>The topic and key under which positions are stored.</summary>
     public (string Topic, byte[] Key) Place => (_topic, keys.Position);
@@ -50,10 +56,14 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
             yield break;
         }
         yield return new SourceRecord(_topic, keys.Position, offset.ToJson());
-        if ((offset.State ?? State) is not { } state || (ReferenceEquals(state, _written) && --_untilState > 0))
+        var (ofPosition, own) = (PositionState = offset.State ?? PositionState, State);
+        var isWritten = ReferenceEquals(ofPosition, _written.OfPosition) && ReferenceEquals(own, _written.Own);
+        if ((ofPosition ?? own) is not { } state || (isWritten && --_untilState > 0))
             yield break;
-        (_written, _untilState) = (state, PositionsPerState);
-        yield return new SourceRecord(_topic, keys.State, state.ToJson());
+        (_written, _untilState) = ((ofPosition, own), PositionsPerState);
+        byte[] json = ofPosition is null || own is null ? state.ToJson()
+            : [.. ofPosition.ToJson().AsSpan(..^1), (byte)',', .. own.ToJson().AsSpan(1)];
+        yield return new SourceRecord(_topic, keys.State, json);
     }
 
     /// <summary>

@@ -52,6 +52,9 @@ internal sealed class SourceWriter : IDisposable
     /// <summary>Whether the thread has ended with an error, so that nothing more is committed.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <inheritdoc cref="OffsetStore.PositionState"/>
+    public ISourceOffset? PositionState { set => _offsets.PositionState = value; }
+
     /// <inheritdoc cref="OffsetStore.State"/>
     public ISourceOffset? State
     {

@@ -42,7 +42,12 @@ internal sealed class ReplicateCommand
 
     private readonly Option<bool> _ignoreCascades = new("--ignore-cascades")
     {
-        Description = "Accept a MySQL source with cascading foreign keys, whose changes its binlog lacks.",
+        Description = "Accept a MySQL source with cascading foreign keys, although the target cannot follow them.",
+    };
+
+    private readonly Option<bool> _allowDrops = new("--allow-drops")
+    {
+        Description = "Let the source's migrations drop tables, columns and partitions in the target.",
     };
 
     public static Command Create() => new ReplicateCommand().Build();
@@ -96,6 +101,7 @@ internal sealed class ReplicateCommand
         {
             _source, _target, _tables, _exclude, _mask, _name, _dryRun, _sourcePassword, _targetPassword,
             _ignoreCascades,
+            _allowDrops,
         };
         _server.AddTo(command);
         command.SetAction((result, _) => Failure.RunAsync(() => RunAsync(result)));
@@ -132,6 +138,7 @@ internal sealed class ReplicateCommand
             SourcePassword = Password("source", result.GetValue(_sourcePassword)),
             TargetPassword = Password("target", result.GetValue(_targetPassword)),
             IgnoreCascades = result.GetValue(_ignoreCascades),
+            AllowDrops = result.GetValue(_allowDrops),
         };
         if (request.Tables.Concat(request.Exclude).Concat(request.Mask).Contains(""))
             throw new UsageException("A name in --tables, --exclude or --mask is empty.");

@@ -15,7 +15,7 @@ public sealed class WholeTransactionTests(Servers servers)
     private const string Tables = """
         CREATE TABLE accounts (id int PRIMARY KEY, seat int NOT NULL UNIQUE, balance int NOT NULL);
         CREATE TABLE entries (id int PRIMARY KEY, account int NOT NULL, amount int NOT NULL,
-            FOREIGN KEY (account) REFERENCES accounts (id) ON DELETE CASCADE);
+            FOREIGN KEY (account) REFERENCES accounts (id) ON DELETE CASCADE ON UPDATE CASCADE);
         """;
 
     /// <summary>Both sums are 0 after every transaction, and at no point within one.</summary>
@@ -100,7 +100,8 @@ public sealed class WholeTransactionTests(Servers servers)
         await UntilEqualAsync(source, target, server);
     }
 
-    /// <summary>A parent before its children, a unique value that moves through a third one, and a cascade.</summary>
+    /// <summary>A parent before its children, a unique value that moves through a third one, and cascades of a delete
+    /// and of a changed key.</summary>
     private static string Transaction(int round, int entries = 6) => $"""
         UPDATE accounts SET balance = balance - {round} WHERE id = 1;
         INSERT INTO accounts VALUES ({10 + round}, {10 + round}, 0);
@@ -110,6 +111,7 @@ public sealed class WholeTransactionTests(Servers servers)
         UPDATE accounts SET seat = 3 - seat WHERE id = 2;
         UPDATE accounts SET seat = 3 + seat WHERE id = 1;
         DELETE FROM accounts WHERE id = {10 + round - 3} AND id % 2 = 0;
+        UPDATE accounts SET id = -id WHERE id = {10 + round - 1} AND id % 2 = 1;
         UPDATE accounts SET balance = balance + {round} WHERE id = 2
         """;
 

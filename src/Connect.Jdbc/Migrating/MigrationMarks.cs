@@ -1,0 +1,56 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>
+/// Tells whether a migration has run in a target whose DDL does not commit with the offsets. Before each, its offset
+/// and a digest of the table's definition are stored. If the definition differs later, the statement has run, or the
+/// user has made the change.
+/// </summary>
+/// <param name="store">Holds one text for each topic.</param>
+internal sealed partial class MigrationMarks(Database database, IOriginStore store)
+{
+    /// <param name="record">The migration's event.</param>
+    /// <param name="table">The table after the migration.</param>
+    public async Task<bool> HasRunAsync(SinkRecord record, TableName table, CancellationToken cancellation)
+    {
+        var topic = record.Partition.Topic;
+        if ((await store.ReadOriginsAsync([topic], cancellation)).GetValueOrDefault(topic)?.Split(' ')
+            is not [var offset, var time, var digest])
+            return false;
+
+        // After a reset of the offsets the topic may be a new one, whose events are all later than the mark's.
+        var (marked, markedAt) = (Number(offset), Number(time));
+        return marked > record.Offset ? markedAt >= TimeOf(record)
+            : marked == record.Offset && markedAt == TimeOf(record) && digest != await DigestAsync(table, cancellation);
+
+        static long Number(string digits) => long.Parse(digits, CultureInfo.InvariantCulture);
+    }
+
+    public async Task MarkAsync(SinkRecord record, TableName table, CancellationToken cancellation) =>
+        await store.WriteOriginAsync(record.Partition.Topic,
+            $"{record.Offset} {TimeOf(record)} {await DigestAsync(table, cancellation)}", cancellation);
+
+    /// <summary>Needed for a statement that leaves the definition as it is.</summary>
+    public Task MarkDoneAsync(SinkRecord record, CancellationToken cancellation) =>
+        store.WriteOriginAsync(record.Partition.Topic, $"{record.Offset} {TimeOf(record)} done", cancellation);
+
+    private static long TimeOf(SinkRecord record) => record.Raw.Timestamp.ToUnixTimeMilliseconds();
+
+    private async Task<string> DigestAsync(TableName table, CancellationToken cancellation)
+    {
+        if ((await database.VersionAsync(table, cancellation)).Length == 0)
+            return "none";
+        var shown = await database.QueryAsync($"SHOW CREATE TABLE {database.Dialect.Quote(table)}", cancellation);
+        return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(Counter().Replace(shown[0][1]!, ""))), 0, 16);
+    }
+
+    [GeneratedRegex(@" AUTO_INCREMENT=\d+")]
+    private static partial Regex Counter();
+}

@@ -1,0 +1,77 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>One statement of a migration in the target.</summary>
+internal sealed record MigrationStep(string Sql)
+{
+    /// <summary>Whether the rows stay right without it, so that a refusal is only reported.</summary>
+    public bool IsOptional { get; init; }
+
+    /// <summary>What runs in its place if it is refused.</summary>
+    public string? Fallback { get; init; }
+
+    /// <summary>The data that it removes from the target; null if none.</summary>
+    public string? Drops { get; init; }
+
+    /// <summary>The quoted name of another table that it drops. The step is skipped if the target has none.</summary>
+    public string? Table { get; init; }
+}
+
+/// <summary>Turns a migration into the statements of one target product. Single use.</summary>
+/// <param name="name">The target's table after the migration.</param>
+/// <param name="existing">That table as the target has it now, under its old name; null if it has none.</param>
+internal abstract class MigrationPlan(Migration migration, TableName name, Table? existing, SqlDialect dialect)
+{
+    protected Migration Migration => migration;
+
+    protected TableName Name => name;
+
+    protected Table? Existing => existing;
+
+    protected SqlDialect Dialect => dialect;
+
+    protected bool IsSameProduct => migration.Product == dialect.Product;
+
+    /// <summary>The columns to drop. The user may have dropped one already, or renamed it to keep its values.</summary>
+    protected List<ColumnState> Dropped => [.. migration.Dropped.Where(column => Has(column.Name))];
+
+    protected string KeyColumns => string.Join(", ", migration.Table.Key.Select(dialect.Quote));
+
+    public IEnumerable<MigrationStep> Steps() => (migration.Before, migration.After, existing) switch
+    {
+        (_, null, null) => [],
+        (_, null, _) => Drop(),
+        (_, { Columns.Count: > 0 }, null) => Create(),
+        (null, _, _) or (_, _, null) => [],
+        _ => Alter(),
+    };
+
+    protected abstract IEnumerable<MigrationStep> Create();
+
+    protected abstract IEnumerable<MigrationStep> Alter();
+
+    protected abstract IEnumerable<MigrationStep> Drop();
+
+    protected bool Has(string column) => existing!.Columns.Any(it => it.Name == column);
+
+    /// <summary>Whether an added column is absent once the others are dropped and renamed.</summary>
+    protected bool IsMissing(ColumnState added) =>
+        !Has(added.Name) || migration.Before!.Columns.Any(old => old.Name == added.Name);
+
+    /// <summary>Another product cannot compute a column whose values are not in the events.</summary>
+    protected bool IsCopied(ColumnState column) => IsSameProduct || column.Generated is null;
+
+    protected string TypeOf(ColumnState column, TableState table)
+    {
+        int? keyLength = table.Key.Contains(column.Name) ? TypeMapping.MaxKeyLength / table.Key.Count : null;
+        return TypeMapping.Of(migration.Product, column.BaseType ?? column.Type, dialect, keyLength)?.Type
+            ?? column.Type;
+    }
+
+    protected static string? ColumnsNamed(List<ColumnState> columns) =>
+        columns.Count == 0 ? null : $"column {string.Join(", ", columns.Select(column => column.Name))}";
+}

@@ -1,0 +1,150 @@
+using System.Data.Common;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
+using Millrace.Connect.Sinks;
+using Millrace.Protocol;
+using Npgsql;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>
+/// Applies migrations to a target, each exactly once. Owned by one task.
+/// 1. In PostgreSQL a migration is part of the transaction that stores its offset. MySQL has its marks.
+/// 2. No statement commits a part of a source transaction. One that would is run after a rollback, and the transaction
+/// is written again.
+/// 3. No data is dropped without the user's consent.
+/// </summary>
+/// <param name="marks">Holds the <see cref="MigrationMarks"/>.</param>
+internal sealed class Migrator(Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found)
+{
+    private const string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
+        + "SET LOCAL TimeZone = 'UTC'; SET CONSTRAINTS ALL IMMEDIATE";
+
+    private readonly MigrationMarks _marks = new(database, marks);
+
+    /// <summary>The table that the next migration renames.</summary>
+    private TableName? _departed;
+
+    /// <param name="record">The migration's event.</param>
+    /// <param name="name">The table of the event's topic.</param>
+    /// <exception cref="ConnectorException">The migration cannot be followed.</exception>
+    public async Task ApplyAsync(SinkRecord record, Migration migration, TableName name, CancellationToken cancellation)
+    {
+        var former = migration.RenamesTable ? _departed ?? name : name;
+        _departed = migration.IsDeparture ? name : null;
+        if (migration.IsDeparture || database.Settings.SkippedMigrations.Contains(record.Id))
+            return;
+        var run = new Run(record, migration, name);
+        if (migration.Problem is { } problem)
+            throw Stopped(run, problem, "make the change in the target yourself");
+        if (migration is { FillsRows: true, IsBackfilled: false } && migration.Product != database.Dialect.Product)
+            throw Stopped(run, $"{database.Dialect.Product} cannot derive what it does to the old rows",
+                "set migrations.backfill=always in the source, make the change in the target, resync the table");
+        if (!database.HasTransactionalDdl && await _marks.HasRunAsync(record, name, cancellation))
+            return;
+        var existing = await database.DescribeAsync(former, cancellation)
+            ?? (former == name ? null : await database.DescribeAsync(name, cancellation));
+        if (database.HasTransactionalDdl)
+            await InPostgresAsync(run, existing, cancellation);
+        else
+            await InMySqlAsync(run, existing, cancellation);
+    }
+
+    private static bool IsDuplicate(DbException refusal) => refusal.SqlState is PostgresErrorCodes.DuplicateTable
+        or PostgresErrorCodes.DuplicateObject or PostgresErrorCodes.DuplicateSchema;
+
+    private static string Reason(DbException refusal) => (refusal as PostgresException)?.MessageText ?? refusal.Message;
+
+    private static SinkUnavailableException Repeated(Run run) =>
+        new($"a source transaction is written again, because the migration of {run.Name} needs a commit of its own");
+
+    private async Task InPostgresAsync(Run run, Table? existing, CancellationToken cancellation)
+    {
+        if (await EnumLabels.StatementsAsync(database, run.Migration, cancellation) is [_, ..] labels)
+        {
+            var wasOpen = await database.AbortAsync(cancellation);
+            foreach (var sql in labels)
+                await RunAsync(run, new MigrationStep(sql), cancellation);
+            if (wasOpen)
+                throw Repeated(run);
+        }
+        var steps = await StepsAsync(
+            run, new PostgresPlan(run.Migration, run.Name, existing, database.Dialect), existing, cancellation);
+        RequireConsent(run, steps);
+        if (!database.IsInTransaction)
+            await database.BeginAsync(cancellation);
+        await database.QueryAsync($"{Session}; SET LOCAL application_name = '{database.Owner}'", cancellation);
+        foreach (var step in steps)
+            await RunAsync(run, step, cancellation);
+    }
+
+    private async Task InMySqlAsync(Run run, Table? existing, CancellationToken cancellation)
+    {
+        var plan = new MySqlPlan(run.Migration, run.Name, existing, database.Dialect);
+        if (await StepsAsync(run, plan, existing, cancellation) is not [_, ..] steps)
+            return;
+        var wasOpen = await database.AbortAsync(cancellation);
+        await _marks.MarkAsync(run.Record, run.Name, cancellation);
+        RequireConsent(run, steps);
+        foreach (var step in steps)
+        {
+            await database.QueryAsync(plan.SetMode(ofSource: plan.IsReplayed(step)), cancellation);
+            await RunAsync(run, step, cancellation);
+        }
+        await database.QueryAsync(plan.SetMode(ofSource: false), cancellation);
+        await _marks.MarkDoneAsync(run.Record, cancellation);
+        if (wasOpen)
+            throw Repeated(run);
+    }
+
+    private async Task<List<MigrationStep>> StepsAsync(
+        Run run, MigrationPlan plan, Table? existing, CancellationToken cancellation)
+    {
+        var steps = new List<MigrationStep>();
+        if (run.Migration.ReplacesKeys && existing is not null && database.Dialect.Quote(existing.Name) is var table
+            && await database.QueryAsync($"SELECT 1 FROM {table} LIMIT 1", cancellation) is [_])
+            steps.Add(new($"DELETE FROM {table}") { Drops = "the rows, which follow again with their new keys" });
+        foreach (var step in plan.Steps())
+        {
+            if (step.Table is null || await database.QueryAsync(
+                $"SELECT to_regclass({database.Dialect.Literal(step.Table)})", cancellation) is [[not null]])
+                steps.Add(step);
+        }
+        return steps;
+    }
+
+    private void RequireConsent(Run run, List<MigrationStep> steps)
+    {
+        if (database.Settings.AppliesDrops || steps.Find(step => step.Drops is not null) is not { } drop)
+            return;
+        throw new ConnectorException(
+            $"a migration of {run.Migration.Table.FullName} would drop data in the target ({drop.Drops}): {drop.Sql}",
+            "run that statement in the target yourself, and resume. To follow all such migrations, give replicate "
+            + $"--allow-drops, or set {JdbcProperties.MigrationsDropEnabled.Name}=true in the sink");
+    }
+
+    private async Task RunAsync(Run run, MigrationStep step, CancellationToken cancellation)
+    {
+        var (sql, refusal) = (step.Sql, await database.TryAsync(step.Sql, cancellation));
+        if (refusal is not null && step.Fallback is { } other && other != sql
+            && await database.TryAsync(other, cancellation) is null)
+            (sql, refusal) = (other, null);
+        if (refusal is null)
+            log.Info($"Changed the target's schema: {sql.As("sql")}");
+        else if (!step.IsOptional)
+            throw Stopped(run, $"the target refuses {sql}: {Reason(refusal)}",
+                "remove the cause and resume. Or make the whole change in the target yourself");
+        else if (!IsDuplicate(refusal))
+            found?.Invoke(new Finding("migration_incomplete", $"the target refuses {sql}: {Reason(refusal)}",
+                "its rows are not affected. Remove the cause, and run that statement in the target")
+            { Severity = Severity.Hint });
+    }
+
+    private ConnectorException Stopped(Run run, string problem, string fix) => new(
+        $"a migration of {run.Migration.Table.FullName} cannot be followed: {problem}",
+        $"{fix}, and then add {run.Record.Id} to {JdbcProperties.MigrationsSkip.Name} of connector "
+        + database.Settings.Connector);
+
+    private sealed record Run(SinkRecord Record, Migration Migration, TableName Name);
+}

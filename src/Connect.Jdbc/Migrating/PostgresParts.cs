@@ -1,0 +1,56 @@
+using Millrace.Connect.Migrations;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>The statements that follow a PostgreSQL table's partitions, indexes and constraints.</summary>
+internal static class PostgresParts
+{
+    public const string Partition = "TABLE";
+
+    /// <summary>Drops and renames. They run before the columns change, which may depend on them.</summary>
+    /// <param name="table">The target's table, quoted.</param>
+    public static IEnumerable<MigrationStep> Removed(TableState before, TableState after, string table)
+    {
+        var remaining = All(after).ToDictionary(part => part.Id);
+        var gone = All(before).Reverse().Where(part => !remaining.ContainsKey(part.Id));
+        foreach (var part in gone)
+        {
+            if (Dropped(part, table) is { } step)
+                yield return step;
+        }
+        foreach (var part in All(before).Where(part => remaining.ContainsKey(part.Id)))
+        {
+            if (remaining[part.Id].Name != part.Name && Renamed(part, remaining[part.Id].Name, table) is { } sql)
+                yield return new MigrationStep(sql) { IsOptional = true };
+        }
+    }
+
+    public static IEnumerable<MigrationStep> Added(TableState? before, TableState after) =>
+        All(after).ExceptBy(All(before).Select(part => part.Id), part => part.Id)
+            .Select(part => new MigrationStep(part.Sql) { IsOptional = !part.IsRequired });
+
+    private static IEnumerable<PartState> All(TableState? table) => [.. table?.Partitions ?? [], .. table?.Parts ?? []];
+
+    /// <summary>CASCADE drops the foreign keys that need an index, which the source has dropped too.</summary>
+    private static MigrationStep? Dropped(PartState part, string table) => part.Kind switch
+    {
+        Partition => new($"DROP TABLE IF EXISTS {part.Name}") { Drops = $"partition {part.Name}", Table = part.Name },
+        "INDEX" => new($"DROP INDEX IF EXISTS {part.Name} CASCADE") { IsOptional = true },
+        "CONSTRAINT" => new($"ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {part.Name} CASCADE") { IsOptional = true },
+        "IDENTITY" =>
+            new($"ALTER TABLE {table} ALTER COLUMN {part.Name} DROP IDENTITY IF EXISTS") { IsOptional = true },
+        _ => null,
+    };
+
+    private static string? Renamed(PartState part, string name, string table) => part.Kind switch
+    {
+        Partition or "INDEX" when LastPart(name) != LastPart(part.Name) =>
+            $"ALTER {part.Kind} IF EXISTS {part.Name} RENAME TO {LastPart(name)}",
+        "CONSTRAINT" => $"ALTER TABLE {table} RENAME CONSTRAINT {part.Name} TO {name}",
+        _ => null,
+    };
+
+    /// <summary>A name without its schema. A dot within quotes follows an odd number of them.</summary>
+    private static string LastPart(string name) => name[(Enumerable.Range(0, name.Length)
+        .First(at => name[at] == '.' && name.AsSpan(0, at).Count('"') % 2 == 0) + 1)..];
+}

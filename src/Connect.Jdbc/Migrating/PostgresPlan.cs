@@ -1,0 +1,155 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>
+/// A migration for PostgreSQL, as statements of one transaction. From PostgreSQL it includes defaults, collations,
+/// partitions, indexes and constraints.
+/// </summary>
+internal sealed class PostgresPlan(Migration migration, TableName name, Table? existing, SqlDialect dialect)
+    : MigrationPlan(migration, name, existing, dialect)
+{
+    private string Quoted => Dialect.Quote(Name);
+
+    private string Regclass => $"{Dialect.Literal(Quoted)}::regclass";
+
+    /// <summary>The statements of parts name the source's table.</summary>
+    private bool HasParts => IsSameProduct && Name == new TableName(Migration.Table.Schema, Migration.Table.Name);
+
+    protected override IEnumerable<MigrationStep> Create()
+    {
+        var table = Migration.Table;
+        var columns = table.Columns.Where(IsCopied)
+            .Select(column => Definition(column, IsSameProduct ? column.Default : null)
+                + (column.NotNull ? " NOT NULL" : ""));
+        var create = $"CREATE TABLE {Quoted} ({string.Join(", ", columns)}"
+            + (table.Key.Count > 0 ? $", PRIMARY KEY ({KeyColumns}))" : ")")
+            + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
+        return [.. Prerequisites(), new(create), .. AddedParts(before: null)];
+    }
+
+    /// <summary>CASCADE would also drop the user's views.</summary>
+    protected override IEnumerable<MigrationStep> Drop() =>
+    [
+        new(ForEach("format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint "
+            + $"WHERE confrelid = {Regclass} AND conparentid = 0")),
+        new($"DROP TABLE {Quoted}") { Drops = "the table" },
+    ];
+
+    protected override IEnumerable<MigrationStep> Alter() =>
+    [
+        .. Prerequisites(), .. RenamedTable(), .. RemovedParts(),
+        .. Dropped.OrderBy(column => column.Generated is null).Select(column =>
+            Altered($"DROP COLUMN {Dialect.Quote(column.Name)}") with { Drops = ColumnsNamed([column]) }),
+        .. RenamedColumns(), .. RemovedKey(),
+        .. Migration.Kept.Where(it => Has(it.Old.Name) || Has(it.New.Name)).SelectMany(it => Changed(it.Old, it.New)),
+        .. Migration.Added.Where(IsCopied).Where(IsMissing).SelectMany(Added),
+        .. Migration.ChangesKey ? [Altered($"ADD PRIMARY KEY ({KeyColumns})")] : Array.Empty<MigrationStep>(),
+        .. AddedParts(Migration.Before),
+    ];
+
+    private MigrationStep Altered(string clause) => new($"ALTER TABLE {Quoted} {clause}");
+
+    /// <summary>A statement that runs the statements which a query returns.</summary>
+    private string ForEach(string query) =>
+        "DO " + Dialect.Literal($"DECLARE s text; BEGIN FOR s IN SELECT {query} LOOP EXECUTE s; END LOOP; END");
+
+    private IEnumerable<MigrationStep> Prerequisites() => (IsSameProduct ? Migration.Prerequisites ?? [] : [])
+        .Select(sql => new MigrationStep(sql) { IsOptional = true });
+
+    private IEnumerable<MigrationStep> RenamedTable()
+    {
+        var current = Existing!.Name;
+        if (current.Schema != Name.Schema && Name.Schema is { } schema)
+        {
+            yield return new($"ALTER TABLE {Dialect.Quote(current)} SET SCHEMA {Dialect.Quote(schema)}");
+            current = current with { Schema = schema };
+        }
+        if (current.Name != Name.Name)
+            yield return new($"ALTER TABLE {Dialect.Quote(current)} RENAME TO {Dialect.Quote(Name.Name)}");
+    }
+
+    /// <summary>A column whose new name another still has waits under a name of its own.</summary>
+    private IEnumerable<MigrationStep> RenamedColumns()
+    {
+        var renamed = Migration.Kept.Where(it => it.Old.Name != it.New.Name && Has(it.Old.Name)).ToList();
+        var waiting = renamed.FindAll(it => renamed.Exists(other => other.Old.Name == it.New.Name));
+        return
+        [
+            .. waiting.Select(it => Renamed(it.Old.Name, $"millrace_{it.Old.Id}")),
+            .. renamed.Except(waiting).Select(it => Renamed(it.Old.Name, it.New.Name)),
+            .. waiting.Select(it => Renamed($"millrace_{it.Old.Id}", it.New.Name)),
+        ];
+
+        MigrationStep Renamed(string from, string to) =>
+            Altered($"RENAME COLUMN {Dialect.Quote(from)} TO {Dialect.Quote(to)}");
+    }
+
+    private IEnumerable<MigrationStep> RemovedKey() => !Migration.ChangesKey ? [] :
+    [
+        new(ForEach("format('ALTER TABLE %s DROP CONSTRAINT %I CASCADE', conrelid::regclass, conname) "
+            + $"FROM pg_constraint WHERE conrelid = {Regclass} AND contype = 'p'")),
+    ];
+
+    private IEnumerable<MigrationStep> Changed(ColumnState old, ColumnState now)
+    {
+        var column = $"ALTER COLUMN {Dialect.Quote(now.Name)}";
+        var (type, isKey) = (TypeOf(now, Migration.Table), Migration.Table.Key.Contains(now.Name));
+        var isRetyped = type != TypeOf(old, Migration.Before!) || (IsSameProduct && old.Collation != now.Collation);
+        if (old.Generated is not null && now.Generated is null && IsSameProduct)
+            yield return Altered($"{column} DROP EXPRESSION IF EXISTS");
+        if (!isKey && old.NotNull && (!now.NotNull || (isRetyped && now.IsRewritten)))
+            yield return Altered($"{column} DROP NOT NULL");
+        if (isRetyped)
+            yield return Retyped(now, type);
+        if (IsSameProduct && (old.Default != now.Default || (isRetyped && now.Default is not null)))
+            yield return WithDefault(now);
+        if (IsSameProduct && !old.NotNull && now.NotNull)
+            yield return Altered($"{column} SET NOT NULL") with { IsOptional = true };
+    }
+
+    /// <summary>Values that cannot be converted are left out if a backfill brings the source's.</summary>
+    private MigrationStep Retyped(ColumnState column, string type)
+    {
+        var name = Dialect.Quote(column.Name);
+        var change = $"ALTER COLUMN {name} TYPE {type}{CollationOf(column)}";
+        if (column.Generated is not null)
+            return Altered(change);
+        var hasDefault = IsSameProduct && Migration.Before!.Find(column.Id)!.Default is not null;
+        var sql = Altered((hasDefault ? $"ALTER COLUMN {name} DROP DEFAULT, " : "") + change).Sql;
+        return new MigrationStep($"{sql} USING {name}::{type}")
+        {
+            Fallback = column.IsRewritten || Migration.ReplacesKeys ? $"{sql} USING NULL"
+                : $"{sql} USING {name}::text::{type}",
+        };
+    }
+
+    /// <summary>The default with which a column is added is the value of the old rows.</summary>
+    private IEnumerable<MigrationStep> Added(ColumnState column)
+    {
+        var fill = IsSameProduct && column.Fill is { } text ? Dialect.Literal(text) : null;
+        yield return Altered($"ADD COLUMN {Definition(column, fill)}");
+        if (IsSameProduct && (column.Default is not null || fill is not null))
+            yield return WithDefault(column);
+        if (IsSameProduct && column.NotNull)
+            yield return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} SET NOT NULL") with { IsOptional = true };
+    }
+
+    private MigrationStep WithDefault(ColumnState column) => Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} "
+        + (column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT")) with { IsOptional = true };
+
+    private string Definition(ColumnState column, string? standard) =>
+        $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)}{CollationOf(column)}"
+        + (column.Generated is { } clause ? $" {clause}" : standard is null ? "" : $" DEFAULT {standard}");
+
+    private string CollationOf(ColumnState column) =>
+        IsSameProduct && column.Collation is { } collation ? $" COLLATE {collation}" : "";
+
+    private IEnumerable<MigrationStep> RemovedParts() => HasParts
+        ? PostgresParts.Removed(Migration.Before!, Migration.Table, Quoted) : [];
+
+    private IEnumerable<MigrationStep> AddedParts(TableState? before) =>
+        HasParts ? PostgresParts.Added(before, Migration.Table) : [];
+}

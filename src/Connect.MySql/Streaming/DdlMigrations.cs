@@ -1,0 +1,178 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Migrations;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Migrations;
+using Millrace.Connect.MySql.Ddl;
+using Millrace.Connect.MySql.Events;
+using Millrace.Connect.MySql.Types;
+
+namespace Millrace.Connect.MySql.Streaming;
+
+/// <summary>One table before and after a statement. Either is null if no captured table has the name.</summary>
+internal sealed record TableChange(TableDefinition? Before, TableDefinition? After);
+
+/// <summary>Publishes the binlog's DDL as migrations. Owned by the stream, and used in an open transaction.</summary>
+internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput output)
+{
+    private const ulong PipesAsConcat = 2;
+    private readonly MigrationPublisher _publisher = new(tables.Schemas.Server.Context.Config, output);
+
+    /// <summary>The definitions that a statement may change. Call it before the catalog has the statement.</summary>
+    public Dictionary<TableName, TableDefinition?> Before(Statement statement) => (statement switch
+    {
+        DropDatabase drop => tables.Captured(drop.Name),
+        CreateDatabase { Replaces: true } create => tables.Captured(create.Name),
+        TruncateTable => [],
+        _ => statement.Tables,
+    }).Distinct().ToDictionary(name => name, tables.Catalog.Find);
+
+    /// <param name="before">The result of <see cref="Before"/>.</param>
+    /// <param name="context">The statement's session.</param>
+    public async ValueTask PublishAsync(Statement statement, string sql, StatementContext context,
+        Dictionary<TableName, TableDefinition?> before, CancellationToken cancellation)
+    {
+        foreach (var (old, now) in ChangesOf(statement, before).Select(it => (Captured(it.Before), Captured(it.After))))
+        {
+            // A renamed table without a definition may be a view. If it is not, its first row creates it.
+            if (old is null && (now is null || (now.Unknown is not null && statement is RenameTables)))
+                continue;
+            var migration = MigrationOf(statement, sql, context, old, now);
+            _publisher.RequireSameMasks(migration, NamesOf);
+            await _publisher.PublishAsync(migration, await SchemaAsync(now ?? old!),
+                migration.RenamesTable ? await SchemaAsync(old!) : null, cancellation);
+        }
+
+        async ValueTask<TableSchema> SchemaAsync(TableDefinition table) =>
+            (await tables.Schemas.BuildAsync(table, cancellation)).Schema;
+    }
+
+    private static IEnumerable<string> NamesOf(TableState table) =>
+        TableSchemas.OriginalsOf(new TableName(table.Schema, table.Name)).Prepend(table.FullName);
+
+    /// <summary>The type as information_schema.COLUMNS.COLUMN_TYPE has it.</summary>
+    private static string TypeOf(ColumnDefinition column)
+    {
+        var sizes = column.Labels.Count > 0
+            ? string.Join(',', column.Labels.Select(label => $"'{label.Replace(@"\", @"\\", StringComparison.Ordinal)
+                .Replace("'", "''", StringComparison.Ordinal)}'"))
+            : column.Type is [.., 't', 'e', 'x', 't'] or [.., 'b', 'l', 'o', 'b'] ? ""
+            : string.Join(',', new[] { column.Length, column.Scale }.OfType<int>());
+        return column.Type + (sizes.Length > 0 ? $"({sizes})" : "") + (column.Unsigned ? " unsigned" : "");
+    }
+
+    /// <summary>The modes that decide how the text is read. Without strictness it does what it did in the source.
+    /// </summary>
+    private static string ModeOf(StatementContext context) => string.Join(',', new[]
+    {
+        context.RealAsFloat ? "REAL_AS_FLOAT" : null, (context.SqlMode & PipesAsConcat) != 0 ? "PIPES_AS_CONCAT" : null,
+        context.AnsiQuotes ? "ANSI_QUOTES" : null, context.NoBackslashEscapes ? "NO_BACKSLASH_ESCAPES" : null,
+        context.IsOracleMode ? "ORACLE" : null, "NO_AUTO_VALUE_ON_ZERO",
+    }.OfType<string>());
+
+    /// <summary>The column that an ALTER TABLE makes of an old one; null if it drops it.</summary>
+    private static string? NameAfter(ColumnDefinition column, Statement statement) =>
+        (statement as AlterTable)?.Edit.Columns.Find(edit => TableDefinition.Names.Equals(edit.Old, column.Name))
+            is { } edit ? edit.Change(column)?.Name : column.Name;
+
+    private static ColumnState StateOf(ColumnDefinition column, int id) =>
+        new(id, column.Name, TypeOf(column)) { NotNull = column.NotNull };
+
+    /// <summary>The definitions have no expressions, so any in the statement may be an added column's default.
+    /// </summary>
+    private static ColumnState StateAfter(ColumnDefinition column, int id, ColumnDefinition? old, string sql)
+    {
+        var state = StateOf(column, id);
+        if (old is not null)
+            return state with
+            {
+                IsRewritten = !ColumnTypes.KeepsValues(TypeOf(old), state.Type) || (column.NotNull && !old.NotNull)
+                    || old.Charset != column.Charset || (column.AutoIncrement && !old.AutoIncrement)
+                    || (column.Generated && Mentions(sql, column.Name)),
+            };
+        var isComputed = column.AutoIncrement || column.DefaultKind == DefaultKind.Now
+            || (column.DefaultKind == DefaultKind.None && DefaultExpression().IsMatch(sql));
+        return state with
+        {
+            IsRewritten = isComputed,
+            IsFilled = column.NotNull || column.Generated || column.DefaultKind != DefaultKind.None,
+        };
+    }
+
+    private static bool Mentions(string sql, string name) => sql.Contains(name, StringComparison.OrdinalIgnoreCase);
+
+    private static TableState StateOf(TableDefinition table, IEnumerable<ColumnState> columns) => new(
+        table.Name.Database, table.Name.Table, [.. columns], [.. table.Key().Select(at => table.Columns[at].Name)]);
+
+    private TableDefinition? Captured(TableDefinition? table) =>
+        table is { IsSequence: false } && tables.Reader.IsCaptured(table.Name) ? table : null;
+
+    private IEnumerable<TableChange> ChangesOf(Statement statement, Dictionary<TableName, TableDefinition?> before)
+    {
+        switch (statement)
+        {
+            case RenameTables rename:
+                var known = new Dictionary<TableName, TableDefinition?>(before);
+                foreach (var (from, to) in rename.Pairs)
+                {
+                    var old = known.GetValueOrDefault(from);
+                    (known[from], known[to]) = (null, old is null ? null : old with { Name = to });
+                    yield return new(old, known[to]);
+                }
+                break;
+            case AlterTable { Edit.OtherTable: null } alter:
+                yield return new(before[alter.Name], tables.Catalog.Find(alter.Edit.NewName ?? alter.Name));
+                break;
+            case AlterTable { Edit.UnloggedRows: "EXCHANGE PARTITION" }:
+                break; // Both tables are read again.
+            case CreateTable create:
+                if (before[create.Name] is not null && create.IfNotExists)
+                    break;
+                yield return new(before[create.Name], null);
+                yield return new(null, tables.Catalog.Find(create.Name));
+                break;
+            default:
+                foreach (var (name, old) in before)
+                    yield return new(old, tables.Catalog.Find(name));
+                break;
+        }
+    }
+
+    private Migration MigrationOf(
+        Statement statement, string sql, StatementContext context, TableDefinition? old, TableDefinition? now)
+    {
+        var formers = (old?.Columns ?? []).Index().ToLookup(it => NameAfter(it.Item, statement), TableDefinition.Names);
+        var columns = now?.Columns.Select((column, at) => old is null ? StateOf(column, at + 1)
+            : formers[column.Name].ToList() is [var (index, former)] ? StateAfter(column, index + 1, former, sql)
+            : StateAfter(column, old.Columns.Count + at + 1, null, sql));
+        var isReplayable = now is not null && IsReplayable(statement, old, now);
+        var isUnknown = now?.Unknown is not null && statement is not RenameTables;
+        return new Migration(context.IsMariaDb ? "MariaDB" : "MySQL",
+            old is null ? null : StateOf(old, old.Columns.Select((column, at) => StateOf(column, at + 1))),
+            now is null ? null : StateOf(now, columns!))
+        {
+            Statement = isReplayable ? Unqualified.Of(sql, now!.Name.Database, context) + CharsetOf(statement, sql, now)
+                : null,
+            SqlMode = isReplayable ? ModeOf(context) : null,
+            RemovedRows = (statement as AlterTable)?.Edit.UnloggedRows is { } clause ? $"rows of {clause}" : null,
+            Problem = isUnknown ? $"the table's definition is not known after {sql}: {now!.Unknown}" : null,
+        };
+    }
+
+    /// <summary>Whether a statement names only captured tables of one database.</summary>
+    private bool IsReplayable(Statement statement, TableDefinition? old, TableDefinition now) => statement switch
+    {
+        CreateTable { Like: { } like } => like.Database == now.Name.Database && tables.Reader.IsCaptured(like),
+        CreateTable => true,
+        AlterTable { Edit.OtherTable: null } => old?.Name.Database == now.Name.Database,
+        _ => false,
+    };
+
+    /// <summary>The target's database may have another default. Options cannot follow a list of partitions.</summary>
+    private static string CharsetOf(Statement statement, string sql, TableDefinition table) =>
+        statement is CreateTable { Like: null, Edit.Charset: null } && table.Charset is { } charset
+        && !Mentions(sql, "partition") ? $"\nDEFAULT CHARSET={charset}" : "";
+
+    [GeneratedRegex(@"\bdefault\s*(?!null\b)[(a-z]", RegexOptions.IgnoreCase)]
+    private static partial Regex DefaultExpression();
+}

@@ -1,0 +1,87 @@
+using System.Diagnostics;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Tables.Io;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres.Migrations.Io;
+
+/// <summary>
+/// Finds the migrations that no change of a row follows. It describes the changed tables and writes a logical message
+/// in one transaction, under a lock that keeps their columns as they are. So the descriptions are true at the place
+/// where the stream has that message. It never waits for a lock, which could deadlock a user's migration.
+/// </summary>
+internal sealed class MigrationWatch(
+    PostgresEndpoint endpoint, string applicationName, TableFilter filter, TableSchemas schemas)
+{
+    public const string MessagePrefix = "millrace.migrations";
+
+    /// <summary>Earlier versions do not stream logical messages.</summary>
+    public const int FirstVersion = 14;
+
+    /// <summary>The pause is at least this multiple of a check's duration.</summary>
+    private const int BackoffFactor = 30;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(10);
+
+    public async Task RunAsync(TableMigrations migrations, CancellationToken cancellation)
+    {
+        await using var sql = await SqlSession.OpenAsync(endpoint, applicationName, 60, cancellation);
+        var catalog = new Definitions(sql, filter);
+        while (true)
+        {
+            var begun = Stopwatch.GetTimestamp();
+            var (round, known) = (migrations.BeginRound(), migrations.Tables);
+            var captured = await catalog.CapturedAsync(null, cancellation);
+            var fingerprints = await catalog.FingerprintsAsync([.. captured.Select(it => it.Oid)], cancellation);
+            var pause = Math.Clamp(
+                Stopwatch.GetElapsedTime(begun).Ticks * BackoffFactor, Interval.Ticks, MaxInterval.Ticks);
+            var changed = await catalog.ReadableAsync([.. captured.Where(it => !known.TryGetValue(it.Oid, out var was)
+                || was.Fingerprint != fingerprints.GetValueOrDefault(it.Oid, "")
+                || (was.IsLoose && !migrations.IsReading))], cancellation);
+            round.Gone.AddRange(known.Keys.Except(captured.Select(table => table.Oid)));
+            if (changed.Count + round.Gone.Count > 0 && await TryWriteAsync(sql, catalog, changed, round, cancellation))
+                await round.Done.Task.WaitAsync(cancellation);
+            await Task.Delay(TimeSpan.FromTicks(pause), cancellation);
+        }
+    }
+
+    /// <summary>Returns false if a table is locked or has just changed, so that the next round has to try again.
+    /// </summary>
+    private async Task<bool> TryWriteAsync(NpgsqlConnection sql, Definitions catalog, List<TableDescription> changed,
+        WatchRound round, CancellationToken cancellation)
+    {
+        try
+        {
+            return await catalog.InTransactionAsync(async () =>
+            {
+                await catalog.QueryAsync("SET LOCAL lock_timeout = '100ms'; SET LOCAL synchronous_commit = local"
+                    + string.Concat(changed.Select(it => $"; LOCK TABLE {it.QuotedName} IN ACCESS SHARE MODE NOWAIT")),
+                    cancellation);
+                await DescribeAsync(sql, catalog, [.. changed.Select(table => table.Oid)], round, cancellation);
+                await catalog.QueryAsync(
+                    $"SELECT pg_logical_emit_message(true, '{MessagePrefix}', '{round.Token}')", cancellation);
+                return true;
+            }, cancellation);
+        }
+        catch (PostgresException e) when (e.SqlState is PostgresErrorCodes.LockNotAvailable
+            or PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
+        {
+            return false;
+        }
+    }
+
+    private async Task DescribeAsync(
+        NpgsqlConnection sql, Definitions definitions, uint[] oids, WatchRound round, CancellationToken cancellation)
+    {
+        var catalog = new Catalog(sql);
+        var described = (await catalog.TablesAsync(oids, cancellation)).ToDictionary(table => table.Oid);
+        await catalog.LoadTypesAsync(
+            described.Values.SelectMany(table => table.Columns).Select(column => column.TypeOid), cancellation);
+        var objects = await definitions.ObjectsAsync(cancellation);
+        foreach (var table in await definitions.TablesAsync(oids, cancellation))
+            round.Tables.Add(new Description(table, schemas.Build(described[table.Oid], null, catalog.Types), objects));
+    }
+}

@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+using System.Text;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Migrations;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
+using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Types;
+
+namespace Millrace.Connect.Postgres.Migrations.Io;
+
+/// <summary>
+/// Publishes migrations, which PostgreSQL's log does not have, as the differences between a table's published state and
+/// a later one. That comes from a Relation message before the table's next change, or else from the
+/// <see cref="MigrationWatch"/>. Used during the stream's turn, apart from what the watch calls. Invariants:
+/// 1. A migration and the state after it are stored in one Kafka transaction.
+/// 2. No row is published with columns that the table's published state does not have.
+/// 3. Only the watch adds constraints, because only its descriptions are exact at their position.
+/// </summary>
+internal sealed class TableMigrations(
+    ConnectorConfig config, Definitions catalog, TableSchemas schemas, IChangeOutput output, TrackedTables start)
+{
+    private readonly MigrationPublisher _publisher = new(config, output);
+    private readonly Dictionary<uint, TableSchema> _checked = [];
+    private volatile TrackedTables _tracked = start;
+    private volatile WatchRound? _round;
+
+    public ImmutableDictionary<uint, TrackedTable> Tables => _tracked.Tables;
+
+    /// <summary>Whether snapshots still have rows to publish, which constraints must wait for.</summary>
+    public bool IsReading => output.HasPendingReads;
+
+    /// <summary>Called by the watch before it reads the catalog.</summary>
+    public WatchRound BeginRound() => _round = new WatchRound();
+
+    /// <summary>Whether a table's schema is the one that <see cref="CheckAsync"/> has seen last.</summary>
+    public bool IsChecked(uint table, TableSchema schema) => ReferenceEquals(_checked.GetValueOrDefault(table), schema);
+
+    /// <summary>Publishes what must precede a change that follows a Relation message.</summary>
+    public async Task CheckAsync(Relation relation, TableSchema schema, CancellationToken cancellation)
+    {
+        _checked[relation.Id] = schema;
+        var known = Tables.GetValueOrDefault(relation.Id);
+        var columns = relation.Columns.Select(column => (column.Name, column.TypeOid, column.TypMod));
+        if (known?.Fits($"{relation.Schema}.{relation.Name}", columns) == true
+            && await IsUnchangedAsync(known, cancellation))
+            return;
+        var (seen, objects) = await catalog.InTransactionAsync(async () => (
+            TableStep.AtMessage(known, (await catalog.TablesAsync([relation.Id], cancellation)).FirstOrDefault(),
+                relation, await catalog.ColumnsAsync(relation, cancellation), [.. schema.Keys.Select(key => key.Name)]),
+            await catalog.ObjectsAsync(cancellation)), cancellation);
+        await StepAsync(new Description(seen, schema, objects), Tightening.None, cancellation);
+        _round?.Superseded.Add(relation.Id);
+    }
+
+    /// <summary>Whether rows that were read from a table since the last migration have its published columns.</summary>
+    public async Task<bool> IsCurrentAsync(TableSchema rows, CancellationToken cancellation) =>
+        Tables.Values.FirstOrDefault(it => (it.State.Schema, it.State.Name) == (rows.Schema, rows.Table)) is { } known
+        && await IsUnchangedAsync(known, cancellation);
+
+    /// <summary>Publishes the watch's descriptions at its message. Those of earlier runs are ignored.</summary>
+    public async Task ApplyAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)
+    {
+        if (_round is not { } round || !Ascii.Equals(message.Span, round.Token))
+            return;
+        foreach (var oid in round.Gone.Where(oid => !round.Superseded.Contains(oid)))
+            await DropAsync(oid, cancellation);
+        foreach (var tightening in (Tightening[])[Tightening.WithoutForeignKeys, Tightening.All])
+        {
+            foreach (var described in round.Tables.Where(it => !round.Superseded.Contains(it.Table.Oid)))
+                await StepAsync(described, IsReading ? Tightening.None : tightening, cancellation);
+        }
+        _round = null;
+        round.Done.SetResult();
+    }
+
+    private static bool HasPartition(TrackedTable table, uint oid) =>
+        table.State.Partitions?.Any(partition => partition.Id == $"{oid}") == true;
+
+    private async Task<bool> IsUnchangedAsync(TrackedTable known, CancellationToken cancellation) =>
+        known.Fingerprint is { } fingerprint
+        && (await catalog.FingerprintsAsync([known.Oid], cancellation)).GetValueOrDefault(known.Oid) == fingerprint;
+
+    private async Task StepAsync(Description described, Tightening tightening, CancellationToken cancellation)
+    {
+        var (seen, schema, objects) = described;
+        var known = Tables.GetValueOrDefault(seen.Oid);
+        if (known?.State.FullName != seen.State.FullName || seen.State.Partitions is [_, ..])
+            await MakeRoomAsync(seen, cancellation);
+        var (table, migration) = TableStep.Of(
+            known, seen, tightening, column => _publisher.RuleHiding([seen.State.FullName], column) is not null);
+        if (migration is not null)
+        {
+            var needed = objects?.NeededBy((seen.State.Partitions ?? []).Select(it => it.Id).Prepend($"{seen.Oid}")
+                .Select(oid => $"pg_class:{oid}")).Where(it => it.Identity != "schema public") ?? [];
+            await PublishAsync(
+                migration with { Prerequisites = [.. needed.Select(it => it.Sql)] }, schema, cancellation);
+        }
+        Store(Tables.SetItem(table.Oid, table));
+    }
+
+    /// <summary>
+    /// Frees the names that a table needs. The table that had its name is dropped or renamed, a table that has become
+    /// its partition is dropped, and so is the partition that it was.
+    /// </summary>
+    private async Task MakeRoomAsync(TrackedTable table, CancellationToken cancellation)
+    {
+        foreach (var other in Tables.Values.Where(other => other.Oid != table.Oid))
+        {
+            if (HasPartition(table, other.Oid))
+                await DropAsync(other.Oid, cancellation);
+            else if (HasPartition(other, table.Oid))
+                await ChangeAsync(other, other.State with
+                {
+                    Partitions = [.. other.State.Partitions!.Where(partition => partition.Id != $"{table.Oid}")],
+                }, cancellation);
+            else if (other.State.FullName == table.State.FullName)
+                await MoveAsideAsync(other, cancellation);
+        }
+    }
+
+    /// <summary>A table whose name in the catalog is not free yet gets one of its own for the time being.</summary>
+    private async Task MoveAsideAsync(TrackedTable table, CancellationToken cancellation)
+    {
+        if (await catalog.CapturedAsync([table.Oid], cancellation) is not [var found])
+        {
+            await DropAsync(table.Oid, cancellation);
+            return;
+        }
+        var isFree = Tables.Values.All(other => other.State.FullName != found.FullName);
+        await ChangeAsync(table, isFree && found.Schema == table.State.Schema ? table.State with { Name = found.Name }
+            : table.State with { Name = $"millrace_{table.Oid}" }, cancellation);
+    }
+
+    private Task ChangeAsync(TrackedTable table, TableState state, CancellationToken cancellation) => StepAsync(
+        new Description(table with { State = state, Fingerprint = null }, WithoutColumns(table.Oid, state), null),
+        Tightening.None, cancellation);
+
+    private async Task DropAsync(uint oid, CancellationToken cancellation)
+    {
+        if (!Tables.TryGetValue(oid, out var table))
+            return;
+        await PublishAsync(new Migration(TableStep.Product, table.State, null), WithoutColumns(oid, table.State),
+            cancellation);
+        _checked.Remove(oid);
+        Store(Tables.Remove(oid));
+    }
+
+    private ValueTask PublishAsync(Migration migration, TableSchema schema, CancellationToken cancellation)
+    {
+        _publisher.RequireSameMasks(migration, table => [table.FullName]);
+        return _publisher.PublishAsync(
+            migration, schema, migration.RenamesTable ? WithoutColumns(0, migration.Before!) : null, cancellation);
+    }
+
+    /// <summary>The schema for an event of a name that no table has now.</summary>
+    private TableSchema WithoutColumns(uint oid, TableState table) => schemas.Build(
+        new TableDescription(oid, table.Schema, table.Name, 'r', 'd', []), null, new Dictionary<uint, PgType>());
+
+    private void Store(ImmutableDictionary<uint, TrackedTable> tables) => output.Store(_tracked = new(tables));
+}
+
+/// <summary>A table at one position, with the schema of its events and what its definition may need.</summary>
+internal sealed record Description(TrackedTable Table, TableSchema Schema, PostgresObjects? Objects);
+
+/// <summary>What the watch has found. It fills this before it writes the message that stands for it.</summary>
+internal sealed class WatchRound
+{
+    /// <summary>Any user can write messages, so one carries no definitions, only this secret.</summary>
+    public string Token { get; } = Guid.NewGuid().ToString("N");
+
+    public List<Description> Tables { get; } = [];
+
+    /// <summary>The tables that are dropped or no longer captured.</summary>
+    public List<uint> Gone { get; } = [];
+
+    /// <summary>The tables for which the stream has read a catalog that may be later. Only the stream uses it.
+    /// </summary>
+    public HashSet<uint> Superseded { get; } = [];
+
+    public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

@@ -1,0 +1,164 @@
+using Millrace.Connect.Migrations;
+using Millrace.Connect.Postgres.Tables;
+
+namespace Millrace.Connect.Postgres.Migrations;
+
+/// <summary>Which of the catalog's constraints and indexes a migration may add.</summary>
+internal enum Tightening
+{
+    /// <summary>The catalog may be ahead of the stream, or rows are still to come, so rows may violate them.</summary>
+    None,
+
+    /// <summary>A foreign key waits until the other tables have their columns and indexes.</summary>
+    WithoutForeignKeys,
+    All,
+}
+
+/// <summary>The step from a table's published state to a later one. Pure.</summary>
+/// <param name="Table">The state to remember.</param>
+/// <param name="Migration">What to publish; null if a target needs to change nothing.</param>
+internal sealed record TableStep(TrackedTable Table, Migration? Migration)
+{
+    public const string Product = "PostgreSQL";
+
+    /// <param name="known">Null if the table is new.</param>
+    /// <param name="seen">The table at the stream's position, with the catalog's constraints.</param>
+    /// <param name="isHidden">Whether a column is masked, so that the target does not have its values.</param>
+    public static TableStep Of(
+        TrackedTable? known, TrackedTable seen, Tightening tightening, Predicate<string> isHidden)
+    {
+        var before = known?.State;
+        var after = seen.State with
+        {
+            Columns = [.. seen.State.Columns.Select(column => WithOldRows(column, known, seen, isHidden(column.Name)))],
+            Key = KeyOf(before, seen.State),
+        };
+        if (new Migration(Product, before, after) is { RewritesRows: true } or { RenamesTable: true })
+            tightening = Tightening.None;
+        var possible = (after.Parts ?? []).Where(part => !RefusesMask(part, after, isHidden)).ToList();
+        var tight = after with { Parts = possible };
+        after = after with
+        {
+            Columns = [.. after.Columns.Select(column => column with
+            {
+                NotNull = column.NotNull && (tightening != Tightening.None || after.Key.Contains(column.Name)
+                    || (before?.Find(column.Id)?.NotNull == true && !column.IsRewritten)),
+            })],
+            Parts = possible.FindAll(part => before?.Parts?.Any(old => old.Id == part.Id) == true
+                || tightening >= (IsForeignKey(part) ? Tightening.All : Tightening.WithoutForeignKeys)),
+        };
+        var isLoose = seen.IsLoose || after.Parts!.Count < possible.Count
+            || !after.Columns.SequenceEqual(tight.Columns);
+        var gone = (before?.Partitions ?? []).ExceptBy((after.Partitions ?? []).Select(it => it.Id), it => it.Id);
+        var migration = new Migration(Product, before, after)
+        {
+            RemovedRows = gone.Any() ? $"partition {string.Join(", ", gone.Select(it => it.Name))}" : null,
+        };
+        var state = Remembered(after);
+        var isNeeded = before is null || migration.RewritesRows || !IsSame(before, state);
+        return new(seen with { State = state, IsLoose = isLoose }, isNeeded ? migration : null);
+    }
+
+    /// <summary>A state without what only one migration needs.</summary>
+    public static TableState Remembered(TableState table) => table with
+    {
+        Columns = [.. table.Columns.Select(it => it with { Fill = null, IsFilled = false, IsRewritten = false })],
+        Parts = [.. (table.Parts ?? []).Select(part => part with { Sql = "" })],
+        Partitions = [.. (table.Partitions ?? []).Select(part => part with { Sql = "", IsRequired = false })],
+    };
+
+    /// <summary>The table at a Relation message. The catalog may be ahead of that.</summary>
+    /// <param name="found">The catalog's table; null if it is dropped.</param>
+    /// <param name="sent">The message's columns with only their names and types.</param>
+    public static TrackedTable AtMessage(TrackedTable? known, TrackedTable? found, Relation relation,
+        IReadOnlyList<ColumnState> sent, IReadOnlyList<string> key)
+    {
+        var table = found?.HasColumns(relation.Columns.Select(it => (it.Name, it.TypeOid, it.TypMod))) == true
+            ? found : Inferred(known, found, relation, sent);
+
+        // A dropped partition may still get rows. If it keeps a new one from being created, that one's rows would be
+        // dropped with it later.
+        var now = table.State.Partitions ?? [];
+        var kept = (known?.State.Partitions ?? []).Where(old => now.All(it => it.Id != old.Id && it.Name != old.Name))
+            .ToList();
+        var state = table.State with
+        {
+            Schema = relation.Schema,
+            Name = relation.Name,
+            Key = key,
+            Partitions = [.. kept, .. now.Select(partition => partition with { IsRequired = kept.Count > 0 })],
+        };
+        var isAsFound = kept.Count == 0 && state.FullName == found?.State.FullName;
+        return table with { State = state, Fingerprint = isAsFound ? table.Fingerprint : null };
+    }
+
+    private static TrackedTable Inferred(
+        TrackedTable? known, TrackedTable? found, Relation relation, IReadOnlyList<ColumnState> sent)
+    {
+        var plain = relation.Columns.Zip(sent).Where(it => (found ?? known)?.IsGenerated(it.First.Name) != true)
+            .ToList();
+        var numbers = ColumnNumbers.Of(plain.ConvertAll(it => it.First), known, found);
+        var columns = plain.Zip(numbers, (it, number) =>
+        {
+            var likest = new[] { found, known }.FirstOrDefault(table =>
+                table?.Find(number)?.TypeOid == it.First.TypeOid);
+            var state = likest?.State.Find(number) ?? it.Second;
+            return (State: state with { Id = number, Name = it.Second.Name, Type = it.Second.Type },
+                Tracked: new TrackedColumn(number, it.First.TypeOid, it.First.TypMod, known?.Find(number)?.Stamp ?? 0));
+        });
+        var generated = (known?.State.Columns ?? [])
+            .Zip(known?.Columns ?? [], (state, it) => (State: state, Tracked: it))
+            .Where(it => it.State.Generated is not null && found?.Find(it.State.Id) is not null);
+        var all = columns.Concat(generated).OrderBy(it => it.State.Id).ToList();
+        var table = (found ?? known)?.State ?? new TableState(relation.Schema, relation.Name, [], []);
+        return new TrackedTable(relation.Id, table with { Columns = all.ConvertAll(it => it.State) },
+            all.ConvertAll(it => it.Tracked))
+        {
+            Files = found?.Files ?? known?.Files,
+            LastNumber = Math.Max(known?.LastNumber ?? 0, numbers.LastOrDefault()),
+            IsInferred = true,
+        };
+    }
+
+    /// <summary>
+    /// Says what the step does to a column's old rows. The catalog has an added column's value until the table is
+    /// rewritten. ALTER TYPE may compute any value, and shows as a changed column in a rewritten table.
+    /// </summary>
+    private static ColumnState WithOldRows(ColumnState column, TrackedTable? known, TrackedTable seen, bool isHidden)
+    {
+        var plain = column with { Fill = null, IsFilled = false, IsRewritten = false };
+        if (known is null || column.Generated is not null)
+            return plain;
+        var (old, now) = (known.Find(column.Id), seen.Find(column.Id)!);
+        var isUncertain = known.IsInferred || seen.IsInferred;
+        var hasNewFiles = known.Files != seen.Files;
+        if (old is not null)
+            return plain with
+            {
+                IsRewritten = (old.TypeOid, old.TypMod) != (now.TypeOid, now.TypMod) ? hasNewFiles || isUncertain
+                    : old.Stamp != now.Stamp && (hasNewFiles || known.IsInferred),
+            };
+
+        // The stream may still have values of the column that had the name before.
+        var takesName = known.State.Columns.Any(it => it.Name == column.Name);
+        var lacksValue = column is { IsFilled: true, Fill: null };
+        return hasNewFiles || isUncertain || takesName || lacksValue || (isHidden && column.IsFilled)
+            ? plain with { IsRewritten = true } : column;
+    }
+
+    /// <summary>A table that has no key for a while keeps its old one in the target.</summary>
+    private static IReadOnlyList<string> KeyOf(TableState? before, TableState after) =>
+        after.Key.Count > 0 || before is null || before.KeyIds.Any(id => after.Find(id) is null) ? after.Key
+            : [.. before.KeyIds.Select(id => after.Find(id)!.Name)];
+
+    private static bool IsForeignKey(PartState part) => part.Id.StartsWith('f');
+
+    private static bool RefusesMask(PartState part, TableState table, Predicate<string> isHidden) =>
+        !part.Sql.StartsWith("CREATE INDEX", StringComparison.Ordinal) && table.Columns.Any(
+            column => isHidden(column.Name) && part.Sql.Contains(column.Name, StringComparison.Ordinal));
+
+    private static bool IsSame(TableState one, TableState other) => one.FullName == other.FullName
+        && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
+        && (one.Parts ?? []).SequenceEqual(other.Parts ?? []) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
+        && (one.Partitions ?? []).SequenceEqual(other.Partitions ?? []);
+}

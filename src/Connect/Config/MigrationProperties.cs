@@ -1,0 +1,36 @@
+using Millrace.Protocol.Config;
+using static Millrace.Protocol.Config.ConfigRule;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>The properties of the sources that can publish migrations.</summary>
+internal static class MigrationProperties
+{
+    public static readonly SettingList All = new();
+
+    public static readonly BoolSetting Provide = new(All, "provide.migrations", false,
+        "Changes of tables' definitions as events in the tables' topics, for the relational sink's migrations.enabled");
+    public static readonly StringSetting Backfill = new(All, "migrations.backfill", "needed",
+        "When a migration has the table's rows read again. needed: if a database of the same product cannot derive "
+        + "them; always: whenever old rows change, for other targets", Among("needed", "always"));
+
+    public static void Check(ConnectorConfig config, ConfigReport report)
+    {
+        if (!config[Provide])
+        {
+            if (config.Given.ContainsKey(Backfill.Name))
+                report.Warn(Backfill, $"{Provide.Name} is false");
+            return;
+        }
+        if (!config[CaptureProperties.ProvideTransactionMetadata])
+            report.Add(Provide, "true", "needs provide.transaction.metadata=true, which event.profile=exact sets");
+        if (config.ChangesRecords())
+            report.Add(
+                Provide, "true", "needs the JSON converter with its default format of decimals, and no transforms");
+        foreach (var list in (string[])["column.include.list", "column.exclude.list"])
+        {
+            if (config.Given.GetValueOrDefault(list, "").Length > 0)
+                report.Add(Provide, "true", $"cannot be combined with {list}: mask the columns instead");
+        }
+    }
+}

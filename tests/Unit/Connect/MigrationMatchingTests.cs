@@ -1,0 +1,52 @@
+using Millrace.Connect.Migrations;
+using Millrace.Connect.Postgres.Migrations;
+using Millrace.Connect.Postgres.Tables;
+
+namespace Millrace.Unit.Connect;
+
+public sealed class MigrationMatchingTests
+{
+    /// <summary>Tables are lists of names, in which the place is the attnum and a dash is a dropped column.</summary>
+    [Theory]
+    [InlineData("id a b", "id x b", "id y b", "1 2 3")] // renamed twice
+    [InlineData("id a b", "id b a", "id c d", "1 2 3")] // swapped
+    [InlineData("id a b", "id b c", "id - b d", "1 3 4")] // dropped, and another added
+    [InlineData("id a b", "id a b c", "id - b - d", "1 2 3 4")] // dropped only later
+    [InlineData("id a b", "id b a", "id - b z", "1 3 4")] // added again under its name
+    [InlineData("id a b", "id b c", null, "1 3 4")]
+    [InlineData(null, "id b", "id - b c", "1 3")]
+    public void A_message_gets_the_numbers_that_its_columns_had(
+        string? earlier, string sent, string? later, string numbers) => Assert.Equal(numbers, string.Join(' ',
+        ColumnNumbers.Of([.. sent.Split(' ').Select(name => new RelationColumn(name, 23, -1, InIdentity: false))],
+            TableOf(earlier), TableOf(later))));
+
+    [Theory]
+    [InlineData("integer", "bigint", true)]
+    [InlineData("int(11)", "int", true)]
+    [InlineData("int unsigned", "bigint", true)]
+    [InlineData("int", "bigint unsigned", false)]
+    [InlineData("bigint", "integer", false)]
+    [InlineData("character varying(5)", "text", true)]
+    [InlineData("varchar(5)", "varchar(4)", false)]
+    [InlineData("text", "varchar(400)", false)]
+    [InlineData("numeric(8,2)", "numeric(9,2)", true)]
+    [InlineData("numeric(8,2)", "numeric(8,1)", false)]
+    [InlineData("enum('a')", "enum('a','b')", true)]
+    [InlineData("enum('a')", "enum('A','b')", false)]
+    [InlineData("integer[]", "bigint[]", false)]
+    [InlineData("date", "timestamp without time zone", false)]
+    public void Only_a_wider_type_keeps_values(string before, string after, bool keeps) =>
+        Assert.Equal(keeps, ColumnTypes.KeepsValues(before, after));
+
+    private static TrackedTable? TableOf(string? names)
+    {
+        if (names?.Split(' ') is not { } all)
+            return null;
+        var columns = all.Select((name, at) => new ColumnState(at + 1, name, "integer")).Where(it => it.Name != "-");
+        return new TrackedTable(1, new TableState("public", "t", [.. columns], []),
+            [.. columns.Select(column => new TrackedColumn(column.Id, 23, -1, 0))])
+        {
+            LastNumber = all.Length,
+        };
+    }
+}
