@@ -76,16 +76,23 @@ internal sealed class DemoRun : IDisposable
         _database = await ShopDatabases.CreateAsync(_options, _directory, _guard, _screen.Report, _cancelled);
         _screen.Report(_database.Description);
         await _sinks.StartAsync(_options, _database, _directory, _guard, _screen.Report, _cancelled);
-        _millrace = new PrivateMillrace(_database, _sinks.All, _options, _directory, _guard);
+        _millrace = new PrivateMillrace(_database, _sinks.All.OfType<ServerCopy>(), _options, _directory, _guard);
         await _millrace.StartAsync(_cancelled);
         _screen.Report($"Millrace serves Kafka clients on {_millrace.Bootstrap} and captures "
             + $"{Shop.Tables.Length} tables");
+        _screen.Report($"the console shows the flow at http://{_millrace.Nodes[0].Http}/ui/flow");
         foreach (var copy in _sinks.All)
-            _screen.Report($"the sink {copy.Name} writes {string.Join(", ", copy.Tables)} to {copy.Description}");
+        {
+            _screen.Report($"the {(copy is AnalyticsCopy ? "pipeline" : "sink")} {copy.Name} writes "
+                + $"{string.Join(", ", copy.Tables)} to {copy.Description}");
+        }
+
         _ = _sinks.FollowAsync(_millrace);
         _services = [.. ServiceNames.All.Select(Service)];
         foreach (var service in _services)
             service.Start();
+        if (_sinks.Analytics is { } analytics)
+            await _millrace.CreatePipelineAsync(analytics.Pipeline, _cancelled);
         await UntilAsync("the services have the initial rows", () => _services.All(service =>
             service.IsConsuming && service.Report.Applied >= Shop.FirstRowsOf(service.Tables)));
         await UntilAsync("the sinks have the initial rows",

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Millrace.Protocol.Io.Http;
@@ -16,7 +17,7 @@ internal sealed class PrivateMillrace : IDisposable
         HttpFactory.Unrestricted.Create(new() { UsesEnvironmentProxy = false, Timeout = RequestTimeout });
 
     public PrivateMillrace(
-        IShopDatabase database, IEnumerable<SinkCopy> sinks, DemoOptions options, string directory, Guard guard)
+        IShopDatabase database, IEnumerable<ServerCopy> sinks, DemoOptions options, string directory, Guard guard)
     {
         var (nodes, topics) = (options.Nodes, ShopDatabases.Topics(options.Source));
         var connector = Path.Combine(directory, "shop.properties");
@@ -66,6 +67,23 @@ internal sealed class PrivateMillrace : IDisposable
 
     public Task StartAsync(CancellationToken cancelled) =>
         Task.WhenAll(Nodes.Select(node => node.StartAsync(cancelled)));
+
+    public async Task CreatePipelineAsync(JsonObject request, CancellationToken cancelled)
+    {
+        using var body = new StringContent(request.ToJsonString(), Encoding.UTF8, "application/json");
+        try
+        {
+            using var response = await _http.PostAsync(new Uri($"http://{Nodes[0].Http}/pipelines"), body, cancelled);
+            if (!response.IsSuccessStatusCode)
+                throw new DemoException(
+                    $"Cannot create the pipeline: {await response.Content.ReadAsStringAsync(cancelled)}");
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException
+            && !cancelled.IsCancellationRequested)
+        {
+            throw new DemoException($"Cannot create the pipeline on {Nodes[0].Name}: {e.Message}");
+        }
+    }
 
     /// <summary>The cluster's node that runs the connector, as the REST API reports it.</summary>
     public async Task<MillraceNode> ConnectorNodeAsync(CancellationToken cancelled)

@@ -10,6 +10,25 @@ internal abstract class ServerCopy(string home, Guard guard) : SinkCopy
     /// <summary>The server's directory.</summary>
     protected string Home { get; } = Directory.CreateDirectory(home).FullName;
 
+    /// <summary>The sink's own properties.</summary>
+    protected abstract string Properties { get; }
+
+    /// <summary>The connector's file. Topics are routed to the bare names of their tables.</summary>
+    public string ConnectorFile(string topics, string transforms) => $"""
+        name={Name}
+        {Properties}
+        topics={string.Join(',', Tables.Select(table => topics + table))}
+        {transforms}
+        transforms.table.type=org.apache.kafka.connect.transforms.RegexRouter
+        transforms.table.regex=.*[.](.*)
+        transforms.table.replacement=$1
+        key.converter.schemas.enable=false
+        value.converter.schemas.enable=false
+        errors.retry.delay.max.ms=500
+        consumer.override.session.timeout.ms=6000
+
+        """;
+
     public async Task StartAsync(CancellationToken cancelled) => await _server.StartAsync(
         Target, await CommandAsync(cancelled), Path.Combine(Home, "..", $"{Name}.log"), ServesAsync, cancelled);
 

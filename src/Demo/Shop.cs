@@ -58,10 +58,9 @@ internal static class Shop
         _ => Orders * LinesPerOrder,
     });
 
-    public static async Task CreateAsync(
-        PrivatePostgres postgres, CancellationToken cancelled, string database = "postgres")
+    public static async Task CreateAsync(PrivatePostgres postgres, CancellationToken cancelled)
     {
-        await using var connection = await postgres.ConnectAsync(cancelled, database);
+        await using var connection = await postgres.ConnectAsync(cancelled);
         await using var command = new NpgsqlCommand(Schema, connection)
         {
             Parameters =

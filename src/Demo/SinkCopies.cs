@@ -14,6 +14,8 @@ internal sealed class SinkCopies : IDisposable
 
     public RedisCopy? Cache => _all.OfType<RedisCopy>().FirstOrDefault();
 
+    public AnalyticsCopy? Analytics => _all.OfType<AnalyticsCopy>().FirstOrDefault();
+
     public async Task StartAsync(DemoOptions options, IShopDatabase database, string directory, Guard guard,
         Action<string> report, CancellationToken cancelled)
     {

@@ -20,25 +20,6 @@ internal abstract class SinkCopy : IDisposable
     /// <summary>The sum of the sink's committed offsets.</summary>
     public long Position { get; set; }
 
-    /// <summary>The connector's file. Topics are routed to the bare names of their tables.</summary>
-    public string ConnectorFile(string topics, string transforms) => $"""
-        name={Name}
-        {Properties}
-        topics={string.Join(',', Tables.Select(table => topics + table))}
-        {transforms}
-        transforms.table.type=org.apache.kafka.connect.transforms.RegexRouter
-        transforms.table.regex=.*[.](.*)
-        transforms.table.replacement=$1
-        key.converter.schemas.enable=false
-        value.converter.schemas.enable=false
-        errors.retry.delay.max.ms=500
-        consumer.override.session.timeout.ms=6000
-
-        """;
-
-    /// <summary>The sink's own properties.</summary>
-    protected abstract string Properties { get; }
-
     /// <summary>Reads a table's copy without Millrace: the text of each row by its key, as its view makes them.
     /// </summary>
     public abstract Task<Dictionary<string, string>> ReadAsync(string table, CancellationToken cancelled);
