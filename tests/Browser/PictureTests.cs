@@ -17,7 +17,14 @@ public sealed partial class PictureTests(Chromium chromium)
     private const int Height = 800;
 
     /// <summary>All of the menu.</summary>
-    private const int MinHeight = 440;
+    private const int MinHeight = 500;
+
+    private const string Views = """
+        CREATE TABLE orders WITH (topic = 'shop.public.orders', format = 'debezium-json');
+        CREATE MATERIALIZED VIEW sales_by_status AS
+            SELECT status, count(*) AS orders, sum(total) AS total FROM orders GROUP BY status;
+        SELECT * FROM sales_by_status ORDER BY status;
+        """;
 
     private static readonly string? Folder = Environment.GetEnvironmentVariable("MILLRACE_PICTURES");
 
@@ -34,25 +41,25 @@ public sealed partial class PictureTests(Chromium chromium)
         var overview = await chromium.OpenAsync(console, Width); // rates are known from when somebody looks on
         var page = await overview.Context.NewPageAsync();
 
-        await FillInAsync(page, shop, "shop", "customers", "orders", "products");
+        await FillInAsync(page, shop, "customers", "orders", "products");
         await TakeAsync(page, "connector");
-        await page.ButtonAsync("Create connector");
-        await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "2,400", Exact = true })).ToBeVisibleAsync();
+        await CreatePipelineAsync(page, shop);
         shop.Consume("shop.public.orders", "billing", "billing-1");
         shop.Consume("shop.public.products", "search", "search-1");
-
-        await FillInAsync(page, shop, "warehouse", "stock_moves");
-        await page.ButtonAsync("Create connector");
-        await Expect(page.GetByText(HalfRead())).ToBeVisibleAsync(new() { Timeout = 60_000 });
-        await TakeAsync(page, "snapshot");
-        await Expect(page.GetByText("running")).ToBeVisibleAsync(new() { Timeout = 60_000 });
+        await page.GotoAsync($"{console}/sql");
+        await page.WriteSqlAsync(Views);
+        await page.ButtonAsync("Run");
+        await Expect(page.GetByLabel("Result")).ToBeVisibleAsync();
+        await page.Locator(".sql-editor").ScrollIntoViewIfNeededAsync();
+        await TakeAsync(page, "sql");
+        shop.Consume("sales_by_status", "dashboard", "dashboard-1");
 
         await page.GotoAsync($"{console}/groups/recommendations");
         await SlowDownAsync(page, slow, 3000, 5000, 2000);
         await TakeAsync(page, "group");
         slow.Thaw();
 
-        await page.GotoAsync($"{console}/connectors/shop");
+        await page.GotoAsync($"{console}/connectors/shop-source");
         await TakeAsync(page, "capture");
         await page.GotoAsync($"{console}/topics/shop.public.orders");
         await page.GetByText("status: new → paid").First.ClickAsync();
@@ -67,20 +74,37 @@ public sealed partial class PictureTests(Chromium chromium)
             await TakeAsync(page, name);
         }
 
-        await page.GotoAsync($"{console}/connectors/warehouse");
-        await page.ButtonAsync("Pause");
+        await page.GotoAsync($"{console}/flow");
+        await Expect(page.Locator(".node.group", new() { HasTextRegex = Busy() })).ToHaveCountAsync(4);
+        await Expect(page.Locator(".node.sink")).ToContainTextAsync(Busy());
+        await TakeAsync(page, "flow");
         await TakeAsync(overview, "overview");
         await overview.ButtonAsync("Dark");
         await TakeAsync(overview, "dark");
     }
 
+    private static async Task CreatePipelineAsync(IPage page, Shop shop)
+    {
+        await page.GotoAsync($"http://{shop.Server.Http}/ui/flow/new");
+        foreach (var (field, database) in new[] { ("Source URL", "shop"), ("Target URL", "analytics") })
+            await page.GetByLabel(field)
+                .FillAsync($"postgresql://postgres:pw@127.0.0.1:{shop.Postgres.Port}/{database}");
+        await page.ButtonAsync("Run checks");
+        await page.GetByText("In the target, after the initial copy").ClickAsync();
+        await TakeAsync(page, "new-pipeline");
+        await page.ButtonAsync("Create pipeline");
+        await Expect(page.GetByText(PartlyCopied())).ToBeVisibleAsync();
+        await TakeAsync(page, "pipeline");
+        await Expect(page.GetByText("following")).ToBeVisibleAsync();
+    }
+
     /// <summary>On the page of a new connector.</summary>
-    private static async Task FillInAsync(IPage page, Shop shop, string database, params string[] tables)
+    private static async Task FillInAsync(IPage page, Shop shop, params string[] tables)
     {
         await page.GotoAsync($"http://{shop.Server.Http}/ui/connectors/new");
         await page.GetByLabel("Database").AutoFocusAsync();
         await page.GetByLabel("Port").FillAsync($"{shop.Postgres.Port}");
-        await page.GetByLabel("Database").FillAsync(database);
+        await page.GetByLabel("Database").FillAsync("shop");
         await page.ButtonAsync("Connect");
         await page.GetByLabel("More properties").FillAsync("compression.type=lz4");
         foreach (var table in tables)
@@ -107,12 +131,19 @@ public sealed partial class PictureTests(Chromium chromium)
     private static async Task TakeAsync(IPage page, string name)
     {
         await page.SetViewportSizeAsync(Width, Height);
-        await Expect(page.Locator("main td, main .tile").First).ToBeVisibleAsync();
+        await Expect(page.Locator("main td, main .tile, main details").First).ToBeVisibleAsync();
         var last = await page.Locator("main > *").Last.BoundingBoxAsync();
         await page.SetViewportSizeAsync(Width, Math.Clamp((int)(last!.Y + last.Height) + 20, MinHeight, Height));
-        await page.ScreenshotAsync(new() { Path = Path.Combine(Folder!, $"console-{name}.png") });
+        await page.ScreenshotAsync(new()
+        {
+            Path = Path.Combine(Folder!, $"console-{name}.png"),
+            Animations = ScreenshotAnimations.Disabled,
+        });
     }
 
-    [GeneratedRegex(@"[4-9]\d % of about")]
-    private static partial Regex HalfRead();
+    [GeneratedRegex(@"copying [2-9]\d")]
+    private static partial Regex PartlyCopied();
+
+    [GeneratedRegex(@"[1-9][\d,.]* records/s")]
+    private static partial Regex Busy();
 }

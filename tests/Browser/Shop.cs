@@ -50,11 +50,11 @@ internal sealed class Shop : IAsyncDisposable
 
         """;
 
-    /// <summary>So many that somebody can watch how they are read.</summary>
+    /// <summary>So many that somebody can watch how they are copied.</summary>
     private const string Moves = """
-        CREATE TABLE stock_moves (id bigint PRIMARY KEY, product int, shelf text, pieces int, moved_at timestamptz);
-        INSERT INTO stock_moves SELECT i, 1 + i % 320, 'A' || i % 48, i % 9 - 4, now() - (3e6 - i) * interval '1 second'
-            FROM generate_series(1, 3000000) i;
+        CREATE TABLE stock (id bigint PRIMARY KEY, product int, shelf text, pieces int, moved_at timestamptz);
+        INSERT INTO stock SELECT i, 1 + i % 320, 'A' || i % 48, i % 9 - 4, now() - (4e5 - i) * interval '1 second'
+            FROM generate_series(1, 400000) i;
         ANALYZE;
         """;
 
@@ -81,16 +81,13 @@ internal sealed class Shop : IAsyncDisposable
     public static async Task<Shop> OpenAsync()
     {
         var postgres = await PrivatePostgres.StartAsync();
-        foreach (var (database, tables) in new[] { ("shop", Tables), ("warehouse", Moves) })
-        {
-            await postgres.SqlAsync("postgres", $"CREATE DATABASE {database}");
-            await postgres.SqlAsync(database, tables);
-        }
-
+        await postgres.CreateDatabaseAsync("shop");
+        await postgres.CreateDatabaseAsync("analytics");
+        await postgres.SqlAsync("shop", Tables + Moves);
         var server = await MillraceServer.Start();
         foreach (var topic in new[]
         {
-            $"{Views} -p 6 -c retention.ms=604800000 -c compression.type=zstd", "payments -p 3", "emails -p 3",
+            $"{Views} -p 6 -c retention.ms=604800000 -c compression.type=zstd",
             "carts -p 6 -c cleanup.policy=compact",
         })
             await ChildProcess.Run("", MillraceServer.Program,
