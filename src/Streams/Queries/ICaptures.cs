@@ -6,7 +6,7 @@ namespace Millrace.Streams.Queries;
 /// <exception cref="Values.SqlException">Any call, if the connector or its database cannot be reached.</exception>
 public interface ICaptures
 {
-    /// <summary>Returns the captured tables as they are now.</summary>
+    /// <summary>Returns the chosen tables as they are now, and has the connector capture those that are new.</summary>
     Task<IReadOnlyList<CapturedTable>> TablesAsync(string connector, CancellationToken cancellation);
 
     /// <summary>Has the connector send every row of some tables again.</summary>
@@ -24,7 +24,11 @@ public interface ICaptures
 /// <param name="Name">The name without the schema, as unquoted SQL finds it.</param>
 /// <param name="Row">The schema of its rows in change events.</param>
 /// <param name="Key">The fields of its key; empty if it has none.</param>
-public sealed record CapturedTable(string FullName, string Name, string Topic, Schema Row, IReadOnlyList<string> Key);
+public sealed record CapturedTable(string FullName, string Name, string Topic, Schema Row, IReadOnlyList<string> Key)
+{
+    /// <summary>Why the connector cannot capture it; null if it does.</summary>
+    public string? Obstacle { get; init; }
+}
 
 /// <summary>What CREATE SOURCE asks for. A class, because a record would print the password.</summary>
 public sealed class CaptureOrder(string name, string url)

@@ -64,12 +64,13 @@ internal static class InferredColumns
            select new StoredColumn(field.Name, $"{type}", isKey),
     ];
 
-    /// <summary>The schema of the row in the first or last change event of a JSON topic; null if there is none.
+    /// <summary>The schema of the row in the first or last change event of a JSON topic; null if it has no columns.
     /// </summary>
     public static async Task<Schema?> RowOfEventAsync(
         string topic, bool isNewest, RequestRouter router, CancellationToken cancellation) =>
         (await OfRecordAsync(topic, isNewest, router, cancellation)).Value is { } value
-            && value.IndexOf("after") is >= 0 and var after ? value.Fields![after].Schema : null;
+            && value.IndexOf("after") is >= 0 and var after && value.Fields![after].Schema is { Fields: not null } row
+            ? row : null;
 
     /// <summary>A key keeps its padding, so its type must be the one that ignores that in comparisons.</summary>
     private static SqlType KeyTypeOf(SqlField column, Schema row)

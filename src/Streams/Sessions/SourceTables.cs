@@ -78,6 +78,9 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
             {
                 Hint = "Give it one, or leave it out with FOR ALL TABLES EXCEPT (...) or FOR TABLES (...).",
             };
+        if (table.Obstacle is { } obstacle)
+            throw new SqlException(
+                SqlState.NotInPrerequisiteState, $"table {table.FullName} cannot be captured: {obstacle}");
         var name = NameOf(table);
         if (Catalog.Entries.ContainsKey(name))
             throw new SqlException(

@@ -32,9 +32,10 @@ internal sealed class SourceWaits(SessionContext session)
                 continue;
             }
 
-            // A connector's commit is acknowledged before its markers are written.
-            foreach (var table in tables)
-                await session.Engine.Server.AwaitMarkersAsync(table.Topic!, cancellation);
+            // A connector's commit is acknowledged before its markers are written, also in a table that is new here.
+            var captured = session.Engine.Host.ConnectorOf(tables.Key!)?.TableTopics ?? [];
+            foreach (var topic in tables.Select(table => table.Topic!).Union(captured))
+                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
         }
     }
 

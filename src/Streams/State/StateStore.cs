@@ -139,6 +139,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
     {
         var before = _grant.Bytes;
         var budget = _grant.Adjust(MemoryBytes);
+        var isReturningMemory = budget < before && MemoryBytes > budget;
         while (MemoryBytes > budget)
         {
             var page = _resident.First!.Value;
@@ -152,7 +153,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
             Write(page);
             Release(page);
         }
-        if (budget < before)
+        if (isReturningMemory)
             _free.Clear();
     }
 

@@ -20,14 +20,13 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
         {
             var config = await connectors.ConfigAsync(connector, cancellation);
             var isPostgres = config.Given.ContainsKey("slot.name");
-            return TablesOf(await new CaptureProbe(connectors, config).TablesAsync(cancellation), isPostgres);
+            var tables = TablesOf(await new CaptureProbe(connectors, config).TablesAsync(cancellation), isPostgres);
+            return isPostgres ? await PublishedAsync(connector, tables) : tables;
         });
 
     public async Task ResyncAsync(string connector, IReadOnlyList<string> tables)
     {
-        var data = new Dictionary<string, IEnumerable<string>> { ["data-collections"] = tables.Select(Regex.Escape) };
-        var signal = JsonSerializer.Serialize(new { type = "execute-snapshot", data });
-        if (await connectors.SendAsync(connector, signal) is { } refusal)
+        if (await SignalAsync(connector, "execute-snapshot", tables.Select(Regex.Escape)) is { } refusal)
             throw ErrorOf(refusal);
     }
 
@@ -82,5 +81,31 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
                 _ => new SqlException(SqlState.ConnectionFailure, e.Message, cause: e),
             };
         }
+    }
+
+    /// <summary>
+    /// PostgreSQL's connector looks for new tables only every few seconds, and may be unable to publish one. Until it
+    /// has, the table would seem to be empty.
+    /// </summary>
+    private async Task<IReadOnlyList<CapturedTable>> PublishedAsync(
+        string connector, IReadOnlyList<CapturedTable> tables)
+    {
+        var known = connectors.States.Where(it => it.Name == connector).SelectMany(it => it.Topics)
+            .Where(it => it.Table is not null).Select(it => it.Topic).ToHashSet();
+        var all = new List<CapturedTable>();
+        foreach (var table in tables)
+        {
+            // A connector that lists no table is starting, and then takes those that exist.
+            var isNew = known.Count > 0 && !known.Contains(table.Topic) && table.Key.Count > 0;
+            var refusal = isNew ? await SignalAsync(connector, "add-table", [table.FullName]) : null;
+            all.Add(table with { Obstacle = refusal?.Message });
+        }
+        return all;
+    }
+
+    private Task<ConnectorRefusal?> SignalAsync(string connector, string type, IEnumerable<string> tables)
+    {
+        var data = new Dictionary<string, IEnumerable<string>> { ["data-collections"] = tables };
+        return connectors.SendAsync(connector, JsonSerializer.Serialize(new { type, data }));
     }
 }

@@ -51,14 +51,9 @@ public sealed partial class PageTests
     [Fact]
     public Task StartQuickStart() => FollowWithPostgres("start/quick-start");
 
-    /// <summary>Each query fails, and so is repeated, until the view has the row.</summary>
     [Fact]
-    public Task StartLiveView() => FollowWithPostgres("start/live-view", replacements: new()
-    {
-        ["9432"] = $"{FreePort.Next()}",
-        ["FROM spent\""] = "FROM spent\" | grep 6.50",
-        ["= 'ann'\""] = "= 'ann'\" | grep 7.50",
-    });
+    public Task StartLiveView() =>
+        FollowWithPostgres("start/live-view", replacements: new() { ["9432"] = $"{FreePort.Next()}" });
 
     /// <summary>ReplicateTests runs these commands in every run.</summary>
     [Fact(Explicit = true)]

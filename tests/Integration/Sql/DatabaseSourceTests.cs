@@ -4,7 +4,9 @@ using System.Text.Json;
 using Millrace.Integration.Connect;
 using Millrace.Integration.MySql.Connector;
 using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
+using MongoDB.Bson;
 using static System.StringComparison;
 
 namespace Millrace.Integration.Sql;
@@ -135,6 +137,26 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         await _sql.RunAsync("DROP SOURCE shop CASCADE");
     }
 
+    [Fact(Explicit = true)]
+    public async Task MongoDb()
+    {
+        await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
+        var orders = mongo.Database.Client.GetDatabase("shop").GetCollection<BsonDocument>("orders");
+        await InsertAsync("{_id: 1, total: 1.5}", "{_id: 2}");
+        await _sql.RunAsync($"CREATE SOURCE shop FROM 'mongodb://127.0.0.1:{mongo.Port}/shop' FOR ALL TABLES");
+        await _sql.RunAsync("ALTER TABLE orders ADD total numeric, ALTER _id TYPE int");
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW v AS SELECT max(_id), count(*), sum(total) FROM orders");
+        Assert.Equal(["2|2|1.5"], await _sql.RunAsync("TABLE v"));
+        await InsertAsync("{_id: 10, total: 2}");
+        await _sql.RunAsync("FLUSH");
+        Assert.Equal(["10|3|3.5"], await _sql.RunAsync("TABLE v"));
+        Assert.Equal("", _sql.Notices);
+        await _sql.RunAsync("DROP SOURCE shop CASCADE");
+
+        Task InsertAsync(params string[] documents) => orders.InsertManyAsync(
+            documents.Select(BsonDocument.Parse), cancellationToken: TestContext.Current.CancellationToken);
+    }
+
     private async Task BadInputChangesNothingAsync()
     {
         await _postgres.RunAsync("CREATE TABLE log (line text)");
@@ -167,20 +189,18 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         await CompareAsync("SELECT id, score FROM customers", "TABLE scores");
         await ChangeAsync("""
             ALTER TABLE orders DROP doc, ADD note text DEFAULT 'none', ALTER day TYPE timestamp;
-            UPDATE customers SET name = 'ann' WHERE id = 1
+            UPDATE customers SET name = 'ann' WHERE id = 1;
+            CREATE TABLE gifts (id int PRIMARY KEY); INSERT INTO gifts VALUES (1), (2)
             """);
+        await CompareAsync("TABLE gifts");
         await CompareAsync("TABLE orders");
         await CompareAsync(Spent, "TABLE spent");
         await CompareAsync("SELECT id, country, name FROM customers", "TABLE people");
 
-        // No statement asks for these, so only their events show them.
-        await _postgres.RunAsync("""
-            ALTER TABLE old.orders ADD n int; INSERT INTO old.orders VALUES (2, 1, 5);
-            CREATE TABLE visits (id int PRIMARY KEY); INSERT INTO visits VALUES (1)
-            """);
-        await Poll.Until(async () => (await _sql.RunAsync("DESCRIBE old_orders")).Contains("n|integer|")
-            && (await _sql.RunAsync("SHOW TABLES")).Exists(it => it.StartsWith("visits|", Ordinal)),
-            () => _server.Errors);
+        // No statement asks for this column, so only its event shows it.
+        await _postgres.RunAsync("ALTER TABLE old.orders ADD n int; INSERT INTO old.orders VALUES (2, 1, 5)");
+        await Poll.Until(
+            async () => (await _sql.RunAsync("DESCRIBE old_orders")).Contains("n|integer|"), () => _server.Errors);
     }
 
     private async Task APausedConnectorIsReportedAsync()

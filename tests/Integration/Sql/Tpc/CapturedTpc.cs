@@ -21,10 +21,7 @@ internal sealed class CapturedTpc(PrivatePostgres postgres, TpcDatabase database
     /// <summary>Returns when the initial snapshot is in the topics.</summary>
     public async Task StartAsync()
     {
-        _server = await MillraceServer.Start("--sql", $"127.0.0.1:{_port}");
-        _connection = new NpgsqlConnection(
-            $"Host=127.0.0.1;Port={_port};Database=millrace;Username=tpc;Timeout=120;GSS Encryption Mode=Disable");
-        await _connection.OpenAsync(TestContext.Current.CancellationToken);
+        await ConnectAsync();
         var properties = ConnectorUnderTest.Properties(postgres, database.Name, database.Name);
         properties.Remove("name");
         properties["provide.transaction.metadata"] = "true";
@@ -40,6 +37,16 @@ internal sealed class CapturedTpc(PrivatePostgres postgres, TpcDatabase database
         }
 
         static string Option(KeyValuePair<string, string> property) => $"'{property.Key}' = '{property.Value}'";
+    }
+
+    /// <summary>Like <see cref="StartAsync"/>, as a user would. Each record then has its schema, and is far larger.
+    /// </summary>
+    public async Task StartFromUrlAsync()
+    {
+        await ConnectAsync();
+        await RunAsync($"CREATE SOURCE tpc FROM 'postgresql://postgres@127.0.0.1:{postgres.Port}/{database.Name}' "
+            + $"FOR TABLES ({string.Join(", ", database.Tables.Select(table => table.Name))})");
+        await RunAsync("FLUSH");
     }
 
     public Task<List<string>> RunAsync(string sql) => QueryRows.ReadAsync(Connection, sql);
@@ -60,5 +67,13 @@ internal sealed class CapturedTpc(PrivatePostgres postgres, TpcDatabase database
             await _connection.DisposeAsync();
         if (_server is not null)
             await _server.DisposeAsync();
+    }
+
+    private async Task ConnectAsync()
+    {
+        _server = await MillraceServer.Start("--sql", $"127.0.0.1:{_port}");
+        _connection = new NpgsqlConnection(
+            $"Host=127.0.0.1;Port={_port};Database=millrace;Username=tpc;Timeout=120;GSS Encryption Mode=Disable");
+        await _connection.OpenAsync(TestContext.Current.CancellationToken);
     }
 }
