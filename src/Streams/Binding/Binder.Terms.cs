@@ -107,7 +107,11 @@ public sealed partial class Binder
     {
         var value = BindTerm(term.Args[0], scope);
         if (term.Text == "cast")
-            return _context.Cast?.Invoke(value, type) ?? value.Cast(Coercions.WithDimensionsOf(value, type));
+        {
+            var keepsDimensions = !_context.HasReleasedFunctions || value.Type.Kind != TypeKind.Array;
+            return _context.Cast?.Invoke(value, type)
+                ?? value.Cast(keepsDimensions ? Coercions.WithDimensionsOf(value, type) : type);
+        }
         value = value.Typed();
         var cast = Expr.Column(0, value.Type, "").Cast(type).Compile();
         return Expr.Call(term.Text, type, [value], Functions.Strict(it =>

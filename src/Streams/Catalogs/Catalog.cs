@@ -54,6 +54,7 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 
     /// <summary>The views and sinks that use an object, directly or through views that they expand.</summary>
     public IEnumerable<CatalogEntry> DependentsOf(string name) => entries.Values.Where(entry => entry.Input == name
+        || (entries.GetValueOrDefault(name)?.Kind == ObjectKind.Type && NamesType(entry, name))
         || new[] { entry, entry.Previous }.Any(it => it is not null && RelationOf(it).Uses.Contains(name)));
 
     /// <summary>The views and continuous INSERTs that write the topics which a continuous query reads.</summary>
@@ -73,9 +74,22 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     internal TopicSource? ConnectorOf(Relation relation) => SourceOf(relation.Topic!) is { } source
         && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!)) ? source : null;
 
+    private static bool NamesType(CatalogEntry entry, string type)
+    {
+        var hasTypes = entry.Kind is <= ObjectKind.MaterializedView or ObjectKind.Query;
+        var added = (entry.Alterations ?? []).Select(it => it.Type ?? "");
+        return (hasTypes && Parser.NamedTypesIn(entry.Sql).Contains(type))
+            || added.Any(it => it.Contains(SqlType.Quote(type), StringComparison.Ordinal))
+            || (entry.Previous is { } previous && NamesType(previous, type));
+    }
+
     private BindContext ContextAt(int depth, int generation) => new(
         name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1, generation) : null,
-        () => entries.Keys);
+        () => entries.Keys)
+    {
+        FindType = name => entries.GetValueOrDefault(name) is { Kind: ObjectKind.Type } entry
+            ? ((CreateType)Parser.Parse(entry.Sql)[0]).Type : null,
+    };
 
     private Relation RelationOf(CatalogEntry entry, int depth, int generation)
     {

@@ -81,8 +81,13 @@ public sealed record CatalogEntry(
 
     public static string NewId() => Guid.NewGuid().ToString("N")[^16..];
 
-    internal BindContext WithRules(BindContext context) =>
-        context with { OrdersJoins = OrdersJoins, HasReleasedFunctions = Rules < JoinOrderRules };
+    internal BindContext WithRules(BindContext context) => context with
+    {
+        OrdersJoins = OrdersJoins,
+
+        // A view that is not materialized has no state, and is computed by the rules of the query that reads it.
+        HasReleasedFunctions = Rules < JoinOrderRules && Kind != ObjectKind.View,
+    };
 }
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);

@@ -63,10 +63,13 @@ public static class Coercions
                 all => Datum.Of(Array.ConvertAll(all.Items, label => label.IsNull ? label : position(label)))));
     }
 
-    /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
+    /// <summary>In PostgreSQL, text[] takes a literal or an array of any number of dimensions.</summary>
     internal static SqlType WithDimensionsOf(Expr value, SqlType type)
     {
         const int MaxDimensions = 6;
+        if (type is { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array } && value.Type.Kind == TypeKind.Array
+            && value.Type.Element is { Kind: TypeKind.Array } inner)
+            return SqlType.ArrayOf(WithDimensionsOf(Expr.Column(0, inner, ""), type));
         if (value is not { Kind: ExprKind.Literal, Type.Kind: TypeKind.Unknown, Value.IsNull: false }
             || type is not { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array })
             return type;

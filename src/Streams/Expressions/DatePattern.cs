@@ -128,8 +128,9 @@ internal sealed class DatePattern
             else if (NumberOf(part.Field, at) is { } number)
             {
                 var isPadded = part.IsPadded || part.Field is "MS" or "US" or "TZM" or ['F', ..];
+                var width = !isPadded ? 1 : number < 0 && part.Field == "DD" ? part.Digits - 1 : part.Digits;
                 var digits = number.ToString(
-                    part.Field == "Y,YYY" ? "0,000" : $"D{(isPadded ? part.Digits : 1)}", CultureInfo.InvariantCulture);
+                    part.Field == "Y,YYY" ? "0,000" : $"D{width}", CultureInfo.InvariantCulture);
                 result.Append(digits).Append(NumberPattern.Ordinal(digits, part.Suffix));
             }
             else

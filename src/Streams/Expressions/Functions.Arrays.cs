@@ -25,6 +25,10 @@ public static partial class Functions
         ("array_fill", [var value, var sizes]) => Fill(value.Typed(), sizes),
         ("array_append", [var array, var item]) => Concatenation(array, Call("array", ElementOf(array, item))),
         ("array_prepend", [var item, var array]) => Concatenation(Call("array", ElementOf(array, item)), array),
+        ("array_position" or "array_positions", [{ Type.Kind: TypeKind.Unknown } array, var item, ..]) =>
+            Call(name, [array.Cast(SqlType.ArrayOf(item.Typed().Type)), .. args[1..]]),
+        ("width_bucket", [var value, { Type.Kind: TypeKind.Unknown } bounds]) =>
+            Call(name, value, bounds.Cast(SqlType.ArrayOf(value.Typed().Type))),
         _ when !args.Any(IsArray) => null,
         ("array_cat" or "||", [var a, var b]) => Concatenation(AsDeepAs(a, b), AsDeepAs(b, a)),
         ("@>" or "<@" or "&&", [_, _]) => Expr.Call(name, SqlType.Boolean,

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Security.Cryptography;
@@ -66,6 +67,10 @@ public static partial class Functions
             : Utf8.IsValid(a.Bytes) ? a : throw Invalid("the bytes are not UTF8")),
         Of("convert_to", text, text, bytes, (a, encoding) => IsUtf8(encoding) ? a : a.Text.All(c => c <= 0xFF)
             ? Datum.Of(Encoding.Latin1.GetBytes(a.Text).AsSpan()) : throw Invalid("a character is not in LATIN1")),
+        Of("int4send", SqlType.Integer, bytes, a => BigEndian(a.Long, 4)),
+        Of("int8send", SqlType.BigInt, bytes, a => BigEndian(a.Long, 8)),
+        Of("float4send", SqlType.Real, bytes, a => BigEndian(BitConverter.SingleToInt32Bits((float)a.Double), 4)),
+        Of("float8send", SqlType.Double, bytes, a => BigEndian(BitConverter.DoubleToInt64Bits(a.Double), 8)),
         Of("encode", bytes, text, text, (a, format) => Datum.Of(format.Text.ToUpperInvariant() switch
         {
             "HEX" => Convert.ToHexStringLower(a.Bytes),
@@ -81,6 +86,13 @@ public static partial class Functions
             _ => throw UnknownEncoding(),
         } is { IsNull: false } decoded ? decoded : throw Invalid($"the text is not in the encoding {format.Text}")),
     ];
+
+    private static Datum BigEndian(long value, int length)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, value);
+        return Datum.Of(bytes[^length..]);
+    }
 
     private static SqlException UnknownEncoding() => Invalid("the encoding must be hex, base64 or escape");
 

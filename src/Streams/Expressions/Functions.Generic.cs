@@ -36,7 +36,7 @@ public static partial class Functions
             compiler: all => row => Datum.Of(Array.ConvertAll(all, item => item(row)))),
         ("row", > 0) => Row(Array.ConvertAll(args, arg => arg.Typed())),
         ("[]", 2) => Subscript(args[0], args[1]),
-        ("num_nulls" or "num_nonnulls", > 0) => Expr.Call(name, SqlType.Integer, [.. args.Select(Coercions.Typed)],
+        ("num_nulls" or "num_nonnulls", _) => Expr.Call(name, SqlType.Integer, [.. args.Select(Coercions.Typed)],
             all => Lax(all, a => Datum.Of(a.Count(value => value.IsNull == (name == "num_nulls"))))),
         ("to_char", 2) when args[0].Type.IsFloat => Call(name, args[0].Cast(SqlType.Numeric), args[1]),
         ("pg_typeof", 1) => Expr.Literal(Datum.Of(TypeName(args[0].Type)), SqlType.Text),
@@ -46,8 +46,8 @@ public static partial class Functions
         ("||", 2) when args.Any(arg => arg.Type.Kind is TypeKind.Text or TypeKind.Unknown)
             && args.All(arg => arg.Type.Kind is not (TypeKind.Bytea or TypeKind.Json or TypeKind.Array)) =>
             Expr.Call(name, SqlType.Text, AsText(args), all => Strict(all, a => Join(Datum.Of(""u8), a))),
-        ("concat", > 0) => Call("concat_ws", [Expr.Literal(Datum.Of(""u8), SqlType.Text), .. args]),
-        ("concat_ws", > 1) => Expr.Call(name, SqlType.Text, Array.ConvertAll(args, AsOutput), all => row =>
+        ("concat", _) => Call("concat_ws", [Expr.Literal(Datum.Of(""u8), SqlType.Text), .. args]),
+        ("concat_ws", > 0) => Expr.Call(name, SqlType.Text, Array.ConvertAll(args, AsOutput), all => row =>
             Array.ConvertAll(all, arg => arg(row)) is [{ IsNull: false }, ..] a ? Join(a[0], a.AsSpan(1)) : default),
         _ => null,
     };
@@ -243,6 +243,8 @@ public static partial class Functions
         TypeKind.Map => Expr.Call("[]", container.Type.Element!, [container, index.Expect(SqlType.Text, "a key")],
             all => Strict(all, a => a[0].Items.Chunk(2).FirstOrDefault(
                 entry => Datum.Compare(entry[0], a[1]) == 0)?[1] ?? default)),
+        TypeKind.Json when index is { Kind: ExprKind.Literal, Value.Kind: DatumKind.Bytes }
+            && int.TryParse(index.Value.Bytes, out _) => Call("#>", container, Call("array", index)),
         TypeKind.Json => Call("->", container, index),
         _ => throw new SqlException(SqlState.DatatypeMismatch, $"cannot subscript type {container.Type}"),
     };

@@ -77,7 +77,7 @@ public static partial class Functions
             Of("+", type, type, type, (a, b) => Fit(a.Double + b.Double, a, b)),
             Of("-", type, type, type, (a, b) => Fit(a.Double - b.Double, a, b)),
             Of("*", type, type, type, (a, b) => Fit(a.Double * b.Double, a, b)),
-            Of("/", type, type, type, (a, b) => Fit(a.Double / NonZero(b.Double), a, b)),
+            Of("/", type, type, type, (a, b) => double.IsNaN(a.Double) ? a : Fit(a.Double / NonZero(b.Double), a, b)),
             Of("-", type, type, a => Datum.Of(-a.Double)),
             Of("abs @", type, type, a => Datum.Of(Math.Abs(a.Double))),
         ];
@@ -125,12 +125,14 @@ public static partial class Functions
         {
             ("round", Math.Round), ("trunc", Math.Truncate), ("floor", Math.Floor), ("ceil ceiling", Math.Ceiling),
             ("sqrt |/", Math.Sqrt), ("cbrt ||/", Math.Cbrt), ("exp", Math.Exp), ("ln", Math.Log),
-            ("log10 log", Math.Log10), ("tanh", Math.Tanh), ("asinh", Math.Asinh), ("acosh", Math.Acosh),
+            ("log10 log", Math.Log10), ("tanh", Math.Tanh), ("asinh", Math.Asinh),
             ("sin", Math.Sin), ("cos", Math.Cos), ("tan", Math.Tan), ("asin", Math.Asin), ("acos", Math.Acos),
             ("atan", Math.Atan), ("radians", double.DegreesToRadians), ("degrees", double.RadiansToDegrees),
             ("sign", x => x > 0 ? 1 : x < 0 ? -1 : 0),
         }.Select(it => Of(it.Name, type, type, a => Finite(it.Function(a.Double), a, a))),
-        Of("power pow ^", type, type, type, (a, b) => Finite(Math.Pow(a.Double, b.Double), a, b)),
+        Of("power pow ^", type, type, type, (a, b) =>
+            (a.Double == 0 && b.Double < 0) || (a.Double < 0 && Math.Floor(b.Double) < b.Double)
+                ? throw NumericMath.UndefinedPower() : Finite(Math.Pow(a.Double, b.Double), a, b)),
         Of("atan2", type, type, type, (a, b) => Datum.Of(Math.Atan2(a.Double, b.Double))),
         Of("pi", [], type, _ => Datum.Of(Math.PI)),
 
@@ -138,6 +140,7 @@ public static partial class Functions
         Of("cot", type, type, a => Datum.Of(1 / Math.Tan(a.Double))),
         Of("sinh", type, type, a => Datum.Of(Math.Sinh(a.Double))),
         Of("cosh", type, type, a => Datum.Of(Math.Cosh(a.Double))),
+        Of("acosh", type, type, a => a.Double < 1 ? throw OutOfDomain() : Datum.Of(Math.Acosh(a.Double))),
         Of("atanh", type, type, a => Math.Abs(a.Double) > 1 ? throw OutOfDomain() : Datum.Of(Math.Atanh(a.Double))),
         Of("width_bucket", [type, type, type, SqlType.Integer], SqlType.Integer,
             a => double.IsNaN(a[0].Double) || !double.IsFinite(a[2].Double - a[1].Double) ? throw OutOfDomain()

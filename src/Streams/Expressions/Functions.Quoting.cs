@@ -8,6 +8,8 @@ namespace Millrace.Streams.Expressions;
 /// <summary>format, and the functions that quote text for SQL.</summary>
 public static partial class Functions
 {
+    private const string NamePattern = """(?>\s*(?<name>"([^"]|"")+"|[A-Za-z_\x80-\uFFFF][\w$\x80-\uFFFF]*)\s*)""";
+
     /// <summary>The keywords of PostgreSQL that are not allowed as every kind of name.</summary>
     private static HashSet<string> Keywords => field ??= [.. """
         all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean both case
@@ -35,6 +37,17 @@ public static partial class Functions
             Expr.Call(name, SqlType.Text, AsText(args), all => row => Datum.Of(QuotedValue(all[0](row)))),
         _ => null,
     };
+
+    /// <summary>Splits a qualified name. Unless it is strict, anything may follow the last name.</summary>
+    private static Datum ParseName(Datum text, bool isStrict)
+    {
+        var match = QualifiedName().Match(text.Text);
+        if (!match.Success || (isStrict && match.Length < text.Text.Length))
+            throw Invalid($"string is not a valid identifier: \"{text.Text}\"");
+        return Datum.Of([.. match.Groups["name"].Captures.Select(name => Datum.Of(name.Value[0] == '"'
+            ? name.Value[1..^1].Replace("\"\"", "\"")
+            : string.Concat(name.Value.Select(c => char.IsAscii(c) ? char.ToLowerInvariant(c) : c))))]);
+    }
 
     private static string QuotedName(string name) => name is [(>= 'a' and <= 'z') or '_', ..]
         && name.All(c => c is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '_') && !Keywords.Contains(name)
@@ -79,6 +92,9 @@ public static partial class Functions
         static int Number(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number
             : throw Invalid($"a width or a position in format is no integer: {text}");
     }
+
+    [GeneratedRegex(@"\A(" + NamePattern + @"\.)*" + NamePattern + @"(?!\.)")]
+    private static partial Regex QualifiedName();
 
     [GeneratedRegex(@"%%|%(((?<at>[0-9]+)\$)?(?<left>-)*((?<width>[0-9]+)|(?<star>\*)((?<widthAt>[0-9]+)\$)?)?"
         + "(?<type>[sIL]))?")]

@@ -47,6 +47,8 @@ public static partial class Functions
             Of("bit_length", text, number, a => Datum.Of(8L * a.Bytes.Length)),
             Of("overlay", [text, text, number], text, a => Overlay(a, Characters(a[1].Bytes), Substring)),
             Of("overlay", [text, text, number, number], text, a => Overlay(a, a[3].Long, Substring)),
+            Of("parse_ident", text, SqlType.ArrayOf(text), a => ParseName(a, isStrict: true)),
+            Of("parse_ident", text, flag, SqlType.ArrayOf(text), (a, strict) => ParseName(a, strict.IsTrue)),
             Of("translate", [text, text, text], text, Translate),
             Of("to_hex", number, text, a => Datum.Of($"{(uint)a.Long:x}")),
             Of("to_hex", SqlType.BigInt, text, a => Datum.Of($"{a.Long:x}")),

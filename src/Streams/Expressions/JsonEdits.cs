@@ -39,7 +39,8 @@ internal static class JsonEdits
     /// <summary>If an earlier step of the path does not exist, nothing changes.</summary>
     public static Datum AtPath(Datum json, Datum[] path, Edit edit, Datum value) =>
         Jsonb.IsScalar(json) ? throw Invalid("cannot change a path in a scalar")
-        : path.Length == 0 ? json : Edited(json, path, edit, value);
+        : path.Length == 0 || (json.Bytes.Length == 2 && edit is Edit.Replace or Edit.Delete) ? json
+        : Edited(json, path, edit, value);
 
     public static Datum StripNulls(Datum json) => Jsonb.IsScalar(json) ? json
         : Jsonb.IsArray(json) ? Jsonb.ArrayOf(Jsonb.Elements(json).Select(StripNulls))

@@ -41,6 +41,10 @@ internal sealed partial class NumberPattern
                 _parts.Add((field switch { "D" => ".", "G" => ",", _ => field }, groups["field"].Value));
             _parts.AddRange(groups["literal"].Captures.Select(literal => ("", literal.Value)));
         }
+
+        // A point that no digit follows is not shown.
+        if (Places(_parts).EndsWith('.'))
+            _parts.RemoveAt(_parts.FindLastIndex(it => it.Field == "."));
         _places = Places(_parts);
         _wholeDigits = _places.Split('.')[0].Length;
         _fractionDigits = Math.Max(0, _places.Length - _wholeDigits - 1);
@@ -164,7 +168,6 @@ internal sealed partial class NumberPattern
     {
         if (digits.Split('.')[0].Length > _wholeDigits)
             return string.Concat(_places.Select(place => place == '.' ? '.' : '#'));
-        digits += _places.EndsWith('.') ? "." : "";
         var shown = digits.PadLeft(_places.Length).ToCharArray();
         var firstZero = _places.AsSpan(0, _wholeDigits).IndexOf('0');
         if (firstZero >= 0)

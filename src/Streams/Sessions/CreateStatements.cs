@@ -54,6 +54,7 @@ internal sealed class CreateStatements(SessionContext session)
             CatalogChanges.RequireFreePlace(catalog, statement.At);
         return statement switch
         {
+            CreateType => entry,
             CreateConnector it =>
                 await new ConnectorDefinitions(session).DefineConnectorAsync(it, entry, catalog, undo, cancellation),
             CreateRelation it => await new RelationDefinitions(session).DeclareAsync(it, entry, catalog, cancellation),

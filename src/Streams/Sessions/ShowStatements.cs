@@ -19,6 +19,7 @@ internal sealed class ShowStatements(SessionContext session)
         ["materialized views"] = [ObjectKind.MaterializedView],
         ["sinks"] = [ObjectKind.Sink],
         ["sources"] = [ObjectKind.Source],
+        ["types"] = [ObjectKind.Type],
         ["objects"] = Enum.GetValues<ObjectKind>(),
         ["queries"] = [],
         ["indexes"] = [],

@@ -84,7 +84,7 @@ public sealed partial class Parser
         if (Current is
             {
                 Kind: TokenKind.Word, Text: "index" or "unique" or "function" or "schema" or "database"
-            or "sequence" or "type" or "role" or "user" or "trigger" or "extension" or "temporary" or "temp"
+            or "sequence" or "role" or "user" or "trigger" or "extension" or "temporary" or "temp"
             })
             throw SqlException.Unsupported($"{verb} {Current.Text.ToUpperInvariant()}", Current.At);
         if (Accept("materialized"))
@@ -110,7 +110,11 @@ public sealed partial class Parser
         var ifNotExists = Accept("if", "not", "exists");
         var name = ParseRelationName();
         CreateStatement statement;
-        if (kind == ObjectKind.Source && Accept("from"))
+        if (kind == ObjectKind.Type)
+        {
+            statement = ParseCreateType(name);
+        }
+        else if (kind == ObjectKind.Source && Accept("from"))
         {
             statement = ParseSource(name) with { Options = ParseWith() };
         }

@@ -16,30 +16,37 @@ public sealed partial class Parser
         ("oid", SqlType.Unresolved("oid")), ("name", SqlType.Unresolved("name")),
     }.SelectMany(row => row.Names.Split(' '), (row, name) => (name, row.Type)).ToDictionary();
 
-    /// <summary>The names of types that the current statement has, and that only the catalog knows.</summary>
+    /// <summary>The names of the types in the text that only the catalog knows.</summary>
     private readonly HashSet<string> _namedTypes = [];
 
     internal static IEnumerable<string> KnownTypes => TypeNames.Keys;
 
+    /// <summary>The names of the types in a statement that only the catalog knows.</summary>
+    internal static IReadOnlySet<string> NamedTypesIn(string statement)
+    {
+        var parser = new Parser(statement);
+        parser.ParseStatement();
+        return parser._namedTypes;
+    }
+
+    private CreateType ParseCreateType(Name name)
+    {
+        if (name.Schema is not null || !Accept("as", "enum"))
+            throw SqlException.Unsupported("a type other than an enum in the schema public", name.At);
+        if (TypeNames.ContainsKey(name.Text) || name.Text is "char" or "bpchar" or "map" or "struct" or "row")
+            throw new SqlException(SqlState.InvalidName, $"type \"{name}\" already exists", name.At);
+        return new CreateType(name, ParseLabels() with { Name = name.Text });
+    }
+
     private SqlType ParseType() => Nested(() =>
     {
         var type = ParseElementType();
-        var isArray = Accept("array");
-        if (isArray && !Is("["))
+        if (Accept("array"))
             return SqlType.ArrayOf(type);
-        for (var depth = _depth; AcceptDimension(); depth++)
+        for (var depth = _depth; Accept("[", "]"); depth++)
             type = depth < Limits.Depth ? SqlType.ArrayOf(type) : throw Limits.TooDeep(Current.At);
         return type;
     });
-
-    /// <summary>As in PostgreSQL, the size of a dimension has no effect.</summary>
-    private bool AcceptDimension()
-    {
-        if (!Is("[") || _tokens[_index + 1].Kind != TokenKind.Number || !Is("]", 2))
-            return Accept("[", "]");
-        _index += 3;
-        return true;
-    }
 
     private SqlType ParseElementType()
     {

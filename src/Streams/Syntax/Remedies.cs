@@ -36,17 +36,15 @@ internal static class Remedies
         ("listagg,group_concat", "Use string_agg."),
         ("count_distinct,approx_count_distinct", "Use count(DISTINCT value)."),
         ("explode", "Use unnest."),
-        ("extractjsonfield,json_value,json_extract,jsonb_extract_path_text", "Use value::jsonb #>> '{a,b}'."),
+        ("extractjsonfield,json_value,json_extract", "Use value::jsonb #>> '{a,b}'."),
         ("ucase", "Use upper."), ("lcase", "Use lower."), ("len", "Use length."), ("nvl", "Use coalesce."),
         ("if,iif", "Use CASE WHEN."),
-        ("md5", "Use encode(sha256(value::bytea), 'hex')."),
         ("to_timestamp_ltz,from_unixtime", "For milliseconds, use to_timestamp(millis / 1000.0)."),
         ("unix_timestamp", "Use extract(epoch FROM time)."),
         ("timestamptostring,format_timestamp", "Use to_char or date_format."),
         ("stringtotimestamp,parse_timestamp", "Use to_timestamp(text, pattern), or a cast."),
-        ("age,datediff", "Subtract the times."),
+        ("datediff", "Subtract the times."),
         ("time_bucket", "Use date_bin(size, time, origin), or TUMBLE."),
-        ("regexp_match,regexp_matches", "Use regexp_extract(text, pattern, group)."),
         ("mz_now", "Compare a time with now(), as in: WHERE at > now() - INTERVAL '1 day'."));
 
     private static readonly Dictionary<string, string> Columns = Index(

@@ -11,6 +11,9 @@ public enum ObjectKind
     Sink,
     Source,
 
+    /// <summary>An enum.</summary>
+    Type,
+
     /// <summary>A continuous INSERT.</summary>
     Query,
 }
@@ -62,6 +65,8 @@ public sealed record CreateView(ObjectKind Kind, Name Name, IReadOnlyList<Name> 
 
 /// <summary>CREATE SINK, which names its input, or CREATE SOURCE.</summary>
 public sealed record CreateConnector(ObjectKind Kind, Name Name, Name? From) : CreateStatement(Kind, Name);
+
+public sealed record CreateType(Name Name, SqlType Type) : CreateStatement(ObjectKind.Type, Name);
 
 public sealed record DropStatement(ObjectKind Kind, Name Name, bool IfExists, bool Cascades) : Statement;
 

@@ -197,8 +197,7 @@ internal sealed partial class DateTimeText
 
     /// <summary>The last alternative matches any other character, which makes the text invalid.</summary>
     [GeneratedRegex(@"(?<clock>[0-9]+:[0-9]+(:[0-9]+)?(\.[0-9]*)?)"
-        + @"|(?<date>([0-9]+(?<by>[-/.])([0-9]+|[a-z]+)|[a-z]+(?<by>[-/.])[0-9]+)\k<by>[0-9]+"
-        + @"|[0-9]+(?<by>[-/.])[0-9]+\k<by>[a-z]+)"
+        + @"|(?<date>([0-9]+(?<by>[-/.])([0-9]+|[a-z]+)|[a-z]+(?<by>[-/.])[0-9]+)\k<by>[0-9]+)"
         + @"|(?<number>[0-9]+(\.[0-9]*)?)|(?<offset>[-+] *[0-9]+(:[0-9]+){0,2})"
         + @"|(?<zone>[a-z]+[/_][-+/_a-z0-9]*|[a-z]{3,}[-+][0-9][0-9:]*|[a-z]{3}[0-9][a-z]{3})"
         + @"|-?(?<word>infinity)|(?<word>[a-z]+)|[^\s,]")]

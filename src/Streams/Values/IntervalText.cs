@@ -24,12 +24,18 @@ internal sealed partial class IntervalText
     {
         var parts = new IntervalText();
         var isValid = text.Trim() is ['P', _, ..] iso ? parts.ReadIso(iso) : parts.Read(text, last, isMinutesFirst);
-        return isValid ? SqlInterval.Of(parts._months, parts._days, parts._micros) : null;
+        if (!isValid)
+            return null;
+        var span = new SqlInterval((int)parts._months, (int)parts._days, (long)parts._micros);
+        return span.Months == parts._months && span.Days == parts._days && span.Micros == parts._micros ? span
+            : throw OutOfRange();
     }
+
+    private static SqlException OutOfRange() => new(SqlState.IntervalOverflow, "interval field value out of range");
 
     private static decimal Count(string number) =>
         decimal.TryParse(number.Replace(" ", ""), NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
-        && Math.Abs(count) < MaxCount ? count : throw SqlInterval.OutOfRange();
+        && Math.Abs(count) < MaxCount ? count : throw OutOfRange();
 
     /// <summary>Reads from the end, because a number without a unit has the one that what follows implies.</summary>
     private bool Read(string text, TimeUnit? implied, bool isMinutesFirst)

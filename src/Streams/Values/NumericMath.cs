@@ -15,7 +15,7 @@ internal static class NumericMath
     public static Datum Sqrt(Numeric x) => Sqrt(x, ScaleFor((2 * (x.LeadingGroup().Weight + 1)) - 1, x));
 
     public static Datum Sqrt(Numeric x, int scale) => x.Unscaled.Sign < 0
-        ? throw Undefined("cannot take square root of a negative number")
+        ? throw UndefinedPower()
         : Rounded(Root(x.Round(2 * (scale + 1)).Unscaled), scale + 1, scale);
 
     public static Datum Exp(Numeric x)
@@ -43,7 +43,7 @@ internal static class NumericMath
     {
         var whole = y.Trim() is { Scale: 0 } integer ? integer.Unscaled : (BigInteger?)null;
         if (x.Unscaled.IsZero ? y.Unscaled.Sign < 0 : x.Unscaled.Sign < 0 && whole is null)
-            throw Undefined("zero to a negative power, or a negative number to a fraction, is undefined");
+            throw UndefinedPower();
         var isSmallInteger = whole >= int.MinValue && whole <= int.MaxValue;
         if (x.Unscaled.IsZero || y.Unscaled.IsZero)
             return Datum.Of(new Numeric(y.Unscaled.IsZero ? 1 : 0, 0).Round(ScaleFor(0, isSmallInteger ? x : One)));
@@ -61,7 +61,8 @@ internal static class NumericMath
     public static Datum Factorial(long n) => n is < 0 or > Numeric.MaxDigits ? throw Casts.OutOfRange(SqlType.Numeric)
         : Numeric.Checked(new(Enumerable.Range(1, (int)n).Aggregate(BigInteger.One, (all, next) => all * next), 0));
 
-    private static SqlException Undefined(string message) => new(SqlState.InvalidParameter, message);
+    public static SqlException UndefinedPower() =>
+        new(SqlState.InvalidPower, "a root of a negative number, or a negative power of zero, is undefined");
 
     /// <param name="weight">The power of ten of the result's first digit.</param>
     private static int ScaleFor(double weight, params Numeric[] args) => Math.Clamp(
@@ -75,7 +76,7 @@ internal static class NumericMath
     private static int WeightOfLn(Numeric x)
     {
         if (x.Unscaled.Sign <= 0)
-            throw Undefined("cannot take logarithm of zero or a negative number");
+            throw new SqlException(SqlState.InvalidLogarithm, "cannot take logarithm of zero or a negative number");
         var offset = x with { Unscaled = x.Unscaled - Numeric.Power(x.Scale) };
         var isNearOne = BigInteger.Abs(offset.Unscaled) * 10 <= Numeric.Power(x.Scale);
         return isNearOne ? offset.Unscaled.IsZero ? 0 : offset.Exponent - 1

@@ -53,7 +53,10 @@ public static class SqlState
     public const string InvalidZoneOffset = "22009";
     public const string SubstringError = "22011";
     public const string DivisionByZero = "22012";
+    public const string IntervalOverflow = "22015";
     public const string InvalidRegex = "2201B";
+    public const string InvalidLogarithm = "2201E";
+    public const string InvalidPower = "2201F";
     public const string InvalidParameter = "22023";
     public const string JsonPathError = "2203A";
     public const string InvalidText = "22P02";

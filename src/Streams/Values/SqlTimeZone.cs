@@ -9,7 +9,7 @@ namespace Millrace.Streams.Values;
 internal sealed partial class SqlTimeZone
 {
     /// <summary>Abbreviations by their minutes east of UTC. They hide the zones CET, EET, MET and WET.</summary>
-    private static readonly Dictionary<string, int> Abbreviations = new (int Minutes, string Names)[]
+    internal static readonly Dictionary<string, int> Abbreviations = new (int Minutes, string Names)[]
     {
         (-600, "HST"), (-540, "AKST"), (-480, "PST AKDT"), (-420, "MST PDT"), (-360, "CST MDT"),
         (-300, "EST CDT COT PET"), (-240, "AST EDT BOT"), (-210, "NST"), (-180, "ADT BRT UYT"), (-150, "NDT"),

@@ -103,7 +103,7 @@ public sealed record SqlType(TypeKind Kind)
         var size = Precision is null ? "" : Scale is null ? $"({Precision})" : $"({Precision},{Scale})";
         return Kind switch
         {
-            _ when Name is not null => Name,
+            _ when Name is not null => Kind == TypeKind.Unknown ? Quote(Name) : Name,
             _ when Labels is not null => $"enum({string.Join(", ", Labels.Select(SqlText.Quote))})",
             TypeKind.Double => "double precision",
             TypeKind.Text when IsPadded => Precision is null ? "bpchar" : "character" + size,

@@ -26,8 +26,7 @@ internal sealed class ExpressionOracle(NpgsqlConnection connection)
         CREATE TEMP TABLE other_types AS SELECT oid, typname::text FROM pg_type t WHERE NOT EXISTS (
             SELECT FROM pg_type ours WHERE t.oid IN (ours.oid, ours.typarray) AND ours.typname IN ('bool', 'int2',
                 'int4', 'int8', 'numeric', 'float4', 'float8', 'text', 'varchar', 'bpchar', 'bytea', 'uuid', 'jsonb',
-                'date', 'time', 'timestamp', 'timestamptz', 'interval', 'unknown'))
-            AND typname NOT IN ('any', 'char');
+                'date', 'time', 'timestamp', 'timestamptz', 'interval', 'unknown'));
         CREATE FUNCTION pg_temp.in_scope(expression text) RETURNS boolean LANGUAGE plpgsql AS $f$
         DECLARE tree text;
         BEGIN
@@ -43,7 +42,7 @@ internal sealed class ExpressionOracle(NpgsqlConnection connection)
         EXCEPTION WHEN OTHERS THEN
             RETURN SQLSTATE LIKE '22%' AND expression !~* 'time with time zone' AND NOT EXISTS (SELECT FROM other_types
                 JOIN regexp_split_to_table(regexp_replace(expression, '''[^'']*''', '', 'g'), '\W+') word
-                ON typname = lower(word));
+                ON typname = lower(word) AND typname NOT IN ('any', 'char'));
         END $f$;
         CREATE FUNCTION pg_temp.ask(expression text, OUT value text, OUT type text, OUT state text, OUT message text)
         LANGUAGE plpgsql AS $f$

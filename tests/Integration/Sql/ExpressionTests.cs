@@ -1,7 +1,5 @@
 using Millrace.Integration.Connect;
-using Millrace.Streams.Binding;
-using Millrace.Streams.Catalogs;
-using Millrace.Streams.Syntax;
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Values;
 
 namespace Millrace.Integration.Sql;
@@ -77,50 +75,67 @@ public sealed class ExpressionTests(Servers servers)
         'a'::char(3) IN ('b', 'a'); 'a'::char(3) = ANY('{"a "}'); upper('a'::char(3)); to_jsonb('ä'::character(3))
         """;
 
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
     [Fact]
-    public async Task AgreeWithPostgres()
+    public Task AgreeWithPostgres() => CompareAsync(
+        $"{Expressions}\n{File.ReadAllText(Checkout.File("tests", "Integration", "Sql", "expressions.txt"))}"
+            .Split([';', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
+
+    [Fact]
+    public Task PatternsOfNumbersAgreeWithPostgres() => CompareAsync(
+        from number in "0 0.5 -0.5 7 -12.30 1234.567 -1234567 0.004 100".Split(' ')
+        from pattern in ("999 9999.99 FM9999.99 FM9990.00 0999.9 FM0.999 9,999,999 FM9G999G999D00 S9999.9 9999.9S "
+            + "9999S MI9999.9 9999.9MI FM9999MI PL9999 SG9999.9 9999SG 9999.9PR FM9999PR FM9999.99S L9999 9999th "
+            + "FM9999TH RN FMrn 99V99 9.99EEEE .99 FM99099.909 S0009 9\"x\"999 $9,999.00").Split(' ')
+        select $"to_char({number}, '{pattern}')");
+
+    [Fact]
+    public Task ZonesAgreeWithPostgres() => CompareAsync(
+        from zone in SqlTimeZone.Abbreviations.Keys.Concat(
+            ["ART", "MSK", "SGT", "VET", "+03", "-05:30", "UTC+3", "asia/tokyo", "EST5EDT", "Etc/GMT+5"])
+        select $"timestamp '2010-06-01 12:00' AT TIME ZONE '{zone}'");
+
+    /// <summary>MILLRACE_REGRESSION is the folder src/test/regress/sql of the installed PostgreSQL's source.</summary>
+    [Fact(Explicit = true)]
+    public async Task MostOfPostgresRegressionTestsAgree()
     {
         servers.Require();
-        await using var connection = await servers.Postgres.HoldAsync("postgres", "SET TIME ZONE 'UTC'");
+        var folder = Environment.GetEnvironmentVariable("MILLRACE_REGRESSION");
+        Assert.True(Directory.Exists(folder), "Run ./dev expressions.");
+        await using var connection = await servers.Postgres.HoldAsync("postgres", ExpressionOracle.Setup);
+        var trial = new RegressionTrial();
+
+        await trial.RunAsync(new ExpressionOracle(connection), folder, Cancellation);
+
+        TestContext.Current.TestOutputHelper!.WriteLine(string.Join('\n', trial.Report(examples: 2)));
+        Assert.Empty(trial.Unlisted);
+        Assert.InRange(trial.EqualShare, 0.85, 1);
+    }
+
+    [Fact]
+    public void TheManualHasEachFunctionAndEachKnownDifference()
+    {
+        var manual = File.ReadAllText(Checkout.File("docs", "sql", "functions.md"));
+        var names = Functions.Names.Where(name => char.IsLetter(name[0]) && name is not ("like" or "ilike"))
+            .Select(name => name.Replace("json_", "jsonb_"));
+        Assert.Equal([], names.Where(name => !manual.Contains($"`{name}`", StringComparison.Ordinal)));
+        Assert.All(KnownDifferences.All, it => Assert.Contains(it.Words, manual, StringComparison.Ordinal));
+    }
+
+    private async Task CompareAsync(IEnumerable<string> expressions)
+    {
+        servers.Require();
+        await using var connection = await servers.Postgres.HoldAsync("postgres", ExpressionOracle.Setup);
+        var oracle = new ExpressionOracle(connection);
         var wrong = new List<string>();
-        foreach (var expression in Expressions.Split([';', '\n'], StringSplitOptions.TrimEntries))
+        foreach (var expression in expressions)
         {
-            var (ours, theirs) = (Evaluate(expression), await AskAsync(connection, expression));
-            if (ours != theirs)
+            var ours = ExpressionOracle.Ours(expression);
+            var theirs = await oracle.TheirsAsync(expression, Cancellation);
+            if ($"{ours}" != $"{theirs}")
                 wrong.Add($"{expression}: {ours}, but PostgreSQL has {theirs}");
         }
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
-    }
-
-    private static string Evaluate(string expression)
-    {
-        try
-        {
-            var query = (SelectQuery)((SelectStatement)Parser.Parse($"SELECT {expression}")[0]).Query;
-            var value = Binder.Bind(query.Items[0].Term, [], Catalog.Empty.Context);
-            var type = value.Type.Kind == TypeKind.Unknown ? SqlType.Text : value.Type;
-            return $"{SqlText.Format(value.Compile()([]), type)} of {type.Plain}";
-        }
-        catch (SqlException e)
-        {
-            return e.State;
-        }
-    }
-
-    [System.Diagnostics.CodeAnalysis.SuppressMessage("Security", "CA2100", Justification = "The text is a constant.")]
-    private static async Task<string> AskAsync(Npgsql.NpgsqlConnection connection, string expression)
-    {
-        try
-        {
-            await using var command = new Npgsql.NpgsqlCommand(
-                $"SELECT concat(v, ' of ', replace(pg_typeof(v)::text, 'character varying', 'text')) FROM (SELECT "
-                    + $"{expression} AS v) q",
-                connection);
-            return (string)(await command.ExecuteScalarAsync(TestContext.Current.CancellationToken))!;
-        }
-        catch (Npgsql.PostgresException e)
-        {
-            return e.SqlState;
-        }
     }
 }

@@ -35,6 +35,13 @@ public sealed class FlinkScriptTests
 
     [Theory]
     [InlineData("SELECT doc FROM samples", "type jsonb")]
+    [InlineData("SELECT t + INTERVAL '1 month 1 day' FROM samples", "the interval '1 mon 1 day'")]
+    [InlineData("SELECT extract(day FROM i * INTERVAL '1 hour') FROM samples", "function extract(text, interval)")]
+    [InlineData("SELECT date_trunc('day', t, 'Asia/Tokyo') FROM samples", "function date_trunc(")]
+    [InlineData("SELECT s::enum('b', 'a') < 'a' FROM samples", "the order of an enum")]
+    [InlineData("SELECT sqrt(i::numeric) FROM samples", "function sqrt(numeric)")]
+    [InlineData("SELECT translate(s, 'a', 'b') FROM samples", "function translate(")]
+    [InlineData("SELECT array_to_string(list, ',', '-') FROM samples", "function array_to_string(")]
     [InlineData("SELECT t - t FROM samples", "a column of type interval")]
     [InlineData("SELECT count(*) FROM samples GROUP BY doc", "grouping by type jsonb")]
     [InlineData("SELECT n FROM messages", "the format protobuf of \"messages\"")]
