@@ -32,7 +32,7 @@ internal sealed class DateScanner(string text)
         if (!hasYear || fields.Distinct().Count() < fields.Count || fields.Contains("TZ") || fields.Contains("OF")
             || (hasWeekYear && hasCalendar))
             throw SqlException.Unsupported($"the date pattern \"{text}\"", hint: "To parse a time, it needs a year, "
-                + "and can have each of these once: YYYY, MM, DD, HH24, MI, SS, TZH and the other fields but TZ and OF.");
+                + "and can have each of these once: YYYY, MM, DD, HH24, MI, SS and the other fields but TZ and OF.");
         return pattern;
     }
 

@@ -17,15 +17,15 @@ public static partial class Functions
     /// In release 0.2.0 an interval was one length, so that a retraction must compute that. Only a constant that moves
     /// a time could have months.
     /// </summary>
-    internal static Expr AsReleasedInterval(Expr span) => WholeMonths(span) is not null || span.Is(LengthName) ? span
-        : Expr.Call(LengthName, span.Type, [span], Strict(a => Datum.Of(a.Interval.ToDuration())));
+    internal static Expr AsReleasedInterval(Expr span) => WholeMonths(span) is not null ? span
+        : AsLength(span.Is("*") || span.Is("/") ? ScaledLength(span) : span);
 
     /// <summary>Computes the sum or the average of intervals from the sums of their parts.</summary>
     internal static Expr IntervalTotal(string name, Expr span, bool isDistinct, Func<string, Expr, Expr> aggregate)
     {
         // Distinct intervals can have equal parts, so these are summed as lengths, which refuses months.
         if (isDistinct)
-            return aggregate(name, AsReleasedInterval(span));
+            return aggregate(name, AsLength(span));
         Expr[] sums =
         [
             Sum("interval_months", it => it.Months), Sum("interval_days", it => it.Days),
@@ -39,6 +39,17 @@ public static partial class Functions
             aggregate("sum", Expr.Call(part, SqlType.BigInt, [span], Strict(a => Datum.Of(read(a.Interval)))))
                 .Cast(SqlType.BigInt);
     }
+
+    private static Expr AsLength(Expr span) => span.Is(LengthName) ? span
+        : Expr.Call(LengthName, span.Type, [span], Strict(a => Datum.Of(a.Interval.ToDuration())));
+
+    /// <summary>A product or quotient that is rounded once, where PostgreSQL rounds the days and the time.</summary>
+    private static Expr ScaledLength(Expr call) => Expr.Call(call.Name, call.Type, call.Args, all => Strict(all, a =>
+    {
+        var (length, by) = a[0].Kind == DatumKind.Double ? (a[1].Long, a[0].Double) : (a[0].Long, a[1].Double);
+        var micros = Math.Round(call.Name == "*" ? length * by : length / NonZero(by));
+        return Math.Abs(micros) < long.MaxValue ? Datum.Of((long)micros) : throw SqlInterval.OutOfRange();
+    }));
 
     private static Overload[] IntervalFunctions()
     {

@@ -110,13 +110,17 @@ public static partial class Functions
             (a, b) => Datum.Of(AtCommonScale(a.Numeric, b.Numeric, BigInteger.GreatestCommonDivisor))),
         Of("lcm", type, type, type, (a, b) => Numeric.Checked(AtCommonScale(a.Numeric, b.Numeric, LeastMultiple))),
         Of("log", type, type, type, (a, b) => NumericMath.Log(a.Numeric, b.Numeric)),
+        Of("factorial", SqlType.BigInt, type, a => NumericMath.Factorial(a.Long)),
+        Of("width_bucket", [type, type, type, SqlType.Integer], SqlType.Integer, a => WidthBucket(a, () =>
+            (long)AtCommonScale(Difference(a[0], a[1]), Difference(a[2], a[1]), (x, y) => x * a[3].Long / y).Unscaled)),
+    ];
+
+    private static Overload[] NumberFormatFunctions(SqlType type) =>
+    [
         Prepared("to_char", type, SqlType.Text, text => new NumberPattern(text),
             (pattern, a) => Datum.Of(pattern.Format(a.Numeric))),
         Prepared("to_number", SqlType.Text, type, text => new NumberPattern(text),
             (pattern, a) => pattern.Parse(a.Text)),
-        Of("factorial", SqlType.BigInt, type, a => NumericMath.Factorial(a.Long)),
-        Of("width_bucket", [type, type, type, SqlType.Integer], SqlType.Integer, a => WidthBucket(a, () =>
-            (long)AtCommonScale(Difference(a[0], a[1]), Difference(a[2], a[1]), (x, y) => x * a[3].Long / y).Unscaled)),
     ];
 
     private static Overload[] DoubleFunctions(SqlType type) =>

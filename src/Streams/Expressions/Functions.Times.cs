@@ -121,14 +121,16 @@ public static partial class Functions
     /// <summary>Binds the calls on times that an overload cannot describe; null for any other.</summary>
     private static Expr? TimeCall(string name, Expr[] args) => (name, args) switch
     {
-        ("+" or "-", [{ Type.Kind: TypeKind.Date } or { Type.IsTimestamp: true }, var by])
-            when WholeMonths(by) is { } months => Call("add_months", args[0], Integer(name == "+" ? months : -months)),
-        ("+", [var by, { Type.Kind: TypeKind.Date } or { Type.IsTimestamp: true }]) when WholeMonths(by) is not null =>
-            Call(name, args[1], by),
+        ("+" or "-", [var time, var by]) when HasCalendar(time) && WholeMonths(by) is { } months =>
+            Call("add_months", time, Integer(name == "+" ? months : -months)),
+        ("+", [var by, var time]) when HasCalendar(time) && WholeMonths(by) is not null => Call(name, time, by),
         ("timezone", [_, { Type.Kind: TypeKind.Unknown }]) => Call(name, args[0], args[1].Cast(SqlType.TimestampTz)),
         ("overlaps", [var a, var b, var c, var d]) => Overlaps(a, EndOf(a, b), c, EndOf(c, d)),
         _ => null,
     };
+
+    private static bool HasCalendar(Expr time) =>
+        time.Type.IsTimestamp || time.Type.Kind is TypeKind.Date or TypeKind.Unknown;
 
     /// <summary>A constant of only months becomes add_months, which Flink has.</summary>
     private static int? WholeMonths(Expr span) => span is { Kind: ExprKind.Literal, Type.Kind: TypeKind.Interval }
