@@ -21,7 +21,9 @@ public sealed partial class Binder
             throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
         if (name == "string_agg" && value.Type.IsPadded)
             value = value.Cast(SqlType.Text);
-        if (name == "string_agg" && order.Count > 0)
+
+        // These aggregate pairs of a sort key and the value, which are never NULL.
+        if ((name == "string_agg" && order.Count > 0) || (name is "min" or "max" && value.Type.Labels is not null))
             filter = Functions.And([.. filter.Conjuncts, Functions.Call("not", Functions.Call("is null", value))]);
         return (name, args.Length) switch
         {

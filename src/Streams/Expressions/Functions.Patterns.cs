@@ -167,7 +167,7 @@ public static partial class Functions
     private static Datum Like(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> escape)
     {
         if (Characters(escape) > 1)
-            throw Invalid("the escape of LIKE must be empty or one character");
+            throw new SqlException(SqlState.InvalidEscape, "the escape of LIKE must be empty or one character");
         var t = 0;
         var p = 0;
         var retryText = 0;

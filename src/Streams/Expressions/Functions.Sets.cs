@@ -78,7 +78,8 @@ public static partial class Functions
         var items = new List<Datum>();
         for (var item = start; direction * Datum.Compare(item, end) <= 0; item = next(item))
         {
-            Limited(ElementBytes);
+            var isBoxed = item.Kind == DatumKind.Numeric && !item.IsInline(out _);
+            Limited(isBoxed ? (4 * ElementBytes) + item.Numeric.Unscaled.GetByteCount() : ElementBytes);
             items.Add(item);
         }
         return Datum.Of(items.ToArray());

@@ -42,7 +42,7 @@ internal static partial class PosixPattern
     public static string OfSimilar(string pattern, string escape)
     {
         if (escape.Length > 1)
-            throw new SqlException(SqlState.InvalidParameter, "the escape must be empty or one character");
+            throw new SqlException(SqlState.InvalidEscape, "the escape must be empty or one character");
         List<StringBuilder> parts = [new()];
         var isLazy = escape.Length > 0 && pattern.Contains($"{escape}\"", StringComparison.Ordinal);
         for (var at = 0; at < pattern.Length; at++)

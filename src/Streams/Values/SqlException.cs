@@ -58,6 +58,7 @@ public static class SqlState
     public const string InvalidLogarithm = "2201E";
     public const string InvalidPower = "2201F";
     public const string InvalidParameter = "22023";
+    public const string InvalidEscape = "22025";
     public const string JsonPathError = "2203A";
     public const string InvalidText = "22P02";
     public const string NotNullViolation = "23502";

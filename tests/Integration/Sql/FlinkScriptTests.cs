@@ -1,3 +1,4 @@
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Flink;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -90,6 +91,7 @@ public sealed class FlinkScriptTests
     private static string ScriptOf(string query)
     {
         var catalog = SimulatedView.CatalogOf($"{Inputs}; CREATE MATERIALIZED VIEW v AS {query}");
-        return string.Join('\n', FlinkScript.Of(catalog.RelationOf(catalog.Entries["v"]), new FlinkTarget("b:1", "v")));
+        var view = catalog.Entries["v"] with { Id = "new", Rules = CatalogEntry.JoinOrderRules };
+        return string.Join('\n', FlinkScript.Of(catalog.RelationOf(view), new FlinkTarget("b:1", "v")));
     }
 }
