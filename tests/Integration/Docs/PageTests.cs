@@ -42,11 +42,20 @@ public sealed partial class PageTests
 
     /// <summary>The demo takes less time than it would by itself; what runs this test is not run by it.</summary>
     [Fact]
-    public Task Readme() => FollowWithPostgres("README", prepare: MakeShop, replacements: new()
-    {
-        ["./test "] = "true ",
-        ["./millrace demo "] = "./millrace demo --seconds 10 ",
-    });
+    public Task Readme() => FollowWithPostgres(
+        "README",
+        async postgres =>
+        {
+            await MakeShop(postgres);
+            await postgres.SqlAsync("postgres", "CREATE DATABASE copy");
+        },
+        new()
+        {
+            ["./test "] = "true ",
+            ["./millrace demo "] = "./millrace demo --seconds 10 ",
+            ["9432"] = $"{FreePort.Next()}",
+        },
+        before: $"export MILLRACE_HTTP_URL={Http}");
 
     [Fact]
     public Task StartQuickStart() => FollowWithPostgres("start/quick-start");
