@@ -1,4 +1,3 @@
-using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;

@@ -4,8 +4,6 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Events;
-using Millrace.Connect.Postgres.Progress;
-using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Types;
 using Millrace.Connect.Sources;
 

@@ -23,7 +23,7 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
         var isIncluded = SnapshotSelect.Included(config);
         var isInitial = mode != "no_data" && (position?.Wal is not { SnapshotCompleted: true } || mode == "always");
         var queued = (position?.Queue.Tables ?? [])
-            .Where(t => t.IsResync || t.Signal == TableSnapshot.InitialSignal).ToLookup(t => t.Table);
+            .Where(t => t.IsRequired || t.Signal == TableSnapshot.InitialSignal).ToLookup(t => t.Table);
         var resync = (position?.Wal.Resync ?? []).ToHashSet();
         var covered = mode == "no_data" ? null : selected.Before?.Coverage?.Tables.ToHashSet();
         var gaps = selected.GapsOf(config).FindAll(gap => !gap.IsWarning(config[SnapshotProperties.GapPolicy]));
@@ -34,7 +34,7 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
                 read.Add(new SnapshotTable(table, SnapshotSelect.Override(config, table)));
             else if (queued[table.FullName].FirstOrDefault() is { } first)
                 read.Add(new SnapshotTable(table,
-                    first is { IsResync: true, Select: not null } ? SnapshotSelect.Override(config, table)
+                    first is { IsRequired: true, Select: not null } ? SnapshotSelect.Override(config, table)
                         : first.Select));
             else if (resync.Contains(table.FullName) || gaps.Exists(gap => gap.Concerns(table)))
                 read.Add(new SnapshotTable(table));

@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.MySql;
 using Millrace.Integration.Capture;
 using Millrace.Shared;
@@ -205,6 +206,27 @@ public abstract partial class BinlogContract
 
         Assert.Equal(["r id=1 v=one", "c id=2 v=two"], await ChangesAsync(rig, "t", 2));
         Assert.Equal(["r id=2 a= b=2"], await ChangesAsync(rig, "u", 1));
+    }
+
+    [Fact]
+    public async Task TableWithoutAKeyIsReadOnRequestAndABadFilterOnlyFailsItsSnapshot()
+    {
+        await using var source = await DatabaseAsync("CREATE TABLE t (v int)", "INSERT t VALUES (1), (2), (2)");
+        await using var rig = Connector(source, "snapshot.mode=no_data");
+        await rig.StartAsync();
+
+        await RequestAsync("missing > 1");
+        await rig.UntilAsync(() => rig.Status.Findings.Any(found => found.Name == "snapshot_failed"));
+        await RequestAsync("v > 1");
+        await rig.UntilAsync(() => rig.Log.Any(line => line.EndsWith("SUCCEEDED, 2 rows", StringComparison.Ordinal)));
+        await source.SqlAsync("INSERT t VALUES (3)");
+
+        Assert.Equal(["r v=2", "r v=2", "c v=3"], await ChangesAsync(rig, "t", 3));
+
+        async Task RequestAsync(string filter) => Assert.Null(await rig.AskAsync(Signal.Parse($$$"""
+            {"type": "execute-snapshot", "data": {"data-collections": ["{{{source.FullName("t")}}}"],
+             "additional-conditions": [{"data-collection": ".*", "filter": "{{{filter}}}"}]}}
+            """)!));
     }
 
     [Fact]

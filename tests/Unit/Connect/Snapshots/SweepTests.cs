@@ -4,7 +4,6 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Events;
-using Millrace.Connect.Postgres.Snapshots;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Data;
 
