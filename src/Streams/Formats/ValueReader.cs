@@ -160,7 +160,7 @@ internal sealed class ValueReader(SqlType type, Relation relation, EventModes? m
             return modes?.SchemaOf(type, value) is { } counted ? Read(counted, value)
                 : JsonValues.Read(value.ToJson(), type);
         if (type.Kind == TypeKind.Interval)
-            return ReadInterval(from.ReadInterval(value));
+            return ReadInterval(from.ReadInterval(value), isLength: from.Kind == LogicalKind.Duration);
         var time = from.ReadTemporal(value);
         if (type.Kind == TypeKind.Date)
             return Datum.Of(time.Days);
@@ -169,12 +169,13 @@ internal sealed class ValueReader(SqlType type, Relation relation, EventModes? m
             ? throw new ConversionException(from, _target, Loss.Overflow) : Casts.Fit(Datum.Of(micros), type);
     }
 
-    private Datum ReadInterval(Interval interval)
+    /// <param name="isLength">Whether the record has only microseconds, of which each 24 hours become a day.</param>
+    private Datum ReadInterval(Interval interval, bool isLength)
     {
         if (interval.Infinity != 0)
             throw Casts.OutOfRange(type);
         var span = SqlInterval.Of(interval.Months, interval.Days, interval.Nanos / 1000);
-        return Casts.Fit(Datum.Of(relation.IsLenient ? span.JustifyHours() : span), type);
+        return Casts.Fit(Datum.Of(isLength || relation.IsLenient ? span.JustifyHours() : span), type);
     }
 
     private Datum ReadArray(Schema? schema, IReadOnlyList<Value> values)
