@@ -42,14 +42,17 @@ public sealed partial class Binder
         var emit = _emit;
         var generation = _generation;
         var named = _with;
-        while (named is not null && named.Query.Name.Text != $"{name}")
+
+        // In a view of release 0.2.0, a WITH query also hides a relation that is written with the schema public.
+        var written = _context.HasReleasedFunctions ? SchemaNames.Key(name.Schema, name.Text) : name.Written;
+        while (named is not null && named.Query.Name.Text != written)
             named = named.Earlier;
         Scope scope;
         if (named is not null)
         {
             _with = named.Earlier;
             var correlation = named.Correlation == _correlation ? _correlation : Barrier(named.Correlation);
-            var node = Within(correlation, () => BindQuery(named.Query.Query));
+            var node = Within(correlation, () => BindNamed(named));
             scope = Renamed(Scope.Of(node, name.Text), named.Query.Columns);
         }
         else
@@ -70,9 +73,8 @@ public sealed partial class Binder
     private Scope BindRelation(Relation relation, string table)
     {
         if (relation.Rows is { } rows)
-            return Scope.Of(new ValuesNode(relation.Columns,
-                [.. rows.Select(row => row.Zip(relation.Columns, (it, of) => Expr.Literal(it, of.Type)).ToArray())]),
-                    table);
+            return new Scope(Constants(relation.Columns, rows), [.. relation.Columns.Select(
+                it => new ScopeColumn(table, it.Name, it.Type) { IsHidden = it.Name == Relation.TableOid })]);
         if (relation.View is { } view && (relation.Topic is null || (_expandsViews && !relation.IsExternal)))
         {
             if (relation.Topic is not null)

@@ -79,10 +79,19 @@ public sealed partial class Binder
             && term.Text is not ("and" or "or" or "not" or "in" or "like" or "ilike" or "any") => term.Text,
         TermKind.Call when term.Text is "[]" or "[:]" => NameOf(term.Args[0]),
         TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
-            : term.Type!.Kind.ToString().ToLowerInvariant(),
+            : NameOf(term.Type!),
         TermKind.Subquery when term.Text != "scalar" => term.Text == "in" ? "?column?" : term.Text,
         TermKind.Subquery when term.Query is SelectQuery { Items: [var only] } => only.Alias ?? NameOf(only.Term),
         _ => "?column?",
+    };
+
+    /// <summary>Stored views have columns that are named after the types which oid and name stand for there.</summary>
+    private static string NameOf(SqlType type) => type.Name switch
+    {
+        null => type.Kind.ToString().ToLowerInvariant(),
+        "oid" => "bigint",
+        "name" => "text",
+        var name => name,
     };
 
     private List<Item> BindItem(SelectItem item, Scope scope)

@@ -34,8 +34,13 @@ public sealed partial class Binder
             return null;
         if (join is { Kind: JoinKind.Left, On: { Kind: TermKind.Boolean, Text: "true" } })
             return BindFunction(left, function, keepsAll: true);
-        return join.Kind != JoinKind.Inner ? null
+
+        // As a side of an ordinary join, it leaves the items before it free to be joined in another order.
+        var isIndependent = _context.IsBatch && !HasName(function.Call);
+        return join.Kind != JoinKind.Inner || isIndependent ? null
             : BindWhere(Conjuncts(join.On), BindFunction(left, function, keepsAll: false));
+
+        static bool HasName(Term term) => term.Kind is TermKind.Name or TermKind.Subquery || term.Args.Any(HasName);
     }
 
     private static FromQuery AsLateralQuery(FromFunction function)

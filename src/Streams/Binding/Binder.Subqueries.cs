@@ -124,6 +124,8 @@ public sealed partial class Binder
     /// <summary>Binds a subquery that is a value. EXISTS and IN become aggregates of its rows.</summary>
     private Expr BindSubquery(Term term, Scope scope)
     {
+        if (term is { Text: "scalar", Query.With: [{ IsRecursive: true }, ..] })
+            return BindRecursiveSubquery(term.Query, scope);
         var correlation = new Correlation(scope, _correlation);
         if (term.Text == "array")
             return Collected(Within(correlation, () => BindOrdered(term.Query!)));

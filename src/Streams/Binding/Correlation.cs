@@ -16,6 +16,19 @@ internal sealed class Correlation(Scope outer, Correlation? parent)
     /// <summary>Whether a value that is found is refused, since it would not reach the subquery.</summary>
     public bool IsBarrier { get; init; }
 
+    /// <summary>Whether the subquery is bound again for each row, by <see cref="WithValues"/>.</summary>
+    public bool IsDeferred { get; init; }
+
+    private Datum[]? Values { get; init; }
+
+    /// <summary>Returns a correlation by which the same subquery reads its arguments as constants.</summary>
+    public Correlation WithValues(Datum[] values)
+    {
+        var given = new Correlation(outer, parent) { Values = values };
+        given._arguments.AddRange(_arguments);
+        return given;
+    }
+
     public Expr? Find(string? table, string name, Position at)
     {
         var isOwnTable = table is not null && outer.HasTable(table);
@@ -30,6 +43,8 @@ internal sealed class Correlation(Scope outer, Correlation? parent)
     {
         if (!_arguments.Exists(value.IsSame))
             _arguments.Add(value);
-        return new Expr(ExprKind.Outer, value.Type, value.Name) { Index = _arguments.FindIndex(value.IsSame) };
+        var index = _arguments.FindIndex(value.IsSame);
+        return Values is null ? new Expr(ExprKind.Outer, value.Type, value.Name) { Index = index }
+            : Expr.Literal(Values[index], value.Type);
     }
 }

@@ -37,6 +37,18 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     /// <summary>Returns the server's connector that writes a topic; null if there is none.</summary>
     internal Func<string, TopicSource?> SourceOf { get; init; } = _ => null;
 
+    /// <inheritdoc cref="Renames.WithFirstNames"/>
+    internal Catalog WithFirstNames => field ??= Renames.WithFirstNames(this);
+
+    private IEnumerable<string> RelationNames =>
+        entries.Values.Where(entry => entry.Kind != ObjectKind.Schema).Select(entry => entry.Name);
+
+    /// <summary>The name of a schema's entry, which ends with a dot to differ from those of relations.</summary>
+    public static string KeyOfSchema(string schema) => $"{schema}.";
+
+    public bool HasSchema(string schema) => SchemaNames.IsBuiltIn(schema)
+        || entries.GetValueOrDefault(KeyOfSchema(schema))?.Kind == ObjectKind.Schema;
+
     /// <param name="entry">Null to remove the object.</param>
     public Catalog With(string name, CatalogEntry? entry) =>
         new(entry is null ? entries.Remove(name) : entries.SetItem(name, entry))
@@ -47,7 +59,7 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 
     /// <exception cref="SqlException">The object does not exist.</exception>
     public CatalogEntry Require(Name name) => entries.GetValueOrDefault($"{name}")
-        ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", entries.Keys, name.At);
+        ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", RelationNames, name.At);
 
     /// <summary>Returns the relation of an entry, which may also be one that is being replaced.</summary>
     public Relation RelationOf(CatalogEntry entry) => RelationOf(entry, 0, Latest);
@@ -85,7 +97,7 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 
     private BindContext ContextAt(int depth, int generation) => new(
         name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1, generation) : null,
-        () => entries.Keys)
+        () => RelationNames)
     {
         FindType = name => entries.GetValueOrDefault(name) is { Kind: ObjectKind.Type } entry
             ? ((CreateType)Parser.Parse(entry.Sql)[0]).Type : null,
@@ -97,13 +109,14 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         var ofInputs = entry.IsContinuous ? entry.Generation : Latest;
         return _relations.GetOrAdd((entry.Id, seen?.Count ?? 0), _ =>
             depth > Limits.Depth ? throw Limits.TooDeep(default)
-            : entry.Kind is ObjectKind.Sink or ObjectKind.Source ? new Relation(entry.Name, entry.Kind, [])
+            : entry.Kind is ObjectKind.Sink or ObjectKind.Source or ObjectKind.Schema
+                ? new Relation(entry.Name, entry.Kind, [])
             : Load(entry with { Alterations = seen }, ContextAt(depth, ofInputs)));
     }
 
     private Relation Load(CatalogEntry entry, BindContext context)
     {
-        var statement = Parser.Parse(entry.Sql)[0];
+        var statement = entry.Parse();
         if (statement is InsertStatement insert)
             return Definitions.OfInsert(insert, entry, context);
         var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Catalogs;
 
@@ -19,6 +20,16 @@ public sealed record CatalogEntry(
 
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
+
+    /// <summary>The schema with which the name begins; null for public.</summary>
+    public string? Schema { get; init; }
+
+    /// <summary>The name in views' state and of the default topic, if it may differ; see <see cref="Renames"/>.
+    /// </summary>
+    public string? FirstName { get; init; }
+
+    /// <inheritdoc cref="Statement.Bindings"/>
+    public IReadOnlyDictionary<string, string>? Bindings { get; init; }
 
     /// <summary>The user as whom a view reads its inputs; null for the server.</summary>
     public string? Owner { get; init; }
@@ -79,6 +90,9 @@ public sealed record CatalogEntry(
 
     internal string Changelog => $"millrace-sql-{Id}-changelog";
 
+    /// <summary>The name without the schema.</summary>
+    internal string LocalName => Schema is null ? Name : Name[(Schema.Length + 1)..];
+
     public static string NewId() => Guid.NewGuid().ToString("N")[^16..];
 
     internal BindContext WithRules(BindContext context) => context with
@@ -88,6 +102,37 @@ public sealed record CatalogEntry(
         // A view that is not materialized has no state, and is computed by the rules of the query that reads it.
         HasReleasedFunctions = Rules < JoinOrderRules && Kind != ObjectKind.View,
     };
+
+    /// <summary>Returns the statement with the names that the object and its inputs have now.</summary>
+    internal Statement Parse() => Parser.Parse(Sql, name => Bindings?.GetValueOrDefault(name.Written)) switch
+    {
+        CreateStatement create => Named(create),
+        var other => other,
+    };
+
+    internal CreateStatement Named(CreateStatement statement) =>
+        statement with { Name = new Name(Name, statement.Name.At), DefaultTopic = FirstName };
+
+    /// <summary>The statement, followed by what its names stand for if they do not say so.</summary>
+    internal string Describe() => Sql + BindingsText()
+        + (FirstName is null || FirstName == Name ? "" : $"\n/* {InComment(FirstName)} is now {InComment(Name)} */");
+
+    /// <summary>The query of a view.</summary>
+    internal string QueryText()
+    {
+        var lexer = new Lexer(Sql);
+        var (token, depth) = (lexer.Next(), 0);
+        for (; token.Kind != TokenKind.End && (token.Kind, token.Text, depth) != (TokenKind.Word, "as", 0);
+            token = lexer.Next())
+            depth += token.Kind != TokenKind.Symbol ? 0 : token.Text switch { "(" => 1, ")" => -1, _ => 0 };
+        return Sql[token.EndOffset..].Trim() + BindingsText();
+    }
+
+    private static string InComment(string name) => SqlType.Quote(name).Replace("*", "* ").Replace("/", "/ ");
+
+    private string BindingsText() => string.Concat((Bindings ?? new Dictionary<string, string>())
+        .Where(it => it.Value != Name && it.Value != FirstName)
+        .Select(it => $"\n/* {InComment(it.Key)} is {InComment(it.Value)} */"));
 }
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);

@@ -62,7 +62,7 @@ public sealed class CatalogTopic : IAsyncDisposable
         await _changes.ChangeAsync(async () =>
         {
             var before = Current;
-            return [.. Differences(before, await change(before))];
+            return [.. Differences(before, (await change(before)).WithDistinctFirstNames())];
         }, cancellation);
         return Current;
     }

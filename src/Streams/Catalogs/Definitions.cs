@@ -97,7 +97,7 @@ internal static class Definitions
 
     private static string TopicOf(CreateStatement statement, Options options)
     {
-        var topic = options.Text("topic") ?? statement.Name.Text;
+        var topic = options.Text("topic") ?? statement.DefaultTopic ?? statement.Name.Text;
         var hasLegalCharacters = topic.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
         if (hasLegalCharacters && topic is { Length: > 0 and <= MaxTopicLength } and not ("." or ".."))
             return topic;

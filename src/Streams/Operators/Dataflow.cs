@@ -108,7 +108,9 @@ internal sealed class Dataflow
         var row = new Datum[node.Columns.Count];
         foreach (var exprs in node.Rows)
         {
-            if (_context.Evaluate(Array.ConvertAll(exprs, expr => expr.Compile()), row, row, node, 1))
+            for (var i = 0; node.IsConstant && i < row.Length; i++)
+                row[i] = exprs[i].Value;
+            if (node.IsConstant || _context.Evaluate(Array.ConvertAll(exprs, it => it.Compile()), row, row, node, 1))
                 next(row, 1);
         }
     }

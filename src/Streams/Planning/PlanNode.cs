@@ -35,7 +35,7 @@ public abstract class PlanNode(params PlanNode[] inputs)
     /// <summary>The expressions that this node evaluates.</summary>
     internal IEnumerable<Expr> Expressions => this switch
     {
-        ValuesNode it => it.Rows.SelectMany(row => row),
+        ValuesNode it => it.IsConstant ? [] : it.Rows.SelectMany(row => row),
         ProjectNode it => it.Exprs,
         FilterNode it => [it.Condition],
         UnnestNode it => [it.Array],
@@ -113,10 +113,14 @@ public sealed class ValuesNode : PlanNode
     {
         Columns = [.. columns];
         Rows = rows;
+        IsConstant = rows.All(row => Array.TrueForAll(row, value => value.Kind == ExprKind.Literal));
         Keys = rows.Count <= 1 ? [[]] : [];
     }
 
     public IReadOnlyList<Expr[]> Rows { get; }
+
+    /// <summary>Whether all values are literals, as the many of a catalog's relation are.</summary>
+    internal bool IsConstant { get; }
 }
 
 public sealed class ProjectNode : PlanNode

@@ -56,6 +56,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>The field of a view's records that numbers equal rows, if the view has no key.</summary>
     public const string CopyField = "_copy";
 
+    /// <summary>The last column of a relation with constant rows, which SELECT * omits.</summary>
+    public const string TableOid = "tableoid";
+
     /// <summary>The field of a record that says which of its nulls are JSON's, if it has any.</summary>
     public const string JsonNullsField = DeclaredJson.JsonNullsMember;
 

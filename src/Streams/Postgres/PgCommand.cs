@@ -10,13 +10,17 @@ internal sealed record CopyOut(Statement Query, bool IsCsv, bool HasHeader) : St
 internal sealed record DeclareCursor(string Name, Statement Query, bool Holds) : Statement;
 
 /// <param name="Timeout">How long to wait for a subscription's first row; null for no limit.</param>
-internal sealed record FetchRows(string Cursor, long Count, TimeSpan? Timeout) : Statement;
+internal sealed record FetchRows(string Cursor, long Count, TimeSpan? Timeout) : Statement
+{
+    /// <summary>Whether it is MOVE, which skips the rows.</summary>
+    public bool Skips { get; init; }
+}
 
 /// <summary>One statement of a client's text.</summary>
-/// <param name="Offset">What to add to the places of its errors; null if it replaces the client's text.</param>
-public sealed record PgCommand(Statement Statement, int? Offset)
+/// <param name="Offset">What to add to the places of its errors.</param>
+public sealed record PgCommand(Statement Statement, int Offset)
 {
-    /// <summary>Parses the dialect, and COPY, DECLARE and FETCH, which exist only on a connection.</summary>
+    /// <summary>Parses the dialect, and COPY, DECLARE, FETCH and MOVE, which exist only on a connection.</summary>
     /// <exception cref="SqlException">The text has an error, whose offset counts from the start of the text.
     /// </exception>
     public static List<PgCommand> Parse(string text)
@@ -73,6 +77,7 @@ public sealed record PgCommand(Statement Statement, int? Offset)
                 _ when Accept("copy") => Copy(),
                 _ when Accept("declare") => Declare(),
                 _ when Accept("fetch") => Fetch(),
+                _ when Accept("move") => Fetch() with { Skips = true },
                 _ => Inner(Last),
             };
             return _index == Last ? new PgCommand(statement, _offset) : throw Unexpected();
@@ -160,6 +165,8 @@ public sealed record PgCommand(Statement Statement, int? Offset)
 
         private FetchRows Fetch()
         {
+            if (Array.Exists(["prior", "first", "last", "absolute", "relative", "backward"], Accept))
+                throw SqlException.Unsupported("moving a cursor anywhere but forward", tokens[_index - 1].At);
             _ = Accept("next") || Accept("forward");
             var count = Accept("all") ? long.MaxValue : 1;
             if (Current.Kind == TokenKind.Number)

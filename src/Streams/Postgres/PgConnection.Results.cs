@@ -23,8 +23,8 @@ public sealed partial class PgConnection
         if (statement is null or SessionStatement or FetchRows || IsSetting(statement))
             return new SqlDescription(given, statement is ShowStatement show ? Show(show).Columns : null);
         var query = (statement as CopyOut)?.Query ?? (statement as DeclareCursor)?.Query;
-        await _catalog.LoadAsync(query ?? statement, session, closing);
-        var description = await session.DescribeAsync(query ?? statement, given, closing);
+        var description = await new PgCatalog(_settings, ProcessId)
+            .BindAsync(session, () => session.DescribeAsync(query ?? statement, given, closing), closing);
         return query is null ? description : description with { Columns = null };
     }
 
@@ -97,9 +97,12 @@ public sealed partial class PgConnection
         var isChange = SqlSession.IsChange(statement);
         if (isChange && _settings.IsReadOnly)
             throw new SqlException(PgState.ReadOnly, "cannot change anything in a read-only transaction");
-        await _catalog.LoadAsync(statement, session, portal.Cancellation.Token);
-        var result = await session.ExecuteAsync(statement, portal.Parameters, portal.Cancellation.Token);
-        _changes += isChange && _isInTransaction ? 1 : 0;
+        IsolateReads();
+        var cancellation = portal.Cancellation.Token;
+        var result = await new PgCatalog(_settings, ProcessId)
+            .BindAsync(session, () => session.ExecuteAsync(statement, portal.Parameters, cancellation), cancellation);
+        if (isChange)
+            NoteChange();
         if (portal.Prepared.Description?.Columns is { } promised && !promised.Select(it => PgType.Of(it.Type))
             .SequenceEqual(result.Columns?.Select(it => PgType.Of(it.Type)) ?? []))
             throw new SqlException(SqlState.NotSupported, "cached plan must not change result type");
@@ -126,7 +129,7 @@ public sealed partial class PgConnection
 
     private async Task DeclareAsync(Portal portal, DeclareCursor declare)
     {
-        if (!_isInTransaction && !declare.Holds)
+        if (!IsInTransaction && !declare.Holds)
             throw new SqlException(PgState.NoTransaction, "DECLARE CURSOR can only be used in transaction blocks")
             {
                 Hint = "Send BEGIN first, or declare the cursor WITH HOLD.",
@@ -136,7 +139,11 @@ public sealed partial class PgConnection
         {
             Description = new SqlDescription([], null),
         };
-        var cursor = _portals[declare.Name] = new Portal(query, portal.Parameters, closing) { Holds = declare.Holds };
+        var cursor = _portals[declare.Name] = new Portal(query, portal.Parameters, closing)
+        {
+            IsCursor = true,
+            Holds = declare.Holds,
+        };
         try
         {
             await WatchAsync(cursor, () => StartAsync(cursor, declare.Query));
@@ -156,16 +163,17 @@ public sealed partial class PgConnection
         var cursor = PortalOf(fetch.Cursor);
         var columns = cursor.Result?.Columns
             ?? throw new SqlException(PgState.UndefinedCursor, $"\"{fetch.Cursor}\" is not an open cursor");
-        if (portal.Prepared.Description is null)
+        if (portal.Prepared.Description is null && !fetch.Skips)
             WriteColumns(columns, []);
+        Action<Datum[]> write = fetch.Skips ? _ => { } : row => WriteRow(row, columns, portal.Formats);
         await WatchAsync(cursor, async () =>
         {
-            var (count, isDone) = await SendAsync(cursor, row => WriteRow(row, columns, portal.Formats),
+            var (count, isDone) = await SendAsync(cursor, write,
                 Math.Min(fetch.Count - portal.Fetched, maxRows), isPaged: true, fetch.Timeout);
             if ((portal.Fetched += count) < fetch.Count && count == maxRows && !isDone)
                 wire.Begin('s').End();
             else
-                Complete($"FETCH {count}");
+                Complete($"{(fetch.Skips ? "MOVE" : "FETCH")} {count}");
         });
     }
 

@@ -23,7 +23,6 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly ConcurrentQueue<string> _notices = [];
     private readonly PgSettings _settings = new(user);
-    private readonly PgCatalog _catalog = new();
     private readonly Lock _lock = new();
     private CancellationTokenSource? _running;
     private bool _isCancelled;
@@ -61,8 +60,6 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     public async Task RunAsync(IEnumerable<KeyValuePair<string, string>> parameters)
     {
         session.Notice = _notices.Enqueue;
-        session.VirtualRelations = (name, _) => _catalog.Find(name, _settings);
-        session.Functions = (name, args) => _catalog.Bind(name, args, _settings, ProcessId);
         foreach (var (name, value) in parameters)
         {
             try
@@ -143,7 +140,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     /// <summary>PostgreSQL counts code points, from 1.</summary>
     private int PositionOf(SqlException error)
     {
-        if (error.At.Line == 0 || _current is not var (text, command) || command is { Offset: null })
+        if (error.At.Line == 0 || _current is not var (text, command))
             return 0;
         var offset = Math.Clamp(error.At.Offset + (command?.Offset ?? 0), 0, text.Length);
         return 1 + text.Take(offset).Count(unit => !char.IsLowSurrogate(unit));
@@ -151,11 +148,11 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private async Task ReadyAsync()
     {
-        if (!_isInTransaction)
+        if (!IsInTransaction)
             await EndTransactionAsync();
         WriteNotices();
         _settings.Report(wire);
-        wire.Begin('Z').Byte(_isInTransaction ? 'T' : 'I').End();
+        wire.Begin('Z').Byte(IsInTransaction ? 'T' : 'I').End();
         _isSkipping = false;
         _isIdle = true;
         await FlushAsync();
@@ -178,10 +175,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private List<PgCommand> Parse(string text)
     {
-        var rewritten = CatalogQueries.Rewrite(text);
-        _current = rewritten == text ? new Prepared(text, null) : null;
-        var commands = PgCommand.Parse(rewritten);
-        return _current is null ? commands.ConvertAll(it => it with { Offset = null }) : commands;
+        _current = new Prepared(text, null);
+        return PgCommand.Parse(text);
     }
 
     private async Task QueryAsync(PgMessage message)
@@ -306,7 +301,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     private Portal PortalOf(string name) => _portals.GetValueOrDefault(name)
         ?? throw new SqlException(PgState.UndefinedCursor, $"cursor \"{name}\" does not exist");
 
-    private IReadOnlyList<Column>? ColumnsOf(Prepared prepared) => prepared.Command?.Statement is FetchRows fetch
+    private IReadOnlyList<Column>? ColumnsOf(Prepared prepared) =>
+        prepared.Command?.Statement is FetchRows { Skips: false } fetch
         ? PortalOf(fetch.Cursor).Result?.Columns : prepared.Description?.Columns;
 
     private void RequireFreePortal(string name)

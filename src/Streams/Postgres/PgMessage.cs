@@ -18,6 +18,7 @@ public static class PgState
     public const string InvalidAuthorization = "28000";
     public const string InvalidPassword = "28P01";
     public const string UndefinedCursor = "34000";
+    public const string InvalidSavepoint = "3B001";
     public const string UndefinedDatabase = "3D000";
     public const string DuplicateCursor = "42P03";
     public const string DuplicateStatement = "42P05";

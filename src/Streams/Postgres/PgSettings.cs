@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Postgres;
@@ -8,12 +9,25 @@ internal sealed class PgSettings(string user)
     /// <summary>The release of PostgreSQL whose catalog queries clients are to send.</summary>
     public const string Version = "15.0";
 
+    public const string RepeatableRead = "repeatable read";
+
+    private const string MaterializedViews = "millrace.list_materialized_views";
+    private const int MaxCustom = 100, MaxValueLength = 10_000;
+
+    /// <summary>These tune PostgreSQL's planner, locks and log, and so change no result.</summary>
+    private const string WithoutEffect = "jit=off work_mem=4MB maintenance_work_mem=64MB temp_buffers=8MB "
+        + "lock_timeout=0 synchronous_commit=on row_security=on check_function_bodies=on plan_cache_mode=auto "
+        + "enable_seqscan=on enable_indexscan=on enable_nestloop=on enable_hashjoin=on enable_mergejoin=on "
+        + "random_page_cost=4 max_parallel_workers_per_gather=0 join_collapse_limit=8 from_collapse_limit=8 "
+        + "escape_string_warning=on xmloption=content default_table_access_method=heap default_tablespace= "
+        + "log_statement=none log_min_duration_statement=-1 lc_messages=C lc_monetary=C";
+
     private static readonly string Release = typeof(PgSettings).Assembly.GetName().Version!.ToString(3);
 
     private static readonly Dictionary<string, Definition> Known = new Definition[]
     {
         new("application_name", "", true, text => text[..Math.Min(text.Length, 63)]),
-        Only("client_encoding", "UTF8", true, "utf-8", "unicode", "sql_ascii"),
+        Only("client_encoding", "UTF8", true, "utf-8", "'utf-8'", "'utf8'", "unicode", "sql_ascii"),
         Only("DateStyle", "ISO, MDY", true, "iso", "iso,mdy", "iso, ymd", "iso, dmy"),
         Only("TimeZone", "UTC", true, "etc/utc", "gmt", "etc/gmt", "z", "+00", "+00:00", "0", "local"),
         Only("IntervalStyle", "postgres", true), Only("standard_conforming_strings", "on", true, "true"),
@@ -22,15 +36,27 @@ internal sealed class PgSettings(string user)
         Only("is_superuser", "off", true), Only("in_hot_standby", "off", true),
         Only("server_version_num", "150000"), Only("bytea_output", "hex"), Only("max_identifier_length", "200"),
         Only("max_index_keys", "1600"), Only("extra_float_digits", "1", false, "2", "3"),
-        Only("transaction_isolation", "read committed"), Only("default_transaction_isolation", "read committed"),
-        new("search_path", "public", false, text => text.Split(',').Any(it => it.Trim() == "public") ? text : null),
+        Only("lc_collate", "C"), Only("lc_ctype", "C"), Only("lc_numeric", "C"), Only("lc_time", "C"),
+        Only("role", "none"), Only("array_nulls", "on"), Only("transform_null_equals", "off"),
+        Only("idle_in_transaction_session_timeout", "0"), Only("idle_session_timeout", "0"),
+        Only("transaction_deferrable", "off"), Only("default_transaction_deferrable", "off"),
+        new("transaction_isolation", "read committed", false, Isolation),
+        new("default_transaction_isolation", "read committed", false, Isolation),
+        new("search_path", "public", false, text => text),
+        new(MaterializedViews, "auto", false, text => text == "auto" ? text : Switch(text)),
         new("default_transaction_read_only", "off", true, Switch), new("transaction_read_only", "off", false, Switch),
         new("statement_timeout", "0", false, text => Milliseconds(text) is >= 0 and <= int.MaxValue ? text : null),
         new("client_min_messages", "notice", false,
             text => text.ToLowerInvariant() is ("log" or "notice" or "warning" or "error") and var it ? it : null),
-    }.ToDictionary(it => it.Name, StringComparer.OrdinalIgnoreCase);
+    }.Concat(WithoutEffect.Split(' ').Select(it => it.Split('=')).Select(it => Any(it[0], it[1])))
+        .ToDictionary(it => it.Name, StringComparer.OrdinalIgnoreCase);
 
-    private readonly Dictionary<string, string> _initial = [], _session = [], _local = [], _reported = [];
+    /// <summary>Those with a dot in their names, which applications define for themselves.</summary>
+    private readonly Dictionary<string, Definition> _custom = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, string> _initial = [], _reported = [];
+
+    /// <summary>What SET has changed. A savepoint keeps it, and a rollback puts it back.</summary>
+    public Changes Changed { get; set; } = new([], []);
 
     public static string LongVersion => $"PostgreSQL {Version} (Millrace {Release})";
 
@@ -38,49 +64,63 @@ internal sealed class PgSettings(string user)
 
     public bool IsReadOnly => this["transaction_read_only"] == "on";
 
+    public bool IsRepeatableRead => this["transaction_isolation"] == RepeatableRead;
+
+    public IReadOnlyList<string> SearchPath =>
+        [.. this["search_path"].Split(',', StringSplitOptions.TrimEntries).Select(SchemaOf)];
+
+    /// <summary>
+    /// Whether information_schema has materialized views. Metabase adds their columns from pg_class, as it must on
+    /// PostgreSQL, and would get each twice.
+    /// </summary>
+    public bool ListsMaterializedViews => this[MaterializedViews] == "auto"
+        ? !this["application_name"].StartsWith("Metabase", StringComparison.Ordinal) : this[MaterializedViews] == "on";
+
     public bool ShowsNotices => this["client_min_messages"] != "error";
 
     /// <summary>Null for no limit.</summary>
     public TimeSpan? StatementTimeout =>
         Milliseconds(this["statement_timeout"]) is > 0 and var limit ? TimeSpan.FromMilliseconds(limit) : null;
 
-    public string this[string name]
-    {
-        get
-        {
-            var (key, standard, _, _) = Require(name);
-            return _local.GetValueOrDefault(key) ?? _session.GetValueOrDefault(key) ?? _initial.GetValueOrDefault(key)
-                ?? (key == "transaction_read_only" ? this["default_transaction_read_only"] : standard);
-        }
-    }
+    public string this[string name] => NameOf(name) is var key
+        && (Changed.Local.GetValueOrDefault(key) ?? Changed.Session.GetValueOrDefault(key)) is { } value ? value
+        : IsOfTransaction(key) ? this[$"default_{key}"] : InitialValue(key);
+
+    public bool Has(string name) => Known.ContainsKey(name) || _custom.ContainsKey(name);
 
     /// <summary>The name as PostgreSQL spells it.</summary>
-    public static string NameOf(string name) => Require(name).Name;
+    public string NameOf(string name) => Require(name).Name;
 
-    /// <summary>Sets a parameter of the startup message, to which RESET returns.</summary>
-    public void Start(string name, string value) => _initial[NameOf(name)] = Checked(name, value);
+    /// <summary>The value to which RESET returns.</summary>
+    public string InitialValue(string name) => _initial.GetValueOrDefault(NameOf(name)) ?? Require(name).Default;
+
+    /// <summary>Sets a parameter of the startup message.</summary>
+    public void Start(string name, string value)
+    {
+        Define(name);
+        _initial[NameOf(name)] = Checked(name, value);
+    }
 
     /// <param name="value">Null for the initial value.</param>
     /// <param name="isLocal">Whether it lasts only until the transaction ends.</param>
     public void Set(string name, string? value, bool isLocal = false)
     {
+        Define(name);
         var key = NameOf(name);
         value = value is null ? null : Checked(name, value);
-        _local.Remove(key);
-        var values = isLocal || key == "transaction_read_only" ? _local : _session;
-        if (value is null)
-            values.Remove(key);
+        var (session, local) = Changed;
+        if (IsOfTransaction(key))
+            local = value is null ? local.Remove(key) : local.SetItem(key, value);
+        else if (isLocal)
+            local = local.SetItem(key, value ?? InitialValue(key));
         else
-            values[key] = value;
+            (session, local) = (value is null ? session.Remove(key) : session.SetItem(key, value), local.Remove(key));
+        Changed = new Changes(session, local);
     }
 
-    public void EndTransaction() => _local.Clear();
+    public void EndTransaction() => Changed = Changed with { Local = [] };
 
-    public void Reset()
-    {
-        _session.Clear();
-        _local.Clear();
-    }
+    public void Reset() => Changed = new([], []);
 
     /// <summary>Writes a ParameterStatus for each reported parameter that the client does not know yet.</summary>
     public void Report(PgStream to)
@@ -93,8 +133,15 @@ internal sealed class PgSettings(string user)
         }
     }
 
-    private static Definition Require(string name) =>
-        Known.GetValueOrDefault(name switch
+    private static bool IsOfTransaction(string key) => key.StartsWith("transaction_", StringComparison.Ordinal);
+
+    private static string? Isolation(string text) => text.ToLowerInvariant()
+        is ("read uncommitted" or "read committed" or RepeatableRead) and var level ? level : null;
+
+    private static Definition Any(string name, string value) => new(name, value, IsReported: false, text => text);
+
+    private Definition Require(string name) => _custom.GetValueOrDefault(name)
+        ?? Known.GetValueOrDefault(name switch
         {
             "time zone" => "TimeZone",
             "transaction isolation level" => "transaction_isolation",
@@ -104,9 +151,30 @@ internal sealed class PgSettings(string user)
             Hint = SqlException.Nearest(name, Known.Keys.Concat(["tables", "streams", "views", "queries", "sinks"])),
         };
 
-    private static string Checked(string name, string value) => Require(name) is var known
-        && known.Check(value) is { } accepted ? accepted
-        : throw SqlException.Unsupported($"{known.Name} = '{value}'", hint: $"The default is '{known.Default}'.");
+    private string SchemaOf(string written) => written switch
+    {
+        "$user" or "\"$user\"" => user,
+        ['"', .. var quoted, '"'] => quoted.Replace("\"\"", "\"", StringComparison.Ordinal),
+        _ => written.ToLowerInvariant(),
+    };
+
+    private void Define(string name)
+    {
+        if (Has(name) || !name.Contains('.') || name.StartsWith("millrace.", StringComparison.OrdinalIgnoreCase))
+            return;
+        if (_custom.Count >= MaxCustom || name.Length > MaxValueLength)
+            throw new SqlException(SqlState.LimitExceeded, $"a session may define {MaxCustom} parameters");
+        _custom[name] = Any(name, "");
+    }
+
+    private string Checked(string name, string value)
+    {
+        if (value.Length > MaxValueLength)
+            throw new SqlException(SqlState.LimitExceeded, $"a parameter may have {MaxValueLength} characters");
+        var known = Require(name);
+        return known.Check(value) ?? throw SqlException.Unsupported(
+            $"{known.Name} = '{value}'", hint: $"The default is '{known.Default}'.");
+    }
 
     private static Definition Only(string name, string value, bool isReported = false, params string[] synonyms) =>
         new(name, value, isReported,
@@ -121,6 +189,10 @@ internal sealed class PgSettings(string user)
 
     private static long Milliseconds(string text) => long.TryParse(text, out var count) ? count
         : Times.TryParseInterval(text, out var micros) ? micros / Times.Millisecond : -1;
+
+    /// <param name="Local">The values that last only until the transaction ends.</param>
+    public sealed record Changes(
+        ImmutableDictionary<string, string> Session, ImmutableDictionary<string, string> Local);
 
     /// <param name="IsReported">Whether each change is reported to the client.</param>
     /// <param name="Check">Returns the value as it is shown; null if it is refused.</param>

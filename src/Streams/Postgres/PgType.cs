@@ -24,17 +24,26 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
         new(2950, "uuid", SqlType.Uuid, 16, 2951), new(Jsonb, "jsonb", SqlType.Json, -1, 3807),
         new(Json, "json", SqlType.Json, -1, 199), new(Varchar, "varchar", SqlType.Text, -1, 1015),
         new(Padded, "bpchar", SqlType.Text with { IsPadded = true }, -1, 1014),
-        new(19, "name", SqlType.Text, -1, 1003),
-        new(ObjectId, "oid", SqlType.BigInt, 4, 1028),
+        new(19, "name", SystemTypes.Name, 64, 1003), new(ObjectId, "oid", SystemTypes.Oid, 4, 1028),
+        new(18, "char", SystemTypes.Char, 1, 1002), Identifier(24, "regproc", 1008),
+        Identifier(2202, "regprocedure", 2207), Identifier(2205, "regclass", 2210), Identifier(2206, "regtype", 2211),
+        Identifier(4089, "regnamespace", 4090), Identifier(4096, "regrole", 4097),
     ];
 
     public static IReadOnlyList<PgType> All { get; } =
     [
         .. Scalars,
         .. Scalars.Select(it => new PgType(it.ArrayOid, $"_{it.Name}", SqlType.ArrayOf(it.Type), -1, 0, it)),
+        new(22, "int2vector", SystemTypes.Int2Vector, -1, 0, Scalars.First(it => it.Name == "int2")),
+        new(30, "oidvector", SystemTypes.OidVector, -1, 0, Scalars.First(it => it.Name == "oid")),
     ];
 
+    /// <summary>Whether its text is not that of its values, as regclass shows a name for a number.</summary>
+    public bool IsSymbolic => SystemTypes.IsIdentifier(Type.Element ?? Type) || SystemTypes.IsVector(Type);
+
     public static PgType? Find(long oid) => All.FirstOrDefault(it => it.Oid == oid);
+
+    public static PgType? Named(string name) => All.FirstOrDefault(it => it.Name == name);
 
     /// <summary>The type that a client declares for a parameter; null if the server is to infer it.</summary>
     public static PgType? OfParameter(int oid) => oid is 0 or UnknownOid ? null : Find(oid)
@@ -44,6 +53,7 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     public static PgType Of(SqlType type) => type switch
     {
         { Kind: TypeKind.Map or TypeKind.Struct } or { Element.Kind: TypeKind.Array } => Find(Jsonb)!,
+        { Name: not null, Labels: null } when All.FirstOrDefault(it => it.Type == type) is { } named => named,
         { Kind: TypeKind.Array } => Find(Of(type.Element!).ArrayOid)!,
         { IsPadded: true } => Find(Padded)!,
         { Kind: TypeKind.Text, Precision: not null } => Find(Varchar)!,
@@ -60,13 +70,19 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     };
 
     /// <summary>The name that format_type returns.</summary>
-    public string Format(int modifier) => Element is not null ? $"{Element.Format(modifier)}[]" : Oid switch
+    /// <param name="modifier">Null if it is not known, and negative if there is none.</param>
+    public string Format(int? modifier) => Oid switch
     {
-        Varchar => modifier < 4 ? "character varying" : $"character varying({modifier - 4})",
-        Padded => modifier < 4 ? "bpchar" : $"character({modifier - 4})",
+        _ when Type.Name is { } name => name,
+        _ when Element is not null => $"{Element.Format(modifier)}[]",
+        Varchar => modifier is null or < 4 ? "character varying" : $"character varying({modifier - 4})",
+        Padded => modifier is null ? "character" : modifier < 4 ? "bpchar" : $"character({modifier - 4})",
         _ when Of(Type) != this => Name,
-        _ when modifier < 0 => $"{Type}",
+        _ when modifier is null or < 0 => $"{Type}",
         _ when Type.Kind == TypeKind.Numeric => $"numeric({(modifier - 4) >> 16},{(modifier - 4) & 0xffff})",
         _ => $"{Type with { Precision = modifier }}",
     };
+
+    private static PgType Identifier(int oid, string name, int arrayOid) =>
+        new(oid, name, SystemTypes.Identifier(name), 4, arrayOid);
 }

@@ -25,11 +25,13 @@ internal static class PgValues
             return;
         }
         var at = to.BeginLength();
-        if (type.Kind == TypeKind.Text)
+        if (isBinary && type.Name == SystemTypes.Char.Name)
+            to.Byte(value.Bytes.IsEmpty ? 0 : value.Bytes[0]);
+        else if (type.Kind == TypeKind.Text)
             to.Bytes(value.Bytes);
         else if (isBinary)
             WriteBinary(to, value, type);
-        else if (type.IsInteger)
+        else if (type is { IsInteger: true, Output: null })
             WriteDigits(to, value.Long);
         else
             to.Utf8(Format(value, type)!);
@@ -45,7 +47,8 @@ internal static class PgValues
         if (!isBinary)
             return Parse(given.Span, type);
         var fields = new PgMessage('\0', given);
-        var value = wire.Length < 0 || wire.Length == given.Length ? ReadBinary(fields, wire, type) : default;
+        var hasLength = wire.Length < 0 || wire.Length == given.Length || wire.Type == SystemTypes.Name;
+        var value = hasLength ? ReadBinary(fields, wire, type) : default;
         return value.IsNull || fields.Remaining > 0 ? throw Invalid(wire) : value;
     }
 
@@ -76,6 +79,8 @@ internal static class PgValues
         TypeKind.Boolean => to.Byte(value.IsTrue ? 1 : 0),
         TypeKind.SmallInt => to.Short((int)value.Long),
         TypeKind.Integer => to.Int((int)value.Long),
+        TypeKind.BigInt when type.Name is not null =>
+            to.Int(value.Long == (uint)value.Long ? (int)value.Long : throw Casts.OutOfRange(type)),
         TypeKind.BigInt or TypeKind.Time => to.Long(value.Long),
         TypeKind.Real => to.Int(BitConverter.SingleToInt32Bits((float)value.Double)),
         TypeKind.Double => to.Long(BitConverter.DoubleToInt64Bits(value.Double)),
@@ -125,7 +130,7 @@ internal static class PgValues
         TypeKind.Boolean => Datum.Of(from.Byte() != 0),
         TypeKind.SmallInt => Datum.Of((short)from.Short()),
         TypeKind.Integer => Datum.Of(from.Int()),
-        TypeKind.BigInt => Datum.Of(wire.Oid == PgType.ObjectId ? (uint)from.Int() : from.Long()),
+        TypeKind.BigInt => Datum.Of(wire.Length == 4 ? (uint)from.Int() : from.Long()),
         TypeKind.Real => Datum.Of(BitConverter.Int32BitsToSingle(from.Int())),
         TypeKind.Double => Datum.Of(BitConverter.Int64BitsToDouble(from.Long())),
         TypeKind.Numeric => ReadNumeric(from),

@@ -34,6 +34,9 @@ internal sealed class Portal(Prepared prepared, IReadOnlyList<SqlParameter> para
     /// <summary>Whether results are binary: nothing, one value for all columns, or one for each.</summary>
     public IReadOnlyList<bool> Formats { get; init; } = [];
 
+    /// <summary>Whether DECLARE has opened it.</summary>
+    public bool IsCursor { get; init; }
+
     /// <summary>Whether it outlasts the transaction.</summary>
     public bool Holds { get; init; }
 

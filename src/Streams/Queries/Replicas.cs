@@ -88,12 +88,13 @@ internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
         Slot slot, Relation view, Dictionary<int, long> ends, IQueryLog log, CancellationToken cancellation)
     {
         var replica = slot.Replica ??= new Replica(view, host);
-        var offsets = replica.Positions.Offsets.GetValueOrDefault(view.Name) ?? [];
+        var name = replica.Source.Relation.Name; // The view may have been renamed since.
+        var offsets = replica.Positions.Offsets.GetValueOrDefault(name) ?? [];
         if (ends.All(end => end.Value <= offsets.GetValueOrDefault(end.Key)))
             return replica;
         try
         {
-            var until = new Positions { Offsets = { [view.Name] = ends } };
+            var until = new Positions { Offsets = { [name] = ends } };
             using var feed = new Feed([replica.Source], TopicReader.On(server), replica.Positions, until, host.Time)
             {
                 Drop = log.Drop,

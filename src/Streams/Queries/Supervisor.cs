@@ -36,7 +36,8 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
         { Engine: not null } => new QueryStatus(view.Name, view.Id, QueryState.External),
         { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused),
         _ when _runners.TryGetValue(view.Id, out var runner) => runner.Status with { Node = host.NodeId },
-        _ => _nodes?.StatusOf(view.Id) ?? new QueryStatus(view.Name, view.Id, QueryState.Starting),
+        _ when _nodes?.StatusOf(view.Id) is { } reported => reported with { Name = view.Name },
+        _ => new QueryStatus(view.Name, view.Id, QueryState.Starting),
     };
 
     /// <summary>Stops and starts views to match the catalog as it was last read.</summary>
@@ -49,7 +50,10 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             var wanted = current.Entries.Values.Where(entry => !_stop.IsCancellationRequested
                 && entry is { IsContinuous: true, IsPaused: false, Engine: null }
                 && _nodes?.Owns(entry.Name) != false).ToDictionary(entry => entry.Id);
-            var stopping = _runners.Where(runner => !wanted.ContainsKey(runner.Key)).ToList();
+
+            // A view that was renamed starts again under its new name.
+            var stopping = _runners
+                .Where(it => wanted.GetValueOrDefault(it.Key)?.Name != it.Value.Status.Name).ToList();
             stopping.ForEach(runner => runner.Value.Stop());
             foreach (var (id, runner) in stopping)
             {

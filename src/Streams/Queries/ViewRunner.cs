@@ -63,7 +63,7 @@ internal sealed class ViewRunner : IDisposable
         try
         {
             _stop.Token.ThrowIfCancellationRequested();
-            using var run = new ViewRun(services, entry, catalog.RelationOf(entry), Report, _stop.Token);
+            using var run = new ViewRun(services, entry, catalog.RelationToRun(entry), Report, _stop.Token);
             run.Run(() => new ViewRunner(services, catalog, entry.Previous!, () => { }));
             return false;
         }

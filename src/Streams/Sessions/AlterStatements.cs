@@ -64,9 +64,9 @@ internal sealed class AlterStatements(SessionContext session)
     public static string DefinitionOf(CatalogEntry entry, Catalog catalog)
     {
         if (entry.Alterations is null)
-            return entry.Sql;
+            return entry.Describe();
         var declared = catalog.RelationOf(entry with { Alterations = null }).Columns.Select(it => it.Name).ToHashSet();
-        var statements = new List<string> { entry.Sql };
+        var statements = new List<string> { entry.Describe() };
         foreach (var (_, name, type, _) in entry.Alterations)
         {
             var column = SqlType.Quote(name);

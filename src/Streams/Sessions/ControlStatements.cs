@@ -5,7 +5,7 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-/// <summary>PAUSE, RESUME and FLUSH.</summary>
+/// <summary>PAUSE, RESUME, FLUSH and REFRESH.</summary>
 internal sealed class ControlStatements(SessionContext session)
 {
     public async Task<SqlResult> PauseAsync(PauseStatement statement, CancellationToken cancellation)
@@ -24,11 +24,25 @@ internal sealed class ControlStatements(SessionContext session)
         return new SqlResult(statement.Pauses ? "PAUSE" : "RESUME");
     }
 
+    /// <summary>A view is always being refreshed, so this only waits for it.</summary>
+    public async Task<SqlResult> RefreshAsync(
+        RefreshStatement statement, Catalog catalog, CancellationToken cancellation)
+    {
+        var view = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
+        if (view.Kind != ObjectKind.MaterializedView)
+            throw new SqlException(
+                SqlState.WrongObjectType, $"\"{view.Name}\" is not a materialized view", statement.Name.At);
+        await FlushAsync(catalog, cancellation, view.Name);
+        return new SqlResult("REFRESH MATERIALIZED VIEW");
+    }
+
     /// <summary>A view that cannot run gets a warning, so that it does not stop the scripts of other users.</summary>
-    public async Task<SqlResult> FlushAsync(Catalog catalog, CancellationToken cancellation)
+    /// <param name="only">The view to wait for; null for all.</param>
+    public async Task<SqlResult> FlushAsync(Catalog catalog, CancellationToken cancellation, string? only = null)
     {
         var done = new HashSet<string>();
-        var objects = await session.Permissions.ObjectsAsync(cancellation);
+        var objects = (await session.Permissions.ObjectsAsync(cancellation))
+            .Where(it => only is null || it.Entry.Name == only).ToList();
         await session.Sources.AwaitAsync(objects.Select(it => it.Entry), catalog, cancellation);
         var visible = objects.Select(it => it.Entry.Name).ToHashSet();
         foreach (var entry in catalog.Entries.Values.Where(it => it.IsContinuous && visible.Contains(it.Name)))

@@ -11,18 +11,20 @@ internal sealed class CreateStatements(SessionContext session)
     {
         var name = statement.Name;
         var result = new SqlResult($"CREATE {statement.Kind.Keywords()}");
-        if (name.Schema is not null)
-            throw SqlException.Unsupported("a schema other than public", name.At,
-                "Put a name that has dots in quotes.");
+        if (name.Schema is not null && statement is CreateSource or CreateType)
+            throw SqlException.Unsupported($"CREATE {statement.Kind.Keywords()} outside the schema public", name.At,
+                $"Call it public.{name.Text}.");
         if (statement is { OrReplace: true } and not CreateView)
             throw SqlException.Unsupported($"CREATE OR REPLACE {statement.Kind.Keywords()}", statement.At);
-        if (statement.IfNotExists && (await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey(name.Text))
+        if (statement.IfNotExists && (await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey($"{name}"))
         {
             session.Notice($"relation \"{name}\" already exists, skipping");
             return result;
         }
-        var draft = new CatalogEntry(name.Text, statement.Kind, statement.Text, "")
+        var draft = new CatalogEntry($"{name}", statement.Kind, statement.Text, "")
         {
+            Schema = name.Schema,
+            Bindings = statement.Bindings,
             Owner = session.Caller.User,
             Rules = CatalogEntry.JoinOrderRules,
         };
@@ -52,6 +54,9 @@ internal sealed class CreateStatements(SessionContext session)
                 SqlState.DuplicateTable, $"relation \"{entry.Name}\" already exists", statement.Name.At);
         if (old is null)
             CatalogChanges.RequireFreePlace(catalog, statement.At);
+        SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
+        entry = entry with { FirstName = old is null ? catalog.FreeFirstName(entry.Name) : old.FirstName };
+        statement = entry.Named(statement);
         return statement switch
         {
             CreateType => entry,

@@ -64,7 +64,8 @@ internal sealed class InsertStatements(SessionContext session)
             await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
             await PrepareTargetAsync(target, cancellation);
             CatalogChanges.RequireFreePlace(catalog, insert.At);
-            if (catalog.Entries.Values.FirstOrDefault(it => it.Sql == insert.Text) is { } same)
+            if (catalog.Entries.Values.FirstOrDefault(it => it.Sql == insert.Text
+                && catalog.RelationOf(it).Insertion?.Target.Name == target.Name) is { } same)
                 throw new SqlException(
                     SqlState.DuplicateTable, $"this statement runs already as \"{same.Name}\"", insert.At);
             var name = Enumerable.Range(1, CatalogChanges.MaxObjects).Select(number => $"insert_{target.Name}_{number}")
@@ -72,6 +73,7 @@ internal sealed class InsertStatements(SessionContext session)
             var query = new CatalogEntry(name, ObjectKind.Query, insert.Text, id)
             {
                 Owner = session.Caller.User,
+                Bindings = insert.Bindings,
                 Rules = CatalogEntry.JoinOrderRules,
                 Generation = catalog.Generation,
             };

@@ -17,13 +17,42 @@ internal sealed class Permissions(SessionContext session)
         {
             var catalog = await session.Engine.CatalogAsync(cancellation);
             var visible = new List<(CatalogEntry, Relation)>();
-            foreach (var entry in catalog.Entries.Values)
+            foreach (var entry in catalog.Entries.Values.Where(it => it.Kind != ObjectKind.Schema))
             {
                 if (await MayAsync(TopicOperation.Describe, entry, catalog, cancellation))
                     visible.Add((entry, catalog.RelationOf(entry)));
             }
             return visible;
         }, cancellation);
+
+    /// <param name="hasPrivileges">Whether to find out what the user may read and write.</param>
+    public async Task<VisibleObjects> VisibleAsync(
+        IReadOnlyList<string> searchPath, bool hasPrivileges, CancellationToken cancellation)
+    {
+        var objects = await ObjectsAsync(cancellation);
+        var catalog = await session.Engine.CatalogAsync(cancellation);
+        objects = [.. objects.Where(it => catalog.Entries.GetValueOrDefault(it.Entry.Name)?.Id == it.Entry.Id)];
+        var used = objects.Select(it => it.Entry.Schema).ToHashSet();
+        var user = session.Caller.User;
+        var schemas = catalog.Entries.Values.Where(
+            it => it.Kind == ObjectKind.Schema && (user is null || it.Owner == user || used.Contains(it.Schema)));
+        return new VisibleObjects(session.UserName, [.. schemas], objects, [.. searchPath.Where(catalog.HasSchema)])
+        {
+            Readable = hasPrivileges ? await AllowedAsync(TopicOperation.Read) : null,
+            Writable = hasPrivileges ? await AllowedAsync(TopicOperation.Write) : null,
+        };
+
+        async Task<HashSet<string>> AllowedAsync(TopicOperation operation)
+        {
+            var names = new HashSet<string>();
+            foreach (var (entry, _) in objects)
+            {
+                if (await MayAsync(operation, entry, catalog, cancellation))
+                    names.Add(entry.Name);
+            }
+            return names;
+        }
+    }
 
     public async Task<Relation> DescribableAsync(Name name, Catalog catalog, CancellationToken cancellation) =>
         await MayAsync(TopicOperation.Describe, catalog.Require(name), catalog, cancellation)

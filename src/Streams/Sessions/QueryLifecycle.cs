@@ -67,7 +67,7 @@ internal sealed class QueryLifecycle(SessionContext session)
         foreach (var input in relation.Plan!.Inputs)
         {
             var offsets = await session.Engine.Server.OffsetsAsync(input.Topic!, OffsetSpec.LastStable, cancellation);
-            ends.AddRange(offsets.Select(end => (input.Name, end.Key, end.Value)));
+            ends.AddRange(offsets.Select(end => (catalog.FirstNameOf(input.Name), end.Key, end.Value)));
         }
         var began = session.Engine.Host.Time.GetTimestamp();
         for (string? reported = null; ;)

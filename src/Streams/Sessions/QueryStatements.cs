@@ -18,13 +18,19 @@ internal sealed class QueryStatements(SessionContext session)
         await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
         await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
         var log = new StatementLog(session.Notice);
+        var reads = session.Reads;
+        reads?.RequireRepeatable(plan.Inputs.Select(input => input.Topic!));
+        var open = reads?.Around(TopicReader.On(session.Router)) ?? TopicReader.On(session.Router);
         return new SqlResult("SELECT", plan.Columns)
         {
-            Batches = session.Run(token => new BatchQuery(plan, session.Engine.Host, TopicReader.On(session.Router),
-                (view, constants, into) =>
-                    session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name], view, constants, into, log, token),
-                log).RunAsync(token), cancellation),
+            Batches = session.Run(
+                token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log).RunAsync(token),
+                cancellation),
         };
+
+        // A node's copy of a view has only the latest rows, so it cannot repeat a read.
+        CopyView? Copy(CancellationToken token) => reads is not null ? null : (view, constants, into) =>
+            session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name], view, constants, into, log, token);
     }
 
     public async Task<SqlResult> SubscribeAsync(

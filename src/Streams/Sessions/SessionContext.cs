@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Values;
 
@@ -13,6 +14,11 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
     public SqlEngine Engine => engine;
 
     public SqlCaller Caller => caller;
+
+    public string UserName => caller.User ?? "ANONYMOUS";
+
+    /// <inheritdoc cref="SqlSession.Reads"/>
+    public RepeatableReads? Reads { get; set; }
 
     /// <summary>Sends requests as the session's user.</summary>
     public RequestRouter Router { get; } = new(caller.Client ?? engine.Host.ClientOf(caller.User));

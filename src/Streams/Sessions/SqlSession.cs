@@ -1,6 +1,7 @@
 using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
@@ -23,11 +24,19 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         set => _session.Notice = value;
     }
 
-    /// <summary>Returns relations with constant rows, such as those of pg_catalog; null for any other name.</summary>
-    public Func<Name, Catalog, Relation?>? VirtualRelations { get; set; }
+    /// <summary>Null in a session without pg_catalog.</summary>
+    internal ISystemCatalog? SystemCatalog { get; set; }
 
-    /// <summary>Binds more functions for SELECT and INSERT; null for any other name.</summary>
-    public Func<string, Expr[], Expr?>? Functions { get; set; }
+    /// <summary>The schemas in which names without one are looked up. New objects go to the first that exists.
+    /// </summary>
+    internal IReadOnlyList<string> SearchPath { get; set; } = [SchemaNames.Public];
+
+    /// <summary>Set while a transaction's queries must repeat their results.</summary>
+    internal RepeatableReads? Reads
+    {
+        get => _session.Reads;
+        set => _session.Reads = value;
+    }
 
     /// <summary>Whether a statement changes the catalog or writes to a topic.</summary>
     public static bool IsChange(Statement statement) =>
@@ -46,7 +55,8 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
             var catalog = await _session.Engine.CatalogAsync(cancellation);
-            var context = ContextOf(catalog, [.. types.Select(type => new SqlParameter(type, null))]) with
+            statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
+            var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], cancellation) with
             {
                 Inferred = (index, type) => types[index] = types[index].Kind == TypeKind.Unknown ? type : types[index],
             };
@@ -66,10 +76,11 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     /// <param name="cancellation">Also cancels the enumeration of the result.</param>
     public Task<SqlResult> ExecuteAsync(
         Statement statement, IReadOnlyList<SqlParameter> parameters, CancellationToken cancellation) =>
-        Audited(statement, async () =>
+        Audited(() => statement, async () =>
         {
             var catalog = await _session.Engine.CatalogAsync(cancellation);
-            var context = ContextOf(catalog, parameters);
+            statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
+            var context = ContextOf(catalog, parameters, cancellation);
             var continuous = Continuous(context);
             return statement switch
             {
@@ -84,6 +95,10 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
                 TestStatement it => await new TestStatements(_session).TestAsync(it, catalog, context, cancellation),
                 CreateStatement it => await new CreateStatements(_session).CreateAsync(it, cancellation),
                 DropStatement it => await new DropStatements(_session).DropAsync(it, cancellation),
+                CreateSchema it => await new SchemaStatements(_session).CreateAsync(it, cancellation),
+                DropSchema it => await new SchemaStatements(_session).DropAsync(it, catalog, cancellation),
+                RenameStatement it => await new RenameStatements(_session).RenameAsync(it, catalog, cancellation),
+                RefreshStatement it => await new ControlStatements(_session).RefreshAsync(it, catalog, cancellation),
                 PauseStatement it => await new ControlStatements(_session).PauseAsync(it, cancellation),
                 FlushStatement => await new ControlStatements(_session).FlushAsync(catalog, cancellation),
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
@@ -111,44 +126,63 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
 
     public void Dispose() => _session.Dispose();
 
-    private static BindContext Continuous(BindContext context) => context with { IsBatch = false, Function = null };
+    /// <inheritdoc cref="Permissions.VisibleAsync"/>
+    internal Task<VisibleObjects> VisibleAsync(bool hasPrivileges, CancellationToken cancellation) =>
+        _session.Guard(() => _session.Permissions.VisibleAsync(SearchPath, hasPrivileges, cancellation), cancellation);
 
+    private static BindContext Continuous(BindContext context) =>
+        context with { IsBatch = false, Function = null, Evaluate = null };
+
+    private static Expr Names(IEnumerable<string> names) =>
+        Expr.Literal(Datum.Of([.. names.Select(Datum.Of)]), SqlType.ArrayOf(SqlType.Text));
+
+    private List<string> PathIn(Catalog catalog) => [.. SearchPath.Where(catalog.HasSchema).Distinct()];
+
+    /// <param name="statement">Returns the statement, whose names the run may have resolved.</param>
     private async Task<SqlResult> Audited(
-        Statement statement, Func<Task<SqlResult>> run, CancellationToken cancellation)
+        Func<Statement> statement, Func<Task<SqlResult>> run, CancellationToken cancellation)
     {
         try
         {
             var result = await _session.Guard(() => _session.Sources.RetryAsync(run, cancellation), cancellation);
-            await _session.Caller.Audit(AuditedStatement.Of(statement));
+            await _session.Caller.Audit(AuditedStatement.Of(statement()));
             return result;
         }
         catch (SqlException denied) when (denied.State == SqlState.InsufficientPrivilege)
         {
-            await _session.Caller.Audit(AuditedStatement.Of(statement) with { Denial = denied.Message });
+            await _session.Caller.Audit(AuditedStatement.Of(statement()) with { Denial = denied.Message });
             throw;
         }
     }
 
-    private BindContext ContextOf(Catalog catalog, IReadOnlyList<SqlParameter> parameters)
+    private BindContext ContextOf(
+        Catalog catalog, IReadOnlyList<SqlParameter> parameters, CancellationToken cancellation)
     {
         var stored = catalog.Context;
+        var system = SystemCatalog;
+        var path = PathIn(catalog);
         var now = Datum.Of(Times.Of(_session.Engine.Host.Time.GetUtcNow().UtcDateTime));
         return stored with
         {
-            Find = name => stored.Find(name) ?? VirtualRelations?.Invoke(name, catalog),
+            Find = name => stored.Find(name) ?? system?.Find($"{name}"),
+            FindType = name => stored.FindType(name) ?? system?.FindType(name),
+            Cast = (value, type) => system?.Cast(value, type),
+            Evaluate = plan => ConstantQuery.Run(plan, _session.Engine.Host, cancellation),
             IsBatch = true,
             Parameters = parameters,
-            Function = (name, args) => Functions?.Invoke(name, args) ?? (args.Length > 0 ? null : name switch
+            Function = (name, args) => system?.Bind(name, args) ?? name switch
             {
+                "current_schemas" when args is [var hasImplicit] => Functions.Call(
+                    "case", hasImplicit, Names(path.Prepend(SchemaNames.Catalog).Distinct()), Names(path)),
+                _ when args.Length > 0 => null,
                 "now" or "current_timestamp" => Expr.Literal(now, SqlType.TimestampTz),
                 "localtimestamp" => Expr.Literal(now, SqlType.Timestamp),
                 "current_date" => Expr.Literal(now, SqlType.Timestamp).Cast(SqlType.Date),
-                "current_user" or "session_user" =>
-                    Expr.Literal(Datum.Of(_session.Caller.User ?? "ANONYMOUS"), SqlType.Text),
+                "current_user" or "session_user" => Expr.Literal(Datum.Of(_session.UserName), SqlType.Text),
                 "current_database" or "current_catalog" => Expr.Literal(Datum.Of("millrace"), SqlType.Text),
-                "current_schema" => Expr.Literal(Datum.Of("public"), SqlType.Text),
+                "current_schema" => Expr.Literal(Datum.Of(path.FirstOrDefault()), SqlType.Text),
                 _ => null,
-            }),
+            },
         };
     }
 }

@@ -65,7 +65,7 @@ internal sealed class TestStatements(SessionContext session)
     private static Relation? FixtureOf(Relation? relation, TestStatement test) => relation switch
     {
         not { Topic: not null } => relation,
-        { Plan: not null } when test.Given.All(given => given.Target.Text != relation.Name) =>
+        { Plan: not null } when test.Given.All(given => $"{given.Target}" != relation.Name) =>
             relation with { Topic = null },
         _ => new Relation(relation.Name, ObjectKind.Stream, relation.Columns)
         {

@@ -64,7 +64,8 @@ internal sealed class ViewDefinitions(SessionContext session)
         var read = session.Engine.Supervisor.StatusOf(old).Offsets;
         foreach (var table in plan.Inputs.Where(input => input.Key is not null))
         {
-            var wasRead = read.GetValueOrDefault(table.Name)?.Values.Any(offset => offset > 0) == true;
+            var name = session.Engine.Catalog.Current.FirstNameOf(table.Name);
+            var wasRead = read.GetValueOrDefault(name)?.Values.Any(offset => offset > 0) == true;
             if (wasRead && (await session.Router.PartitionsAsync(table.Topic!, cancellation)).Count == 0)
                 throw Incomplete($"topic {table.Topic} has been deleted");
         }

@@ -13,13 +13,13 @@ public sealed partial class Parser
         var with = new List<NamedQuery>();
         if (Accept("with"))
         {
-            Refuse("recursive", "WITH RECURSIVE");
+            var isRecursive = Accept("recursive");
             with = Separated(() =>
             {
                 var name = ParseName();
                 var columns = ParseNames();
                 Expect("as");
-                return new NamedQuery(name, columns, InParentheses(ParseQuery));
+                return new NamedQuery(name, columns, InParentheses(ParseQuery), isRecursive);
             });
         }
         var query = ParseSetOperations(ParseIntersections, SetOperator.Union, SetOperator.Except);

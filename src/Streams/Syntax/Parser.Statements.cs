@@ -71,7 +71,8 @@ public sealed partial class Parser
 
     private ObjectKind? AcceptKind()
     {
-        foreach (var kind in Enum.GetValues<ObjectKind>().Where(kind => kind != ObjectKind.Query))
+        foreach (var kind in Enum.GetValues<ObjectKind>()
+            .Where(kind => kind is not (ObjectKind.Query or ObjectKind.Schema)))
         {
             if (Accept(kind.Keywords().ToLowerInvariant().Split(' ')))
                 return kind;

@@ -46,33 +46,34 @@ public sealed partial class Parser
 
     /// <summary>Parses statements that are separated by semicolons.</summary>
     /// <exception cref="SqlException">The text has an error or exceeds a limit.</exception>
-    public static IReadOnlyList<Statement> Parse(string text)
-    {
-        var parser = new Parser(text);
-        var statements = new List<Statement>();
-        while (parser.Current.Kind != TokenKind.End)
-        {
-            if (parser.Accept(";"))
-                continue;
-            parser._parameters = 0;
-            var at = parser.Current.At;
-            statements.Add(parser.ParseStatement() with
-            {
-                At = at,
-                Text = text[at.Offset..parser._tokens[parser._index - 1].EndOffset],
-                ParameterCount = parser._parameters,
-            });
-            if (parser.Current.Kind != TokenKind.End)
-                parser.Expect(";");
-        }
-        return statements;
-    }
+    public static IReadOnlyList<Statement> Parse(string text) => new Parser(text).ParseAll();
 
     /// <summary>Whether a word in lower case needs quotes to be a name.</summary>
     public static bool IsReserved(string word) => Reserved.Contains(word);
 
     /// <exception cref="SqlException">The text is no type.</exception>
     public static SqlType ParseType(string text) => new Parser(text).ParseType();
+
+    private List<Statement> ParseAll()
+    {
+        var statements = new List<Statement>();
+        while (Current.Kind != TokenKind.End)
+        {
+            if (Accept(";"))
+                continue;
+            _parameters = 0;
+            var at = Current.At;
+            statements.Add((ParseNaming() ?? ParseStatement()) with
+            {
+                At = at,
+                Text = _text[at.Offset.._tokens[_index - 1].EndOffset],
+                ParameterCount = _parameters,
+            });
+            if (Current.Kind != TokenKind.End)
+                Expect(";");
+        }
+        return statements;
+    }
 
     private Token Advance()
     {
@@ -172,16 +173,6 @@ public sealed partial class Parser
         ? new Name(Advance().Text, token.At) : throw Unexpected("a name");
 
     private List<Name> ParseNames() => Is("(") ? InParentheses(() => Separated(ParseName)) : [];
-
-    private Name ParseRelationName()
-    {
-        var name = ParseName();
-        if (name.Text == "millrace" && Is(".") && Is(".", 2) && Accept("."))
-            name = ParseName();
-        while (Accept("."))
-            name = new Name(ParseLabel().Text, name.At) { Schema = $"{name}" is "public" ? null : $"{name}" };
-        return name;
-    }
 
     private int ParseInteger(int min, int max)
     {

@@ -8,7 +8,15 @@ public sealed record Name(string Text, Position At)
     /// <summary>The schema before a relation's name, if it is not "public".</summary>
     public string? Schema { get; init; }
 
-    public override string ToString() => Schema is null ? Text : $"{Schema}.{Text}";
+    /// <summary>Whether it is written with a schema, which may be "public".</summary>
+    public bool IsQualified { get; init; }
+
+    /// <summary>The catalog's name of the relation, if the search path or a RENAME makes it another.</summary>
+    public string? Target { get; init; }
+
+    public string Written => IsQualified ? $"{Schema ?? SchemaNames.Public}.{Text}" : Text;
+
+    public override string ToString() => Target ?? SchemaNames.Key(Schema, Text);
 }
 
 /// <summary>A query as it is written.</summary>
@@ -27,7 +35,7 @@ public abstract record Query(Position At)
         OrderBy.Count > 0 && Limit is null && this is not SelectQuery { DistinctOn: [_, ..] };
 }
 
-public sealed record NamedQuery(Name Name, IReadOnlyList<Name> Columns, Query Query);
+public sealed record NamedQuery(Name Name, IReadOnlyList<Name> Columns, Query Query, bool IsRecursive = false);
 
 public sealed record SelectItem(Term Term, string? Alias);
 

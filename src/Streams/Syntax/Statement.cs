@@ -16,6 +16,7 @@ public enum ObjectKind
 
     /// <summary>A continuous INSERT.</summary>
     Query,
+    Schema,
 }
 
 /// <summary>A statement as it is written.</summary>
@@ -28,6 +29,9 @@ public abstract record Statement
 
     /// <summary>The highest number of a parameter such as $1.</summary>
     public int ParameterCount { get; init; }
+
+    /// <summary>The <see cref="Name.Target"/> of each name that has one, by how it is written.</summary>
+    public IReadOnlyDictionary<string, string>? Bindings { get; init; }
 }
 
 /// <summary>An entry of a WITH list.</summary>
@@ -47,6 +51,9 @@ public abstract record CreateStatement(ObjectKind Kind, Name Name) : Statement
     public bool IfNotExists { get; init; }
 
     public bool OrReplace { get; init; }
+
+    /// <summary>The topic if no option names one, and if it is not named like the object.</summary>
+    public string? DefaultTopic { get; init; }
 
     public IReadOnlyList<Option> Options { get; init; } = [];
 }

@@ -63,6 +63,8 @@ public static class SqlState
     public const string InvalidText = "22P02";
     public const string NotNullViolation = "23502";
     public const string DependentObjects = "2BP01";
+    public const string UndefinedSchema = "3F000";
+    public const string SerializationFailure = "40001";
     public const string InsufficientPrivilege = "42501";
     public const string SyntaxError = "42601";
     public const string InvalidName = "42602";
@@ -78,6 +80,7 @@ public static class SqlState
     public const string UndefinedFunction = "42883";
     public const string UndefinedTable = "42P01";
     public const string UndefinedParameter = "42P02";
+    public const string DuplicateSchema = "42P06";
     public const string DuplicateTable = "42P07";
     public const string InvalidDefinition = "42P16";
     public const string WindowingError = "42P20";

@@ -56,11 +56,11 @@ public class Jdbc {
             rows(meta.getColumns(null, null, "orders", "%"), "COLUMN_NAME", "TYPE_NAME", "COLUMN_SIZE", "IS_NULLABLE"));
         System.out.println(rows(meta.getPrimaryKeys(null, "public", "orders"), "COLUMN_NAME", "KEY_SEQ"));
         System.out.println(rows(meta.getSchemas(null, "pub%"), "TABLE_SCHEM"));
+        System.out.println(rows(meta.getIndexInfo(null, null, "orders", false, true), "INDEX_NAME", "COLUMN_NAME"));
         String none = rows(meta.getImportedKeys(null, null, "orders"), "FK_NAME")
-            + rows(meta.getIndexInfo(null, null, "orders", false, true), "INDEX_NAME")
-            + rows(meta.getFunctions(null, null, "%"), "FUNCTION_NAME");
+            + rows(meta.getFunctions(null, "public", "%"), "FUNCTION_NAME");
         long types = rows(meta.getTypeInfo(), "TYPE_NAME").chars().filter(c -> c == ';').count();
-        System.out.println(none + "no foreign keys, indexes or functions; " + Math.min(types, 42) + " types");
+        System.out.println(none + "no foreign keys or functions; " + Math.min(types, 42) + " types");
     }
 
     static void follow(Connection connection) throws SQLException {

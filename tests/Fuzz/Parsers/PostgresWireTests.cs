@@ -36,13 +36,13 @@ public sealed class PostgresWireTests
 
     [Fact]
     public void MutatedCommandsDoNoHarm() => Fuzz(
-        input => PgCommand.Parse(CatalogQueries.Rewrite(Encoding.UTF8.GetString(input))),
+        input => PgCommand.Parse(Encoding.UTF8.GetString(input)),
         new[]
         {
             "COPY (SUBSCRIBE v) TO STDOUT WITH (FORMAT csv, HEADER true); COPY t TO STDOUT",
             "DECLARE \"c\" NO SCROLL CURSOR WITH HOLD FOR SELECT 1; FETCH FORWARD 5 FROM c WITH (timeout = '1s')",
             "SELECT 1 FROM pg_class c WHERE c.relname OPERATOR(pg_catalog.~) '^a$' COLLATE pg_catalog.default",
-            "SELECT c.relchecks, c.relkind, c.relhasindex, 1 FROM pg_catalog.pg_class c WHERE c.oid = '1'",
+            "CREATE SCHEMA IF NOT EXISTS s; ALTER TABLE s.t RENAME TO u; MOVE 2 IN c; SELECT 's.u'::regclass",
         }.Select(Encoding.UTF8.GetBytes));
 
     private static byte[] Binary(Datum value, SqlType type)

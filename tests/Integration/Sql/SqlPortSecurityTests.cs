@@ -33,8 +33,10 @@ public sealed class SqlPortSecurityTests
         await using var bob = await OpenAsync("bob", tls);
         Assert.Equal("42501", await StateOf(RunAsync(ann, "SELECT * FROM salaries")));
         Assert.Equal("42501", await StateOf(RunAsync(bob, "DROP STREAM salaries")));
-        Assert.Equal((0L, 1L), (await RunAsync(ann, "SELECT count(*) FROM pg_class"),
-            await RunAsync(admin, "SELECT count(*) FROM pg_class")));
+        const string Listed = "SELECT count(*) FROM pg_class WHERE relname = 'salaries'";
+        Assert.Equal((0L, 1L), (await RunAsync(ann, Listed), await RunAsync(admin, Listed)));
+        Assert.Equal("42P01", await StateOf(RunAsync(ann, "SELECT 'salaries'::regclass::text")));
+        Assert.Equal("42501", await StateOf(RunAsync(ann, "ALTER STREAM salaries RENAME TO mine")));
 
         Assert.Equal("28000", await StateOf(OpenAsync("ann", "SSL Mode=Disable")));
         foreach (var user in new[] { "ann", "bob", "nobody" })

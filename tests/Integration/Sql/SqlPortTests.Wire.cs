@@ -89,7 +89,7 @@ public sealed partial class SqlPortTests
                 4, 5, One, One),
             Message('D', 'P', "p"), Message('E', "p", 1), Message('H'), Message('E', "p", 0), Message('C', 'P', "p"),
             Sync, Message('Q', "BEGIN READ ONLY; DECLARE c CURSOR FOR VALUES (1), (2); FETCH 1 IN c; CLOSE c; COMMIT"),
-            Message('Q', "COPY (SELECT format_type(23, -1)) TO STDOUT (FORMAT csv); SET x.y TO 1"),
+            Message('Q', "COPY (SELECT format_type(23, -1)) TO STDOUT (FORMAT csv); SET x TO 1"),
             Message('Q', "SET LOCAL search_path = a, public; SHOW ALL; DEALLOCATE s; DISCARD ALL"),
         ];
         var (random, withErrors) = (new Random(seed), 0);

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Integration.Connect;
 using Millrace.Shared;
 using Npgsql;
 using NpgsqlTypes;
@@ -8,7 +9,7 @@ using NpgsqlTypes;
 namespace Millrace.Integration.Sql;
 
 /// <summary>Unmodified clients of PostgreSQL on the SQL port.</summary>
-public sealed partial class SqlPortTests(SqlPortServer server) : IClassFixture<SqlPortServer>
+public sealed partial class SqlPortTests(SqlPortServer server, Servers servers) : IClassFixture<SqlPortServer>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -95,11 +96,13 @@ public sealed partial class SqlPortTests(SqlPortServer server) : IClassFixture<S
     {
         var output = await ChildProcess.Run("""
             \d
-            \d orders
+            \d ord*
             \d+ spent
             \dt+ ord*
             \l
-            \dn
+            \dn+
+            \du
+            \dp
             \di
             \df
             COPY (SELECT id, customer || ',"' AS c, NULL AS n FROM orders WHERE id = 1) TO STDOUT WITH CSV HEADER;
@@ -124,14 +127,15 @@ public sealed partial class SqlPortTests(SqlPortServer server) : IClassFixture<S
     [InlineData("""
         SELECT data_type FROM information_schema.columns WHERE table_name = (parse_ident('public."spent"'))[2]
         AND column_name = 'total' AND table_schema IN (
-          SELECT CASE WHEN trim(s[i]) = '"$user"' THEN user END FROM string_to_array('public',',') s )
+          SELECT CASE WHEN s[i] = '"$user"' THEN user ELSE s[i] END
+          FROM generate_series(1, 2) AS i, string_to_array(current_setting('search_path'), ',') s)
         """, "numeric")]
     [InlineData("SELECT extversion FROM pg_extension", null)]
     [InlineData("""
         SELECT c.relname, pg_get_partkeydef(c.oid), c.relpartbound FROM pg_class c
         LEFT JOIN pg_description d ON d.classoid = 'pg_namespace'::regclass WHERE c.relname = 'spent'
         """, "spent")]
-    [InlineData("SELECT typcategory FROM pg_type WHERE typname = 'int8'", "N")]
+    [InlineData("SELECT typcategory::text FROM pg_type WHERE typname = 'int8'", "N")]
     public async Task TheCatalogHasWhatGrafanaAndDBeaverUse(string query, string? expected) =>
         Assert.Equal(expected, await server.RunAsync(query));
 
@@ -161,7 +165,8 @@ public sealed partial class SqlPortTests(SqlPortServer server) : IClassFixture<S
             id int4 10 NO; customer varchar 20 NO; price numeric 10 YES;
             id 1;
             public;
-            no foreign keys, indexes or functions; 42 types
+            orders_pkey id;
+            no foreign keys or functions; 42 types
             ann bob 57014
 
             """, output);

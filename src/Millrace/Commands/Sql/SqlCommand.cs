@@ -152,6 +152,9 @@ internal static class SqlCommand
         {
             CreateStatement it => (it.Name.Text, "created"),
             DropStatement it => (it.Name.Text, "dropped"),
+            CreateSchema it => (it.Name.Text, "created"),
+            DropSchema it => (it.Name.Text, "dropped"),
+            RenameStatement it => (it.Name.Text, "renamed"),
             AlterView it => (it.Name.Text, "altered"),
             PauseStatement it => (it.Name.Text, it.Pauses ? "paused" : "resumed"),
             InsertStatement it => (it.Target.Text, $"inserted {reader.Rows} into"),

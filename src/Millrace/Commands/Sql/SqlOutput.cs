@@ -18,7 +18,10 @@ internal sealed class SqlOutput(AnswerForm form, NpgsqlDataReader reader, bool i
 
     private readonly string[] _names = [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
     private readonly SqlType[] _types =
-        [.. Enumerable.Range(0, reader.FieldCount).Select(i => PgType.Find(reader.GetDataTypeOID(i))!.Type)];
+    [
+        .. Enumerable.Range(0, reader.FieldCount).Select(i => PgType.Find(reader.GetDataTypeOID(i))!)
+            .Select(type => type.IsSymbolic ? SqlType.Text : type.Type),
+    ];
 
     private readonly List<string[]> _pending = [];
     private int[]? _widths;

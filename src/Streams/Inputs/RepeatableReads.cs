@@ -1,0 +1,43 @@
+using System.Collections.Concurrent;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Inputs;
+
+/// <summary>
+/// Makes the queries of one transaction stop reading each topic where the first of them did. One caller at a time.
+/// </summary>
+internal sealed class RepeatableReads
+{
+    private readonly ConcurrentDictionary<string, IReadOnlyDictionary<int, long>> _ends = [];
+    private readonly HashSet<string> _outdated = [];
+
+    public OpenReader Around(OpenReader open) => (topic, starts, isBounded, ends) =>
+        new Reader(open(topic, starts, isBounded, ends ?? _ends.GetValueOrDefault(topic)), topic, _ends);
+
+    /// <summary>Notes a change of the transaction's own, which the topics that it has read cannot show.</summary>
+    public void NoteChange() => _outdated.UnionWith(_ends.Keys);
+
+    public void RequireRepeatable(IEnumerable<string> topics)
+    {
+        if (topics.FirstOrDefault(_outdated.Contains) is { } topic)
+            throw new SqlException(SqlState.SerializationFailure,
+                $"cannot repeat the read of topic {topic} after a change in the same transaction")
+            {
+                Hint = "Commit first, or use READ COMMITTED.",
+            };
+    }
+
+    private sealed class Reader(
+        ITopicReader inner, string topic, ConcurrentDictionary<string, IReadOnlyDictionary<int, long>> ends)
+        : ITopicReader
+    {
+        public async Task<Fetched> FetchAsync(IReadOnlySet<int> paused, CancellationToken cancellation)
+        {
+            var fetched = await inner.FetchAsync(paused, cancellation);
+            ends.TryAdd(topic, fetched.Ends);
+            return fetched;
+        }
+
+        public void Dispose() => inner.Dispose();
+    }
+}

@@ -1,0 +1,331 @@
+using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Postgres;
+
+/// <summary>The rows of pg_catalog. A relation for something that the server lacks, such as triggers, has none.
+/// </summary>
+internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
+{
+    public const int Utf8 = 6;
+
+    private const int DatabaseOid = 1, Heap = 2, Btree = 403, DefaultCollation = 100, DefaultTablespace = 1663,
+        InternalLanguage = 12;
+
+    public IEnumerable<CatalogRow> Of(string relation) => relation switch
+    {
+        "pg_class" => objects.Classes.Select(Class),
+        "pg_attribute" => objects.Classes.SelectMany(it => it.Columns.Select((column, i) => Attribute(it, column, i))),
+        "pg_attrdef" => objects.Relations.SelectMany(Defaults),
+        "pg_index" => objects.Indexes.Select(Index),
+        "pg_indexes" => objects.Indexes.Select(IndexListing),
+        "pg_constraint" => objects.Keys.Select(Constraint),
+        "pg_rewrite" => Views.Select(Rule),
+        "pg_depend" => Dependencies(),
+        "pg_description" => objects.Relations.Where(it => it.Description is not null).Select(Description),
+        "pg_tables" => OfKind("r").Select(Table),
+        "pg_views" => OfKind("v").Select(View),
+        "pg_matviews" => OfKind("m").Select(MaterializedView),
+        "pg_stat_user_tables" =>
+            objects.Relations.Where(it => it is { Entry: not null, Kind: not "v" }).Select(Statistics),
+        "pg_namespace" => objects.Schemas.Select(it => Namespace(it.Schema, it.Owner)),
+        "pg_roles" => objects.Roles.Select(Role),
+        "pg_user" => objects.Roles.Select(User),
+        "pg_type" => PgType.All.Select(Type),
+        "pg_proc" => ObjectIdentifiers.Procedures.Select(Procedure),
+        "pg_settings" => settings.All.Select(it => Setting(it.Name, it.Value)),
+        "pg_database" => [Database()],
+        "pg_am" => [AccessMethod(Heap, "heap", "t"), AccessMethod(Btree, "btree", "i")],
+        "pg_collation" => [Collation(DefaultCollation, "default", "d"), Collation(950, "C", "c")],
+        "pg_tablespace" =>
+            [new() { ["oid"] = DefaultTablespace, ["spcname"] = "pg_default", ["spcowner"] = ServerOid }],
+        "pg_language" => [new() { ["oid"] = InternalLanguage, ["lanname"] = "internal", ["lanowner"] = ServerOid }],
+        _ => [],
+    };
+
+    private static long ServerOid => CatalogObjects.Server.Oid;
+
+    private IEnumerable<PgClass> Views => objects.Relations.Where(it => it is { Entry: not null, Kind: "v" or "m" });
+
+    private HashSet<long> Indexed => field ??= [.. objects.Indexes.Select(it => it.Table!.Oid)];
+
+    private static int CollationOf(SqlType type) =>
+        (type.Element ?? type).Kind == TypeKind.Text ? DefaultCollation : 0;
+
+    private static CatalogRow Attribute(PgClass relation, Column column, int index) => new()
+    {
+        ["attrelid"] = relation.Oid,
+        ["attname"] = column.Name,
+        ["attnum"] = index + 1,
+        ["atttypid"] = PgType.Of(column.Type).Oid,
+        ["atttypmod"] = PgType.ModifierOf(column.Type.Kind == TypeKind.Array ? column.Type.Element! : column.Type),
+        ["attlen"] = PgType.Of(column.Type).Length,
+        ["attndims"] = PgType.Of(column.Type).Element is null ? 0 : 1,
+        ["attcollation"] = CollationOf(PgType.Of(column.Type).Type),
+        ["attnotnull"] = column.IsNotNull,
+        ["atthasdef"] = column.Computed is not null,
+        ["attgenerated"] = column.Computed is null ? "" : "s",
+        ["attstorage"] = "p",
+        ["attalign"] = "i",
+        ["attstattarget"] = -1,
+        ["attcacheoff"] = -1,
+        ["attislocal"] = true,
+    };
+
+    private static IEnumerable<CatalogRow> Defaults(PgClass relation) =>
+        relation.Columns.Index().Where(it => it.Item.Computed is not null).Select(it => new CatalogRow
+        {
+            ["oid"] = relation.Oid + it.Index,
+            ["adrelid"] = relation.Oid,
+            ["adnum"] = it.Index + 1,
+            ["adbin"] = $"{it.Item.Computed}",
+        });
+
+    private static CatalogRow Index(PgClass index) => new()
+    {
+        ["indexrelid"] = index.Oid,
+        ["indrelid"] = index.Table!.Oid,
+        ["indnatts"] = index.Columns.Count,
+        ["indnkeyatts"] = index.Columns.Count,
+        ["indisunique"] = index.IsKey,
+        ["indisprimary"] = index.IsKey,
+        ["indimmediate"] = true,
+        ["indisvalid"] = true,
+        ["indisready"] = true,
+        ["indislive"] = true,
+        ["indkey"] = index.Positions,
+        ["indcollation"] = index.Columns.Select(column => CollationOf(column.Type)),
+        ["indclass"] = new int[index.Columns.Count],
+        ["indoption"] = new int[index.Columns.Count],
+    };
+
+    private static CatalogRow IndexListing(PgClass index) => new()
+    {
+        ["schemaname"] = index.Schema.Name,
+        ["tablename"] = index.Table!.Name,
+        ["indexname"] = index.Name,
+        ["indexdef"] = index.IndexDefinition,
+    };
+
+    /// <summary>OIDs are unique only within a relation, so a constraint has its index's, and a rule its view's.
+    /// </summary>
+    private static CatalogRow Constraint(PgClass key) => new()
+    {
+        ["oid"] = key.Oid,
+        ["conname"] = key.Name,
+        ["connamespace"] = key.Schema.Oid,
+        ["contype"] = "p",
+        ["convalidated"] = true,
+        ["conrelid"] = key.Table!.Oid,
+        ["conindid"] = key.Oid,
+        ["confupdtype"] = " ",
+        ["confdeltype"] = " ",
+        ["confmatchtype"] = " ",
+        ["conislocal"] = true,
+        ["connoinherit"] = true,
+        ["conkey"] = key.Positions,
+    };
+
+    private static CatalogRow Rule(PgClass view) => new()
+    {
+        ["oid"] = view.Oid,
+        ["rulename"] = "_RETURN",
+        ["ev_class"] = view.Oid,
+        ["ev_type"] = "1",
+        ["ev_enabled"] = "O",
+        ["is_instead"] = true,
+    };
+
+    private static CatalogRow Dependency(PgClass view, PgClass on, string kind) => new()
+    {
+        ["classid"] = SystemRelation.OidOf("pg_rewrite"),
+        ["objid"] = view.Oid,
+        ["refclassid"] = SystemRelation.OidOf("pg_class"),
+        ["refobjid"] = on.Oid,
+        ["deptype"] = kind,
+    };
+
+    private static CatalogRow Description(PgClass relation) => new()
+    {
+        ["objoid"] = relation.Oid,
+        ["classoid"] = SystemRelation.OidOf("pg_class"),
+        ["description"] = relation.Description,
+    };
+
+    private static CatalogRow View(PgClass view) => new()
+    {
+        ["schemaname"] = view.Schema.Name,
+        ["viewname"] = view.Name,
+        ["viewowner"] = view.Owner.Name,
+        ["definition"] = view.Definition,
+    };
+
+    /// <summary>No statistics are kept, so the counts are NULL.</summary>
+    private static CatalogRow Statistics(PgClass table) =>
+        new() { ["relid"] = table.Oid, ["schemaname"] = table.Schema.Name, ["relname"] = table.Name };
+
+    private static CatalogRow Namespace(NamedOid schema, NamedOid owner) =>
+        new() { ["oid"] = schema.Oid, ["nspname"] = schema.Name, ["nspowner"] = owner.Oid };
+
+    private static CatalogRow Role(NamedOid role) => new()
+    {
+        ["oid"] = role.Oid,
+        ["rolname"] = role.Name,
+        ["rolsuper"] = false,
+        ["rolinherit"] = true,
+        ["rolcreaterole"] = false,
+        ["rolcreatedb"] = false,
+        ["rolcanlogin"] = true,
+        ["rolreplication"] = false,
+        ["rolbypassrls"] = false,
+        ["rolconnlimit"] = -1,
+    };
+
+    private static CatalogRow User(NamedOid role) => new()
+    {
+        ["usesysid"] = role.Oid,
+        ["usename"] = role.Name,
+        ["usecreatedb"] = false,
+        ["usesuper"] = false,
+        ["userepl"] = false,
+        ["usebypassrls"] = false,
+    };
+
+    private static CatalogRow Type(PgType type) => new()
+    {
+        ["oid"] = type.Oid,
+        ["typname"] = type.Name,
+        ["typnamespace"] = CatalogObjects.Catalog.Oid,
+        ["typowner"] = ServerOid,
+        ["typlen"] = type.Length,
+        ["typbyval"] = type.Length is > 0 and <= 8,
+        ["typtype"] = "b",
+        ["typcategory"] = CategoryOf(type.Type),
+        ["typisdefined"] = true,
+        ["typdelim"] = ",",
+        ["typelem"] = type.Element?.Oid ?? 0,
+        ["typarray"] = type.ArrayOid,
+        ["typinput"] = ForArray(type, "array_in"),
+        ["typoutput"] = ForArray(type, "array_out"),
+        ["typreceive"] = ForArray(type, "array_recv"),
+        ["typsend"] = ForArray(type, "array_send"),
+        ["typalign"] = "i",
+        ["typstorage"] = "p",
+        ["typtypmod"] = -1,
+        ["typcollation"] = CollationOf(type.Type),
+    };
+
+    private static long ForArray(PgType type, string procedure) =>
+        type.Name[0] == '_' ? ObjectIdentifiers.Procedures.First(it => it.Name == procedure).Oid : 0;
+
+    private static string CategoryOf(SqlType type) => type.Kind switch
+    {
+        _ when type == SystemTypes.Char => "Z",
+        _ when type.IsNumber => "N",
+        TypeKind.Array => "A",
+        TypeKind.Boolean => "B",
+        TypeKind.Text => "S",
+        TypeKind.Date or TypeKind.Time or TypeKind.Timestamp or TypeKind.TimestampTz => "D",
+        TypeKind.Interval => "T",
+        _ => "U",
+    };
+
+    private static CatalogRow Procedure(NamedOid procedure) => new()
+    {
+        ["oid"] = procedure.Oid,
+        ["proname"] = procedure.Name,
+        ["pronamespace"] = CatalogObjects.Catalog.Oid,
+        ["proowner"] = ServerOid,
+        ["prolang"] = InternalLanguage,
+        ["prokind"] = "f",
+        ["provolatile"] = "s",
+        ["proparallel"] = "s",
+        ["prosrc"] = procedure.Name,
+    };
+
+    private static CatalogRow Database() => new()
+    {
+        ["oid"] = DatabaseOid,
+        ["datname"] = PgConnection.Database,
+        ["datdba"] = ServerOid,
+        ["encoding"] = Utf8,
+        ["datlocprovider"] = "c",
+        ["datallowconn"] = true,
+        ["datconnlimit"] = -1,
+        ["dattablespace"] = DefaultTablespace,
+        ["datcollate"] = "C",
+        ["datctype"] = "C",
+    };
+
+    private static CatalogRow AccessMethod(int oid, string name, string type) =>
+        new() { ["oid"] = oid, ["amname"] = name, ["amtype"] = type };
+
+    private static CatalogRow Collation(int oid, string name, string provider) => new()
+    {
+        ["oid"] = oid,
+        ["collname"] = name,
+        ["collnamespace"] = CatalogObjects.Catalog.Oid,
+        ["collowner"] = ServerOid,
+        ["collprovider"] = provider,
+        ["collisdeterministic"] = true,
+        ["collencoding"] = -1,
+    };
+
+    private IEnumerable<PgClass> OfKind(string kind) => objects.Relations.Where(it => it.Kind == kind);
+
+    private CatalogRow Class(PgClass relation) => new()
+    {
+        ["oid"] = relation.Oid,
+        ["relname"] = relation.Name,
+        ["relnamespace"] = relation.Schema.Oid,
+        ["relowner"] = relation.Owner.Oid,
+        ["relkind"] = relation.Kind,
+        ["relam"] = relation.Kind == "i" ? Btree : 0,
+        ["relnatts"] = relation.Columns.Count,
+        ["relhasindex"] = Indexed.Contains(relation.Oid),
+        ["relhasrules"] = relation.Kind is "v" or "m",
+        ["relpersistence"] = "p",
+        ["relispopulated"] = true,
+        ["relreplident"] = relation.Kind is "r" or "m" ? "d" : "n",
+        ["reltuples"] = -1.0,
+    };
+
+    private IEnumerable<CatalogRow> Dependencies()
+    {
+        var byName = objects.Relations.Where(it => it.Entry is not null).ToDictionary(it => it.Entry!.Name);
+        return Views.SelectMany(view => view.Uses.Where(byName.ContainsKey)
+            .Select(name => Dependency(view, byName[name], "n")).Prepend(Dependency(view, view, "i")));
+    }
+
+    private CatalogRow Table(PgClass table) => new()
+    {
+        ["schemaname"] = table.Schema.Name,
+        ["tablename"] = table.Name,
+        ["tableowner"] = table.Owner.Name,
+        ["hasindexes"] = Indexed.Contains(table.Oid),
+        ["hasrules"] = false,
+        ["hastriggers"] = false,
+        ["rowsecurity"] = false,
+    };
+
+    private CatalogRow MaterializedView(PgClass view) => new()
+    {
+        ["schemaname"] = view.Schema.Name,
+        ["matviewname"] = view.Name,
+        ["matviewowner"] = view.Owner.Name,
+        ["hasindexes"] = Indexed.Contains(view.Oid),
+        ["ispopulated"] = true,
+        ["definition"] = view.Definition,
+    };
+
+    private CatalogRow Setting(string name, string value) => new()
+    {
+        ["name"] = name,
+        ["setting"] = value,
+        ["reset_val"] = settings.InitialValue(name),
+        ["context"] = "user",
+        ["vartype"] = "string",
+        ["source"] = value == settings.InitialValue(name) ? "default" : "session",
+        ["pending_restart"] = false,
+    };
+}

@@ -1,0 +1,33 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>Gives the names that a statement writes without a schema the schema that the session's path finds.
+/// </summary>
+internal static class SearchPaths
+{
+    /// <param name="path">The schemas of the search path that exist.</param>
+    public static Statement Resolve(
+        Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system)
+    {
+        if (path is [SchemaNames.Public])
+            return statement;
+        var resolved = Parser.Parse(statement.Text, name => name.IsQualified ? null : Find(name.Text));
+        if (resolved is not CreateStatement create)
+            return resolved;
+        if (create.Name.IsQualified)
+            return create;
+        var schema = path.Count > 0 ? path[0]
+            : throw new SqlException(SqlState.UndefinedSchema, "no schema has been selected to create in", create.At);
+        return create with
+        {
+            Name = create.Name with { Schema = schema == SchemaNames.Public ? null : schema, Target = null },
+        };
+
+        string Find(string name) => path.Append(SchemaNames.Catalog).Select(it => SchemaNames.Key(it, name))
+                .FirstOrDefault(it => catalog.Entries.ContainsKey(it) || system?.Has(it) == true)
+            ?? SchemaNames.Key(path.Count > 0 ? path[0] : SchemaNames.Catalog, name);
+    }
+}
