@@ -11,7 +11,7 @@ public sealed class MigrationMatchingTests
     [InlineData("id a b", "id x b", "id y b", "1 2 3")] // renamed twice
     [InlineData("id a b", "id b a", "id c d", "1 2 3")] // swapped
     [InlineData("id a b", "id b c", "id - b d", "1 3 4")] // dropped, and another added
-    [InlineData("id a b", "id a b c", "id - b - d", "1 2 3 4")] // dropped only later
+    [InlineData("id a b", "id a b c", "id - b -", "1 2 3 4")] // dropped only later
     [InlineData("id a b", "id b a", "id - b z", "1 3 4")] // added again under its name
     [InlineData("id a b", "id b c", null, "1 3 4")]
     [InlineData(null, "id b", "id - b c", "1 3")]

@@ -89,9 +89,12 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         using var done = new CancellationTokenSource();
         var beat = TimeSpan.FromTicks(
             Math.Min(Time(SinkProperties.HeartbeatIntervalMs).Ticks, Time(SinkProperties.SessionTimeoutMs).Ticks / 3));
+
+        // A pipeline's sink starts before its source has created a topic, and its initial copy waits for that.
+        var awaitsSource = topics.Count == 0 && _config.TransactionTopic is not null;
         var watching = Task.WhenAll(
             WatchAsync(beat, async () => await member.HeartbeatAsync(done.Token) == ErrorCode.None),
-            WatchAsync(subscription.Interval,
+            WatchAsync(awaitsSource ? subscription.Interval / 8 : subscription.Interval,
                 async () => topics.SequenceEqual(await subscription.ReadAsync(done.Token))));
         try
         {
