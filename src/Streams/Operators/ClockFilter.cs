@@ -57,7 +57,10 @@ internal sealed class ClockFilter : Operator
         _hadRows = true;
         var isReached = IsReached(_value[0]);
         if (!isReached)
-            _rows.Add(_key.Reset().Value(_value[0]).Columns(row, _stored).Span, count);
+        {
+            _key.Reset().Sorted(_value[0], isDescending: false, nullsFirst: false);
+            _rows.Add(_key.Columns(row, _stored).Span, count);
+        }
         if (isReached != _node.Expires)
             _next(row, count);
     }
