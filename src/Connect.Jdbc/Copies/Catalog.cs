@@ -37,6 +37,11 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
     public abstract Task SetNextValueAsync(
         TableName table, string column, decimal next, CancellationToken cancellation);
 
+    /// <summary>Names the privileges for new tables that the user lacks, where DDL cannot be tried and rolled back.
+    /// </summary>
+    public virtual Task<Finding?> CheckPrivilegesAsync(CancellationToken cancellation) =>
+        Task.FromResult<Finding?>(null);
+
     /// <summary>Whether a statement failed because its index or constraint exists.</summary>
     public abstract bool IsDuplicate(Exception? cause);
 

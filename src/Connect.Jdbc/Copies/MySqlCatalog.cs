@@ -74,6 +74,33 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
         TableName table, string column, decimal next, CancellationToken cancellation) =>
         Database.QueryAsync($"ALTER TABLE {Database.Dialect.Quote(table)} AUTO_INCREMENT={next}", cancellation);
 
+    /// <summary>
+    /// The server checks privileges, also those of roles, before it looks for a table. So statements on one that does
+    /// not exist show them, and change nothing.
+    /// </summary>
+    public override async Task<Finding?> CheckPrivilegesAsync(CancellationToken cancellation)
+    {
+        var absent = Database.Dialect.Quote(Database.Owner);
+        (string Privilege, string Sql)[] probes =
+        [
+            ("SELECT", $"SELECT 1 FROM {absent}"), ("INSERT", $"INSERT INTO {absent} VALUES ()"),
+            ("UPDATE", $"UPDATE {absent} SET n = 0"), ("DELETE", $"DELETE FROM {absent}"),
+            ("ALTER", $"ALTER TABLE {absent} ADD n int"), ("INDEX", $"CREATE INDEX n ON {absent} (n)"),
+        ];
+        var missing = new List<string>();
+        foreach (var (privilege, sql) in probes)
+        {
+            Task probe = Database.QueryAsync(sql, cancellation);
+            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var refusal = probe.Exception?.InnerException?.InnerException as MySqlException;
+            if (refusal?.ErrorCode == MySqlErrorCode.TableAccessDenied)
+                missing.Add(privilege);
+        }
+        return missing.Count == 0 ? null : new Finding("table_privileges",
+            $"the target's user lacks the privileges {string.Join(", ", missing)} for new tables",
+            $"GRANT ALL ON {Database.Dialect.Quote(Database.Settings.Url.Database)}.* TO that user;");
+    }
+
     public override bool IsDuplicate(Exception? cause) => cause is MySqlException error
         && (error.Number is 1061 or 1826 or 3822 || error.Message.Contains("errno: 121", StringComparison.Ordinal));
 

@@ -33,6 +33,8 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
                 _created.Add(wanted);
         }
 
+        if (_created.Count > 0 && await target.CheckPrivilegesAsync(cancellation) is { } missing)
+            _plan.Findings.Add(missing);
         if (translator is null)
             _plan.Before.AddRange(await source.PrerequisitesAsync(_created, target, cancellation));
         else

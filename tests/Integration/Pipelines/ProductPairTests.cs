@@ -56,14 +56,18 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
     public async Task PostgresIsCopiedToMySqlAndRepaired(string product)
     {
         var mysql = await binlogs.GetAsync(product);
-        await CreateAsync(product, $"GRANT ALL ON {_name}.* TO {_name}");
+        await CreateAsync(
+            product, $"GRANT ALL ON {_name}.* TO {_name}; REVOKE DELETE, INDEX ON {_name}.* FROM {_name}");
         await Postgres.SqlAsync(_name, $"ALTER ROLE {_name} REPLICATION; SET ROLE {_name}; {PostgresShop}");
         await using var server = await MillraceServer.Start();
         var file = binlogs.Certificates.Write($"{_name}.password", Password + "\n");
         string[] replicate = ["replicate", PostgresUrl(""), MySqlUrl(product, mysql.Port, $":{Password}")];
         Assert.Contains("cannot use the source", await server.RunAsync(2, replicate));
+        replicate = [.. replicate, "--source-password-file", file];
+        Assert.Contains("lacks the privileges DELETE, INDEX for", await server.RunAsync(2, replicate));
+        await mysql.ScriptAsync($"GRANT ALL ON {_name}.* TO {_name}");
 
-        var printed = await server.RunAsync(0, [.. replicate, "--source-password-file", file]);
+        var printed = await server.RunAsync(0, replicate);
         foreach (var expected in (string[])["after the point: public.people (any_number)", "public.people (twice)",
             "768 characters in a key or unique column: public.people (email)", "partial of public.visits"])
             Assert.Contains(expected, printed);
