@@ -2,7 +2,6 @@ using Millrace.Client.Consuming;
 using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
-using Millrace.Streams.Queries;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;

@@ -44,9 +44,12 @@ public sealed class ViewSecurityTests
         [
             $"CREATE MATERIALIZED VIEW bob_w AS {Query}", "DROP VIEW ann_v CASCADE", "PAUSE ann_v",
             "TEST ann_v EXPECT NO ROWS", "CREATE STREAM c (x text) WITH (topic = 'millrace-sql-catalog')",
+            "CREATE INDEX ON ann_v (n)", "ALTER STREAM visits ADD x int",
         ];
         foreach (var sql in forbidden)
             await ExpectAsync("bob", sql, "42501", denied: true);
+        var source = $"CREATE SOURCE shop FROM 'postgresql://bob@{server.Bootstrap}/shop' FOR ALL TABLES";
+        Assert.Matches("Create.*shop-source", (await SendAsync("bob", source)).Body);
 
         // The view stops when its owner loses the permission, and continues when it returns.
         await cluster.Acls.DeleteAsync(AclFilter.Of(reads), Cancellation);
