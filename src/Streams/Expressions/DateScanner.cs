@@ -134,9 +134,13 @@ internal sealed class DateScanner(string text)
             case ['Y', ..] or ['I', 'Y', ..] or "I":
                 // A year of fewer than four digits is the one nearest to 2020.
                 _hasShortYear = part.Digits < 4;
-                var century = !_hasShortYear || digits >= 4 ? 0 : number is < 70 or (>= 100 and < 520) ? 2000
-                    : number < 100 ? 1900 : 1000;
-                Set("YYYY", number + century);
+                var century = number switch
+                {
+                    < 70 or (>= 100 and < 520) => 2000,
+                    < 100 => 1900,
+                    _ => 1000,
+                };
+                Set("YYYY", _hasShortYear && digits < 4 ? number + century : number);
                 break;
             default:
                 Set(field switch { "HH12" => "HH", "SSSSS" => "SSSS", _ => field }, number);

@@ -15,7 +15,8 @@ public static partial class Functions
     /// <summary>The result of jsonb_object_agg, given the array of its keys and values.</summary>
     internal static Expr ObjectOfPairs(Expr pairs)
     {
-        var (key, value) = (pairs.Type.Element!.Fields[0].Type, pairs.Type.Element.Fields[1].Type);
+        var key = pairs.Type.Element!.Fields[0].Type;
+        var value = pairs.Type.Element.Fields[1].Type;
         return Expr.Call("jsonb_object_agg", SqlType.Json, [pairs], Strict(all => Jsonb.ObjectOf(all.Items.Select(
             it => (KeyOf(it.Items[0], key), it.Items[1].IsNull ? default : ToJsonb(it.Items[1], value))))));
     }

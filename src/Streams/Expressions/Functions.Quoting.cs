@@ -69,8 +69,9 @@ public static partial class Functions
             var parts = match.Groups;
             if (!parts["type"].Success)
                 throw Invalid("a specifier of format must end in s, I or L; write %% for a percent sign");
-            var width = parts["width"].Success ? Number(parts["width"].Value) : !parts["star"].Success ? 0
-                : Argument(parts["widthAt"]) is { IsNull: false } given ? Number(given.Text) : 0;
+            var width = parts["width"].Success ? Number(parts["width"].Value) : 0;
+            if (parts["star"].Success && Argument(parts["widthAt"]) is { IsNull: false } given)
+                width = Number(given.Text);
             var value = Argument(parts["at"]);
             var text = parts["type"].Value switch
             {

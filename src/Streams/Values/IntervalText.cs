@@ -78,8 +78,15 @@ internal sealed partial class IntervalText
             named = null;
         }
         if (isAgo)
-            (_months, _days, _micros) = (-_months, -_days, -_micros);
+            Negate();
         return fields.Count > 0 && named is null;
+    }
+
+    private void Negate()
+    {
+        _months = -_months;
+        _days = -_days;
+        _micros = -_micros;
     }
 
     private bool AddClock(string clock, bool isMinutesFirst)
