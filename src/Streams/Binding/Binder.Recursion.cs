@@ -91,8 +91,8 @@ public sealed partial class Binder
     /// <summary>Binds a scalar subquery with WITH RECURSIVE as a function, which computes it for each row.</summary>
     private Expr BindRecursiveSubquery(Query query, Scope scope)
     {
-        var (outer, with) = (_correlation, _with);
-        var correlation = new Correlation(scope, outer) { IsDeferred = true };
+        var with = _with;
+        var correlation = new Correlation(scope, _correlation) { IsDeferred = true };
         var plan = Within(correlation, () => BindQuery(query));
         if (plan.Columns.Count != 1)
             throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");

@@ -121,10 +121,14 @@ public sealed record CatalogEntry(
     internal string QueryText()
     {
         var lexer = new Lexer(Sql);
-        var (token, depth) = (lexer.Next(), 0);
-        for (; token.Kind != TokenKind.End && (token.Kind, token.Text, depth) != (TokenKind.Word, "as", 0);
-            token = lexer.Next())
-            depth += token.Kind != TokenKind.Symbol ? 0 : token.Text switch { "(" => 1, ")" => -1, _ => 0 };
+        var token = lexer.Next();
+        for (var depth = 0; token.Kind != TokenKind.End; token = lexer.Next())
+        {
+            if (depth == 0 && token is { Kind: TokenKind.Word, Text: "as" })
+                break;
+            if (token is { Kind: TokenKind.Symbol, Text: "(" or ")" })
+                depth += token.Text == "(" ? 1 : -1;
+        }
         return Sql[token.EndOffset..].Trim() + BindingsText();
     }
 

@@ -95,6 +95,10 @@ public static class Coercions
                 return a;
             if (a.Kind == TypeKind.Unknown)
                 return b;
+
+            // A type of the catalog, such as "char", cannot hold every value of its kind.
+            if (a is { Kind: TypeKind.Text, Name: not null, Labels: null } && b.Kind == TypeKind.Text)
+                return Wider(SqlType.Text, b);
             if (a.Kind == b.Kind && (a.Labels ?? b.Labels) is not null)
                 return SqlType.Text;
             if (Casts.IsImplicit(b, a))

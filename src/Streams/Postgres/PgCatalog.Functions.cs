@@ -91,7 +91,8 @@ internal sealed partial class PgCatalog
     private static Datum PrettySize(Datum bytes)
     {
         string[] units = ["bytes", "kB", "MB", "GB", "TB", "PB"];
-        var (size, unit) = ((decimal)bytes.Long, 0);
+        decimal size = bytes.Long;
+        var unit = 0;
         for (; unit < units.Length - 1 && Math.Abs(Math.Round(size, MidpointRounding.AwayFromZero)) >= 10_240; unit++)
             size /= 1024;
         return Datum.Of($"{(long)Math.Round(size, MidpointRounding.AwayFromZero)} {units[unit]}");
@@ -156,10 +157,13 @@ internal sealed partial class PgCatalog
     };
 
     /// <param name="column">From 1; 0 for the whole statement.</param>
-    private static string? IndexDefinition(PgClass? index, long column) => index?.Table is null ? null
-        : column == 0 ? index.IndexDefinition
-        : index.Columns.ElementAtOrDefault(int.CreateSaturating(column - 1)) is { } it ? Identifiers.Quote(it.Name)
-        : "";
+    private static string? IndexDefinition(PgClass? index, long column) => index switch
+    {
+        null or { Table: null } => null,
+        _ when column == 0 => index.IndexDefinition,
+        _ when column < 0 || column > index.Columns.Count => "",
+        _ => Identifiers.Quote(index.Columns[(int)column - 1].Name),
+    };
 
     /// <summary>Binds an argument that is the name or the OID of a relation.</summary>
     private Expr ClassOid(Expr arg) => OidOf(Cast(arg, SystemTypes.Identifier("regclass")) ?? arg);

@@ -109,13 +109,13 @@ internal sealed class PgSettings(string user)
         var key = NameOf(name);
         value = value is null ? null : Checked(name, value);
         var (session, local) = Changed;
-        if (IsOfTransaction(key))
-            local = value is null ? local.Remove(key) : local.SetItem(key, value);
-        else if (isLocal)
-            local = local.SetItem(key, value ?? InitialValue(key));
-        else
-            (session, local) = (value is null ? session.Remove(key) : session.SetItem(key, value), local.Remove(key));
-        Changed = new Changes(session, local);
+        Changed = value switch
+        {
+            null when IsOfTransaction(key) => new(session, local.Remove(key)),
+            _ when isLocal || IsOfTransaction(key) => new(session, local.SetItem(key, value ?? InitialValue(key))),
+            null => new(session.Remove(key), local.Remove(key)),
+            _ => new(session.SetItem(key, value), local.Remove(key)),
+        };
     }
 
     public void EndTransaction() => Changed = Changed with { Local = [] };
