@@ -29,8 +29,11 @@ internal sealed class MigrationRig(MillraceServer server, TestDatabase source, T
         }
     }
 
-    public Task ConfigureSourceAsync(Dictionary<string, string> changes) => PutAsync("shop", changes,
-        new(source.CaptureProperties())
+    /// <summary>Returns when the source streams with these properties.</summary>
+    public async Task ConfigureSourceAsync(Dictionary<string, string> changes)
+    {
+        var before = Starts();
+        await PutAsync("shop", changes, new(source.CaptureProperties())
         {
             ["topic.prefix"] = "shop",
             ["event.profile"] = "exact",
@@ -39,6 +42,10 @@ internal sealed class MigrationRig(MillraceServer server, TestDatabase source, T
             ["topic.creation.default.partitions"] = "1",
             ["topic.creation.default.replication.factor"] = "1",
         });
+        await Poll.Until(() => Starts() > before, () => server.AllErrors);
+
+        int Starts() => server.Errors.Split("streaming from").Length;
+    }
 
     public Task ConfigureSinkAsync(Dictionary<string, string> changes) => PutAsync("copy", changes,
         new(target.SinkProperties())
