@@ -75,7 +75,8 @@ public sealed partial class Binder
         if (relation.Rows is { } rows)
             return new Scope(Constants(relation.Columns, rows), [.. relation.Columns.Select(
                 it => new ScopeColumn(table, it.Name, it.Type) { IsHidden = it.Name == Relation.TableOid })]);
-        if (relation.View is { } view && (relation.Topic is null || (_expandsViews && !relation.IsExternal)))
+        if (relation.View is { } view
+            && (relation.Topic is null || (_expandsViews && relation is { IsExternal: false, Layout: null })))
         {
             if (relation.Topic is not null)
                 SetEmit(view.Emit);

@@ -31,9 +31,9 @@ internal static class Definitions
 
     public static Relation Of(CreateStatement statement, CatalogEntry entry, BindContext context) => statement switch
     {
-        CreateView view => OfView(view, entry, entry.WithRules(context)),
-        CreateRelation relation =>
-            WithColumns(WithRules(OfOptions(relation), entry), relation, entry, entry.WithRules(context)),
+        CreateView view => LayoutOptions.Apply(view, OfView(view, entry, entry.WithRules(context))),
+        CreateRelation relation => LayoutOptions.Apply(
+            relation, WithColumns(WithRules(OfOptions(relation), entry), relation, entry, entry.WithRules(context))),
         _ => new Relation(entry.Name, entry.Kind, []),
     };
 
@@ -51,7 +51,7 @@ internal static class Definitions
     /// <summary>Returns the relation without its columns.</summary>
     public static Relation OfOptions(CreateRelation statement)
     {
-        var options = new Options(statement.Options, "topic", "format", "key_format", "idle_timeout",
+        var options = new Options(LayoutOptions.Others(statement), "topic", "format", "key_format", "idle_timeout",
             "decimal_handling", "transaction_topic", "collection", "allowed_losses");
         var format =
             options.Choice("format", [.. Encodings.Keys.SelectMany(it => new[] { it, $"debezium-{it}" }), "raw"])
@@ -200,7 +200,8 @@ internal static class Definitions
     private static Relation OfView(CreateView view, CatalogEntry entry, BindContext context)
     {
         var isMaterialized = view.Kind == ObjectKind.MaterializedView;
-        var options = new Options(view.Options, isMaterialized ? ["topic", "format", "allow_partial"] : []);
+        var options = new Options(
+            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial"] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };

@@ -49,7 +49,7 @@ public static partial class Functions
         ("concat", _) => Call("concat_ws", [Expr.Literal(Datum.Of(""u8), SqlType.Text), .. args]),
         ("concat_ws", > 0) => Expr.Call(name, SqlType.Text, Array.ConvertAll(args, AsOutput), all => row =>
             Array.ConvertAll(all, arg => arg(row)) is [{ IsNull: false }, ..] a ? Join(a[0], a.AsSpan(1)) : default),
-        _ => null,
+        _ => OfKsql(name, args),
     };
 
     /// <summary>Whether an argument without a type is a number, which substring takes for a length.</summary>

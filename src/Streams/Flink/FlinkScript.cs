@@ -45,6 +45,8 @@ public sealed partial class FlinkScript
     /// <exception cref="SqlException">Flink lacks something that the view uses, or computes it differently.</exception>
     public static IReadOnlyList<string> Of(Relation view, FlinkTarget target)
     {
+        if (view.Plan!.Inputs.Append(view).FirstOrDefault(it => it.Layout is not null) is { } translated)
+            throw Refused($"ksqlDB's form of records, which \"{translated.Name}\" has,");
         if (view.Encoding != Encoding.Json || view.EmbedsSchemas)
             throw Refused("a view's format other than json");
         if (view.Plan!.Root.Nodes.SelectMany(node => node.Columns).FirstOrDefault(it => it.Type.IsPadded) is { } padded)

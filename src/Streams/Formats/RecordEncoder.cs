@@ -10,6 +10,10 @@ internal sealed class RecordEncoder(Relation relation)
     private readonly RegistryRecords? _registryKeys = RegistryOf(relation, isKey: true);
     private readonly RegistryRecords? _registryValues = RegistryOf(relation, isKey: false);
 
+    private LayoutKey LayoutKeys => field ??= new LayoutKey(relation);
+
+    private LayoutPart LayoutValues => field ??= new LayoutPart(relation, isKey: false);
+
     private RowEncoder Keys => field ??= EncoderOf(relation.Key ?? [], _registryKeys);
 
     private RowEncoder Values => field ??= EncoderOf(
@@ -23,6 +27,9 @@ internal sealed class RecordEncoder(Relation relation)
             .FirstOrDefault() is { } column)
             throw new SqlException(
                 SqlState.NotNullViolation, $"null value in column \"{column.Name}\" violates not-null constraint");
+        if (relation.Layout is not null)
+            return (LayoutKeys.Encode(row) is var key && key == default ? null : key.ToArray(),
+                LayoutValues.Encode(row).ToArray());
         if (relation.Encoding == Encoding.Raw)
             return (relation.Key is null ? null : row[0].Bytes.ToArray(), row[0].Bytes.ToArray());
         var value = Values.Encode(row).ToArray();

@@ -20,6 +20,8 @@ internal sealed class RowDecoder
     private readonly RowFields _fields;
     private readonly RecordValue _value;
     private readonly KeyDecoder _key;
+    private readonly LayoutKey? _layoutKey;
+    private readonly LayoutPart? _layoutValue;
     private readonly (int Index, Eval Value, int[] Inputs)[] _computed;
     private readonly int[] _required;
     private readonly int[] _keyColumns;
@@ -43,6 +45,12 @@ internal sealed class RowDecoder
         _needsKey = needed.Contains(_metadata + 3);
         _needsHeaders = needed.Contains(_metadata + 4);
         _modes = relation.HasChangeEvents ? new EventModes(relation) : null;
+        if (relation.Layout is { } layout)
+        {
+            _layoutKey = new LayoutKey(relation);
+            _layoutValue = relation.Encoding == Encoding.Json ? new LayoutPart(relation, isKey: false) : null;
+            fields.RemoveAll(it => !layout.Values.Contains(it.Index));
+        }
         _fields = new RowFields(relation, fields, _modes);
         if (relation.HasChangeEvents || relation.Kind == ObjectKind.Table)
             _fields.Placeholders = (relation.Connector()?.Modes ?? relation.Modes) is { } modes
@@ -71,7 +79,8 @@ internal sealed class RowDecoder
     {
         Array.Clear(row);
         Transaction = null;
-        Mismatch = _relation.Kind == ObjectKind.Table && record.HasKey ? _key.Check(record.Key) : null;
+        Mismatch = _relation.Kind == ObjectKind.Table && record.HasKey && _layoutKey is null
+            ? _key.Check(record.Key) : null;
         row[_metadata] = Datum.Of(partition);
         row[_metadata + 1] = Datum.Of(record.Offset);
         try
@@ -115,6 +124,11 @@ internal sealed class RowDecoder
         {
             row[0] = _relation.Columns[0].Type.Kind == TypeKind.Bytea ? Datum.Of(record.Value)
                 : Casts.Fit(Datum.Of(System.Text.Encoding.UTF8.GetString(record.Value)), _relation.Columns[0].Type);
+            return ChangeKind.Put;
+        }
+        if (_layoutValue is not null)
+        {
+            _layoutValue.Read(record.Value, row);
             return ChangeKind.Put;
         }
         var operation = ReadFields(record, row);
@@ -180,8 +194,12 @@ internal sealed class RowDecoder
         var lacksKey = _relation.HasCopies;
         foreach (var column in _keyColumns)
             lacksKey |= row[column].IsNull || Source.IsUnchanged(row[column]);
-        if (lacksKey && record.HasKey)
+        if (_layoutKey is not null && record.HasKey)
+            _layoutKey.Read(record.Key, row);
+        else if (lacksKey && record.HasKey)
             _key.Read(record.Key, row);
+        if (_relation.Layout?.Time is { } time)
+            row[time] = row[_metadata + 2];
         foreach (var column in kind == ChangeKind.Put ? _required : _relation.Kind == ObjectKind.Table ? _keyColumns
             : [])
         {

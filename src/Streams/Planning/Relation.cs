@@ -102,6 +102,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// </summary>
     public bool HasKafkaKey { get; init; }
 
+    /// <summary>Set for what one of ksqlDB's statements has made.</summary>
+    public RecordLayout? Layout { get; init; }
+
     /// <summary>Whether decimals in strings are Base64, as with Debezium's decimal.handling.mode=precise.</summary>
     public bool HasBinaryDecimals =>
         IsDebezium && (DecimalHandling ?? (Modes ?? Connector()?.Modes)?.Decimals) is null or "precise";

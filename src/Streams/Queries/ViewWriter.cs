@@ -2,6 +2,7 @@ using System.Text.Unicode;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
+using Millrace.Protocol.Records;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
@@ -54,7 +55,9 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         // The sinks of an earlier release's view may have no column for a further field.
         _values = isTyped ? new TypedEncoder(view, null)
             : new RowEncoder(view.Columns) { ListsJsonNulls = entry.Rules >= CatalogEntry.ExactRules };
-        HasKeys = view.Key is not null || key.Count > 0;
+        if (view.Layout is not null)
+            (_keys, _values) = (new LayoutKey(view), new LayoutPart(view, isKey: false));
+        HasKeys = view.Key is not null || key.Count > 0 || view.Layout is not null;
         if (view.Insertion is { Target: var target })
             _inserts = (new RecordEncoder(target), new Datum[target.Columns.Count]);
         _producer = new TransactionalProducer(router, new ProducerOptions(entry.TransactionalId, TransactionTimeout)
@@ -106,7 +109,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         var key = HasKeys ? _keys.Encode((change.After ?? change.Before)!, change.Copy) : default;
         var value = change.After is null ? default : _values.Encode(change.After);
         if (IsLive)
-            Publish(key, value);
+            Publish(key, value, _of.View.Layout?.Time is { } time ? change.After![time] : default);
         else if (_of.View.Key is not null && value.IsEmpty)
             _of.State.Store.Table(OperatorContext.ResultTable).Delete(key);
         else if (_of.View.Key is not null)
@@ -114,10 +117,19 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     }
 
     /// <param name="value">Empty for a tombstone.</param>
-    public void Publish(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <param name="time">The record's time; NULL for the epoch's.</param>
+    public void Publish(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Datum time = default)
     {
         Records++;
-        Write(_of.View.Topic!, key, value);
+        var now = Begin();
+        _producer.Produce(_of.View.Topic!, new Record
+        {
+            Timestamp = time.IsNull ? now : Math.Max(0, time.Long / Times.Millisecond),
+            HasKey = _of.View.Key is not null || !key.IsEmpty, // In ksqlDB's formats an empty text is an empty key.
+            Key = key,
+            HasValue = !value.IsEmpty,
+            Value = value,
+        }, null, _cancellation);
     }
 
     public void Drop(DroppedRecord record)

@@ -26,6 +26,9 @@ internal sealed class ConnectorDefinitions(SessionContext session)
                 {
                     Hint = "A sink reads a stream, a table or a materialized view.",
                 };
+            if (input.Layout is not null)
+                throw SqlException.Unsupported("a sink from what a statement of ksqlDB has made", from.At,
+                    "Create a MATERIALIZED VIEW over it, or a connector with the converters of its topic.");
             if (Array.Find(["topics", "topics.regex"], properties.ContainsKey) is { } given)
                 throw options.Invalid(given, "cannot be given, since FROM names the input");
             await session.Permissions.RequireAsync(TopicOperation.Read, [input], cancellation);

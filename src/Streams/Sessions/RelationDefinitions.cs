@@ -21,7 +21,13 @@ internal sealed class RelationDefinitions(SessionContext session)
         var source = catalog.ConnectorOf(bare);
         if (bare.IsDebezium || (bare.Encoding != Encoding.Raw && source is { OnlyFlattens: true }))
             entry = entry with { Modes = source?.Modes };
-        if (statement.Columns.All(column => column.Computed is not null))
+        if (LayoutOptions.InfersValues(statement, bare))
+            entry = entry with
+            {
+                Columns = LayoutOptions.ValuesOf(
+                    await InferredColumns.OfAsync(bare, statement.Name, session.Router, cancellation), statement),
+            };
+        else if (statement.Columns.All(column => column.Computed is not null))
             entry = entry with
             {
                 Columns = await InferredColumns.OfAsync(bare, statement.Name, session.Router, cancellation),

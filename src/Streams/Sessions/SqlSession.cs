@@ -55,6 +55,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
             var catalog = await _session.Engine.CatalogAsync(cancellation);
+            statement = KsqlStatements.Translate(statement, catalog);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], cancellation) with
             {
@@ -79,6 +80,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         Audited(() => statement, async () =>
         {
             var catalog = await _session.Engine.CatalogAsync(cancellation);
+            statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             var context = ContextOf(catalog, parameters, cancellation);
             var continuous = Continuous(context);
@@ -152,6 +154,10 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         {
             await _session.Caller.Audit(AuditedStatement.Of(statement()) with { Denial = denied.Message });
             throw;
+        }
+        catch (SqlException e) when (statement().Origin is { } origin)
+        {
+            throw KsqlStatements.Relocated(e, origin);
         }
     }
 

@@ -159,7 +159,8 @@ internal sealed class ViewDefinitions(SessionContext session)
             return "its columns must keep their names and types, and new ones must follow them";
         if (before.Topic != view.Topic)
             return "its topic cannot change";
-        if (before.Encoding != view.Encoding || before.EmbedsSchemas != view.EmbedsSchemas)
+        if (before.Encoding != view.Encoding || before.EmbedsSchemas != view.EmbedsSchemas
+            || !RecordLayout.AreAlike(before.Layout, view.Layout))
             return "its format cannot change";
         if ((before.Key is null) != (view.Key is null))
             return "it cannot change between append-only and updating";

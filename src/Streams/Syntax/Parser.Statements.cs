@@ -18,6 +18,8 @@ public sealed partial class Parser
 
     private Statement ParseStatement()
     {
+        if (AcceptKsql() is { } ksql)
+            return ksql;
         if (Current.Kind == TokenKind.Word && RefusedVerbs.Contains(Current.Text))
             throw SqlException.Unsupported(Current.Text.ToUpperInvariant(), Current.At);
         if (Current.Kind == TokenKind.Word && SessionVerbs.Contains(Current.Text))

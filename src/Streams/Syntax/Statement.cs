@@ -32,6 +32,12 @@ public abstract record Statement
 
     /// <summary>The <see cref="Name.Target"/> of each name that has one, by how it is written.</summary>
     public IReadOnlyDictionary<string, string>? Bindings { get; init; }
+
+    /// <summary>Whether it has syntax that only ksqlDB has, and so is not parsed beyond its kind.</summary>
+    public bool IsKsql { get; init; }
+
+    /// <summary>For the translation of one of ksqlDB's statements, the place of that.</summary>
+    public Position? Origin { get; init; }
 }
 
 /// <summary>An entry of a WITH list.</summary>

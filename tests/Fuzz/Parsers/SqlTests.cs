@@ -5,6 +5,7 @@ using Millrace.Streams.Formats;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
 using Millrace.Streams.State;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -128,10 +129,10 @@ public sealed partial class SqlTests
         Assert.Equal(expected, Refusal(sql).Describe());
 
     [Theory]
-    [InlineData("SELECT s FROM e WINDOW TUMBLING (SIZE 1 MINUTE)", "Write FROM TUMBLE")]
+    [InlineData("SELECT s FROM e WINDOW TUMBLING (SIZE 1 MINUTE)", "GROUP BY, which a WINDOW needs")]
     [InlineData("SELECT latest_by_offset(d) FROM e", "DISTINCT ON")]
     [InlineData("SELECT rowtime FROM e", "_timestamp")]
-    [InlineData("CREATE STREAM k (id int) WITH (kafka_topic = 'k')", "topic = ")]
+    [InlineData("CREATE STREAM k (id int) WITH (kafka_topic = 'k')", "VALUE_FORMAT is missing")]
     [InlineData("CREATE SOURCE k (id int) WITH (connector = 'kafka')", "CREATE STREAM")]
     [InlineData("SELECT * FROM HOP(e, at, '1 h', '1 min')", "The slide comes first")]
     [InlineData("SELECT TUMBLE_END(at, '1 s') FROM e GROUP BY TUMBLE(at, '1 h')", "size of the GROUP BY")]
@@ -166,7 +167,7 @@ public sealed partial class SqlTests
 
     private static bool Run(Statement statement, Random random)
     {
-        var plan = statement switch
+        var plan = KsqlStatements.Translate(statement, Catalog) switch
         {
             SelectStatement it => Binder.Plan(it.Query, new Emit(), Catalog.Context),
             SubscribeStatement it => Binder.Plan(it.Query, it.Emit, Catalog.Context),

@@ -17,6 +17,9 @@ public sealed partial class PageTests
         "last_hour", "pulse_by_minute", "quiet_beds", "silent_beds", "spent");
 
     [Fact]
+    public Task StartFromKsqldb() => FollowSql("start/from-ksqldb", "", "hourly");
+
+    [Fact]
     public Task SqlPatterns() => FollowSql("sql/patterns", "", "tested_cards");
 
     [Fact]

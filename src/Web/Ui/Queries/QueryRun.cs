@@ -74,7 +74,13 @@ internal sealed class QueryRun : IDisposable
             foreach (var (index, written) in statements.Index())
             {
                 var statement = follows && index == statements.Count - 1 && written is SelectStatement select
-                    ? new SubscribeStatement(select.Query, new Emit()) { At = select.At, Text = select.Text } : written;
+                    ? new SubscribeStatement(select.Query, new Emit())
+                    {
+                        At = select.At,
+                        Text = select.Text,
+                        IsKsql = select.IsKsql,
+                    }
+                    : written;
                 var result = await session.ExecuteAsync(statement, [], cancellation);
                 await (result.IsEndless ? FollowAsync((SubscribeStatement)statement, result) : ReadAsync(result));
             }

@@ -1,0 +1,77 @@
+using System.Globalization;
+using System.Text;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Expressions;
+
+/// <summary>A pattern of Java's DateTimeFormatter with its default zone, as ksqlDB's functions take them.</summary>
+internal sealed class JavaDatePattern
+{
+    /// <summary>Stands for the offset in a format of .NET, which has only one form of it.</summary>
+    private const string OffsetMark = "\u0001";
+
+    private readonly string _format;
+    private readonly string _offset = "";
+    private readonly SqlTimeZone _zone;
+
+    /// <exception cref="SqlException">The pattern has a letter that is not supported, or the zone is unknown.
+    /// </exception>
+    public JavaDatePattern(string pattern, string zone)
+    {
+        _zone = SqlTimeZone.Parse(zone);
+        var (format, isQuoted) = (new StringBuilder("''"), false);
+        for (var at = 0; at < pattern.Length;)
+        {
+            var c = pattern[at];
+            var length = isQuoted || !char.IsAsciiLetter(c) ? 1 : pattern.Skip(at).TakeWhile(it => it == c).Count();
+            if (pattern.AsSpan(at).StartsWith("''"))
+                (_, length) = (format.Append(@"\'"), 2);
+            else if (c == '\'')
+                isQuoted = !isQuoted;
+            else if (isQuoted || !(char.IsAsciiLetter(c) || c is '[' or ']'))
+                format.Append('\\').Append(c);
+            else if (c is 'X' or 'x' or 'Z' && length <= 3)
+                (_, _offset) = (format.Append(OffsetMark), pattern.Substring(at, length));
+            else
+                format.Append(FieldOf(c, length));
+            at += length;
+        }
+        _format = format.ToString();
+    }
+
+    public string Format(long instant)
+    {
+        var local = _zone.LocalOf(instant);
+        var offset = TimeSpan.FromMicroseconds(local - instant);
+        var digits = _offset is "XXX" or "xxx" ? @"hh\:mm"
+            : _offset is "X" or "x" && offset.Minutes == 0 ? "hh" : "hhmm";
+        var shown = offset == TimeSpan.Zero && _offset is ['X', ..] ? "Z"
+            : (offset < TimeSpan.Zero ? "-" : "+") + offset.ToString(digits, CultureInfo.InvariantCulture);
+        return Times.ToDateTime(local).ToString(_format, CultureInfo.InvariantCulture)
+            .Replace(OffsetMark, shown, StringComparison.Ordinal);
+    }
+
+    /// <exception cref="SqlException">The text does not match.</exception>
+    public long Parse(string text)
+    {
+        const DateTimeStyles Styles = DateTimeStyles.AdjustToUniversal | DateTimeStyles.NoCurrentDateDefault;
+        string[] formats = [.. new[] { "K", "zz" }.Select(
+            offset => _format.Replace(OffsetMark, offset, StringComparison.Ordinal))];
+        if (!DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, Styles, out var time))
+            throw new SqlException(SqlState.InvalidDateTime, "the text does not match the pattern of the time");
+        if (!_format.Contains("yy", StringComparison.Ordinal))
+            time = time.AddYears(DateTime.UnixEpoch.Year - time.Year);
+        return time.Kind == DateTimeKind.Utc ? Times.Of(time) : _zone.InstantOf(Times.Of(time));
+    }
+
+    private static string FieldOf(char letter, int length) => (letter, length) switch
+    {
+        ('y' or 'u', 2 or 4) => new string('y', length),
+        ('M', <= 4) or ('d' or 'H' or 'h' or 'm' or 's', <= 2) => new string(letter, length),
+        ('S', <= 7) => new string('f', length),
+        ('E', <= 4) => length == 4 ? "dddd" : "ddd",
+        ('a', 1) => "tt",
+        _ => throw SqlException.Unsupported($"{new string(letter, length)} in the pattern of a time",
+            hint: "The letters y, M, d, E, H, h, a, m, s, S, X, x and Z are."),
+    };
+}

@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Millrace.Shared;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Integration.Sql;
+
+/// <summary>
+/// Runs ksqlDB's tutorials and query translation tests. Their licence keeps them out of this repository, so
+/// KSQLDB_TUTORIALS and KSQLDB_TESTS name folders of *.sql and *.json. KSQLDB_EVERY=N takes each Nth test.
+/// </summary>
+public sealed partial class KsqlTrial(ITestOutputHelper output)
+{
+    private const string NoFiles = "ksqlDB's tutorials and tests are not given";
+
+    [Fact(Explicit = true)]
+    public async Task MostStatementsOfTheTutorialsRun()
+    {
+        var folder = Environment.GetEnvironmentVariable("KSQLDB_TUTORIALS");
+        Assert.SkipWhen(folder is null, NoFiles);
+        await using var server = await MillraceServer.Start();
+        var (all, failed) = (0, 0);
+        await using var sql = new SqlClient(server.Bootstrap, registry: $"http://{server.Http}");
+        foreach (var file in Directory.GetFiles(folder, "*.sql").Order(StringComparer.Ordinal))
+        {
+            var created = new Stack<string>();
+            foreach (var statement in Comment().Replace(await File.ReadAllTextAsync(file, Token), "")
+                .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+            {
+                try
+                {
+                    all++;
+                    await sql.RunAsync(statement);
+                    if (Parser.Parse(statement)[0] is CreateStatement it)
+                        created.Push($"DROP {it.Kind.Keywords()} IF EXISTS {it.Name} CASCADE");
+                }
+                catch (SqlException e)
+                {
+                    failed++;
+                    output.WriteLine($"{Path.GetFileName(file)}: {e.Describe()}");
+                }
+            }
+
+            await sql.RunAsync(string.Join(';', created));
+        }
+
+        output.WriteLine($"{all - failed} of {all} statements run");
+        Assert.InRange(failed, 0, all / 4);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task TheQueryTranslationTestsGiveTheirRecords()
+    {
+        var folder = Environment.GetEnvironmentVariable("KSQLDB_TESTS");
+        Assert.SkipWhen(folder is null, NoFiles);
+        var every = int.Parse(Environment.GetEnvironmentVariable("KSQLDB_EVERY") ?? "1", null);
+        var cases = Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal).SelectMany(
+            file => Read(file)["tests"]!.AsArray(), (file, test) => new KsqlCase(Path.GetFileName(file), test!));
+        var results = new ConcurrentBag<string>();
+        await Parallel.ForEachAsync(cases.Where(it => it.Applies).Where((_, i) => i % every == 0),
+            new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (it, _) => results.Add(await it.RunAsync()));
+        foreach (var line in results.Where(result => result != KsqlCase.Equal).Order(StringComparer.Ordinal))
+            output.WriteLine(line);
+        output.WriteLine(string.Join(", ", results.CountBy(result => result.Split(' ')[0])));
+        Assert.Contains(KsqlCase.Equal, results);
+        Assert.DoesNotContain(results, result => result.StartsWith(KsqlCase.Differs, StringComparison.Ordinal));
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private static JsonNode Read(string file) => JsonNode.Parse(File.ReadAllText(file), null,
+        new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true })!;
+
+    [GeneratedRegex("--.*")]
+    private static partial Regex Comment();
+}
