@@ -30,8 +30,8 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
         return null;
     }
 
-    /// <summary>Whether a connector is the source that the request would create, apart from its name and password.
-    /// </summary>
+    /// <summary>Whether a connector is the source that the request would create, apart from its name, password and
+    /// compression.</summary>
     public async Task<bool> IsSameAsync(string connector, CancellationToken cancellation)
     {
         if (connectors.Properties(connector) is not { } shown || !shown.TryGetValue("topic.prefix", out var prefix)
@@ -39,6 +39,7 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
             return false;
         var wanted = OfSource(prefix, url, request);
         wanted.Remove(SourcePasswordOf(url));
+        wanted.Remove(KafkaProperties.CompressionType.Name);
 
         // MongoDB's address is masked, and reading it needs more rights.
         return Has(shown, Secrets.Hide(wanted))

@@ -30,6 +30,7 @@ internal static partial class PipelineProperties
             ["topic.prefix"] = prefix,
             ["event.profile"] = "exact",
             ["topic.creation.default.partitions"] = "1", // A truncate is ordered only within its partition.
+            [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
             [url.IsMongo ? TableSelection.CollectionsProperty : TableSelection.TablesProperty] =
                 TableSelection.TablesOf(request),
             [TableSelection.MaskProperty] = TableSelection.MasksOf(request),
