@@ -34,9 +34,12 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
             output.Dropped(migration.Before!.FullName);
         if (migration.OutdatesEvents)
             output.KeyChanged(migration.Table.FullName);
-        if (isBackfilled && migration.RemovedRows is not null)
+
+        // A table without a key cannot be read in chunks, and a target has none of its rows.
+        var isRead = isBackfilled && migration.Table.Key.Count > 0;
+        if (isRead && migration.RemovedRows is not null)
             output.Resync(migration.Table.FullName);
-        else if (isBackfilled)
+        else if (isRead)
             output.Backfill(migration.Table.FullName);
 
         ValueTask SendAsync(TableSchema table, Migration sent) => output.PublishAsync(
