@@ -28,9 +28,13 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
 
     /// <summary>Why its topics may lack what the database has, to follow "connector NAME"; null if nothing is known.
     /// </summary>
-    public string? Delay => !IsRunning ? $"is {State}"
-        : Snapshot is not null ? $"is taking a snapshot ({Snapshot})"
-        : LagSeconds >= ReportedLagSeconds ? $"is {LagSeconds:F0} seconds behind" : null;
+    public string? Delay => this switch
+    {
+        { IsRunning: false } => $"is {State}",
+        { Snapshot: not null } => $"is taking a snapshot ({Snapshot})",
+        { LagSeconds: >= ReportedLagSeconds } => $"is {LagSeconds:F0} seconds behind",
+        _ => null,
+    };
 
     public SourceModes Modes => SourceModes.Of(Properties);
 

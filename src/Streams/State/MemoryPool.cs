@@ -77,6 +77,7 @@ internal sealed class MemoryGrant(long limit, MemoryPool? pool)
             return;
         pool!.Release(_held);
         pool.Leave();
-        (_held, _hasJoined) = (0, false);
+        _held = 0;
+        _hasJoined = false;
     }
 }
