@@ -57,6 +57,10 @@ internal sealed class CreateStatements(SessionContext session)
         SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
         entry = entry with { FirstName = old is null ? catalog.FreeFirstName(entry.Name) : old.FirstName };
         statement = entry.Named(statement);
+        var hasDefaultTopic = entry.Kind is ObjectKind.Stream or ObjectKind.Table or ObjectKind.MaterializedView
+            && statement.Options.All(option => option.Name.Text is not ("topic" or "kafka_topic"));
+        if (old is null && hasDefaultTopic && entry.FirstName is { } topic)
+            session.Notice($"\"{entry.Name}\" gets topic {topic}, because a renamed object had its name before");
         return statement switch
         {
             CreateType => entry,
