@@ -14,13 +14,16 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
 {
     /// <summary>
     /// The number of sessions besides snapshot readers: the main session, the slot monitor, and the session that holds
-    /// the snapshot.
+    /// the snapshot. The heartbeat's statement and the watch for migrations each add one.
     /// </summary>
     private const int SessionsBesideReaders = 3;
 
     private const int FirstWithDecodingOnStandby = 16;
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
+
+    private bool HasHeartbeatAction =>
+        config[CaptureProperties.HeartbeatIntervalMs] > 0 && config[CaptureProperties.HeartbeatActionQuery].Length > 0;
 
     public async Task<List<Finding>> HintsAsync(CancellationToken cancellation) =>
         [.. new[] { OfEncoding(), await OfMoneyAsync(cancellation), OfTls() }.OfType<Finding>()];
@@ -40,7 +43,8 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
         var found = new List<Finding>();
-        var needed = SessionsBesideReaders + (takesSnapshot ? config[SnapshotProperties.MaxThreads] : 0);
+        var needed = SessionsBesideReaders + (takesSnapshot ? config[SnapshotProperties.MaxThreads] : 0)
+            + (HasHeartbeatAction ? 1 : 0) + (config[MigrationProperties.Provide] ? 1 : 0);
 
         // Two more: older servers count the replication connection, and an incremental snapshot has its own.
         if (!reader.IsDBNull(0) && reader.GetInt32(0) is var limit && limit < needed + 2)

@@ -77,16 +77,16 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
             return;
         }
 
-        _retries = 0;
         head.Leave();
         await head.EnterWhenAsync(() => head.Offset.Log.Covers(chunk.High) || !IsFirst(read), cancellation);
         if (!IsFirst(read) || !await TryPublishAsync(chunk, cancellation))
         {
-            head.Leave();
+            await LeaveAndPauseAsync(read, cancellation);
             return;
         }
 
         Invariant.That(IsFirst(read));
+        _retries = 0;
         var needsSweep = chunk.IsLast && read.IsResync && context.PublishesDeletes;
         head.Queue = head.Queue.WithFirst(chunk.Progress with { IsRead = needsSweep });
         if (chunk.Count > 0)
