@@ -1,5 +1,4 @@
 using Millrace.Streams.Expressions;
-using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -15,6 +14,8 @@ public sealed partial class Binder
         var filter = BindCondition(term.Filter, scope, "FILTER");
         var frame = term.Over is null ? null : BindFrame(term, scope);
         var order = BindSortKeys(OrderOf(term), scope);
+        if (term is { Text: "array_agg" or "string_agg", Over: null, OrderBy: [], IsDistinct: false })
+            order = [.. scope.OrderBy];
         CheckOperands([.. args, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
         var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
         if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey())))

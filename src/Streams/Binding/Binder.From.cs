@@ -15,7 +15,7 @@ public sealed partial class Binder
         FromRelation { AsOf: not null } => throw SqlException.Unsupported(
             "FOR SYSTEM_TIME AS OF anywhere but on the right side of an inner or left join"),
         FromRelation relation => BindRelation(relation.Name),
-        FromQuery query => Scope.Of(BindQuery(query.Query)),
+        FromQuery query => BindSubselect(query.Query, null),
         FromWindow window => BindWindow(window, BindFrom(window.Input)),
         FromMatch match => BindMatch(match, BindFrom(match.Input)),
         FromFunction function => BindFunction(NoTable(), function, keepsAll: false),
@@ -81,7 +81,7 @@ public sealed partial class Binder
             if (relation.Topic is not null)
                 SetEmit(view.Emit);
             _generation = relation.Generation;
-            return Renamed(Scope.Of(BindQuery(view.Query), table), view.Columns);
+            return Renamed(BindSubselect(view.Query, table), view.Columns);
         }
         if (relation.Topic is null)
             throw new SqlException(SqlState.WrongObjectType, $"\"{relation.Name}\" has no rows of its own");
@@ -93,11 +93,24 @@ public sealed partial class Binder
             IsHidden = i >= relation.Columns.Count,
             KeyOffsets = key?.Select(index => index - i).ToArray(),
         });
-        return scope with { Columns = [.. columns.Select(HiddenIfLater)] };
+        var order = _context.IsBatch ? relation.Plan?.OrderOfReads : null;
+        return scope with { Columns = [.. columns.Select(HiddenIfLater)], OrderBy = order ?? [] };
 
         ScopeColumn HiddenIfLater(ScopeColumn column, int index) =>
             relation.Columns.ElementAtOrDefault(index)?.AddedIn > _generation
                 ? column with { Name = "", IsHidden = true } : column;
+    }
+
+    /// <summary>Keeps a query's sort keys as hidden columns. The plans of release 0.2.0 do not have them.</summary>
+    private Scope BindSubselect(Query query, string? table)
+    {
+        var plan = BindOrdered(query);
+        if (plan.OrderBy.Count == 0 || !_context.OrdersJoins)
+            return Scope.Of(Limit(plan, query.At), table);
+        var scope = Scope.Of(FirstRows(plan, query.At), table);
+        var columns = scope.Columns.Select(
+            (column, i) => i < plan.Columns.Count ? column : column with { Name = "", IsHidden = true });
+        return scope with { Columns = [.. columns], OrderBy = plan.OrderBy };
     }
 
     private Scope BindWindow(FromWindow window, Scope input)

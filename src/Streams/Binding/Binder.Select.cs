@@ -29,6 +29,8 @@ public sealed partial class Binder
         if (select.IsDistinct && exprs.Count > items.Count)
             throw new SqlException(
                 SqlState.SyntaxError, "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
+        var inherited = KeepsOrderOfInput(select, exprs) ? scope.OrderBy : [];
+        exprs.AddRange(inherited.Select(key => key.Expr));
         var sets = groupBy.Exists(GroupingSets.IsSpecial) ? GroupingSets.Of(groupBy) : [[.. groupBy]];
         var keysOfSets = BindGroupKeys(sets, items, scope);
         var byClock = BindClockConditions(Conjuncts(select.Having), scope);
@@ -52,10 +54,16 @@ public sealed partial class Binder
         var node = _rewriter.Project(computation.Node, computation.Exprs, names);
         node = select.IsDistinct ? Distinct(node) : node;
         var keys = order.ConvertAll(it => SortKeyOf(node.Reference(it.Index), it.key));
+        keys.AddRange(inherited.Select((key, i) => key with { Expr = node.Reference(items.Count + i) }));
         if (distinctOn.Count > 0)
             node = new TopNode(node, [.. distinctOn.Select(i => node.Reference(i).AsKey())], keys, 1, _emit.OnClose);
         return new QueryPlan(node, [.. node.Columns.Take(items.Count)]) { OrderBy = keys };
     }
+
+    /// <summary>As in PostgreSQL, a query that only filters and computes its rows keeps their order.</summary>
+    private static bool KeepsOrderOfInput(SelectQuery select, List<Expr> items) =>
+        select is { OrderBy: [], IsDistinct: false, DistinctOn: [], GroupBy: [], Having: null }
+        && !items.Exists(item => item.Has(ExprKind.Aggregate));
 
     /// <summary>Binds HAVING without its conditions on the clock.</summary>
     private Expr BindHaving(Term? having, Scope scope)

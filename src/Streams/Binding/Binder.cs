@@ -114,7 +114,8 @@ public sealed partial class Binder
         if (!_context.IsBatch)
         {
             var root = Limit(plan, query.At);
-            plan = new QueryPlan(root, root.Columns);
+            var hasAllKeys = plan.OrderBy.All(key => root.Provides(key.Expr));
+            plan = new QueryPlan(root, root.Columns) { OrderOfReads = hasAllKeys ? plan.OrderBy : [] };
         }
         if (emit.OnClose == true && !plan.Root.IsAppendOnly)
             throw new SqlException(SqlState.InvalidDefinition, "EMIT ON WINDOW CLOSE needs a result that is final",

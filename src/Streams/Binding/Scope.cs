@@ -23,6 +23,9 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
 /// <summary>A plan node with the names of its first columns.</summary>
 internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
 {
+    /// <summary>The order that a subquery or a view gives its rows.</summary>
+    public IReadOnlyList<SortKey> OrderBy { get; init; } = [];
+
     public static Scope Of(PlanNode node, string? table = null) =>
         new(node, [.. node.Columns.Select(column => new ScopeColumn(table, column.Name, column.Type))]);
 

@@ -25,12 +25,15 @@ public sealed partial class FlinkScript
         [
             "t", .. keys.Select((key, i) => $"{key} AS p{i}"),
             .. order.Select((key, i) => $"{input.Term(key.Expr)} AS o{i}"),
+            .. order.Select((key, i) => $"CASE WHEN {input.Term(key.Expr)} IS NULL THEN 1 ELSE 0 END AS n{i}"),
         ];
         var references = pattern.References.Select((it, i) => ReferenceOf(it, $"a{i}", input, computed)).ToList();
         var rows = Select(node.ReferencedColumns, i => input[i], input.Name, computed);
         var measures = needs.Where(i => i >= keys.Count).Select(i => $"{references[i - keys.Count]} AS m{i}");
-        var sortKeys = order.Select((key, i) =>
-            $"o{i} {(key.IsDescending ? "DESC" : "ASC")} NULLS {(key.NullsFirst ? "FIRST" : "LAST")}");
+
+        // Flink fails at NULLS FIRST and NULLS LAST in this ORDER BY.
+        var sortKeys = order.Select(
+            (key, i) => $"n{i}{(key.NullsFirst ? " DESC" : "")}, o{i}{(key.IsDescending ? " DESC" : "")}");
         var clauses = PartitionBy(keys.Select((_, i) => $"p{i}")) + $"ORDER BY {List(sortKeys.Prepend("t"))} "
             + $"MEASURES {List(measures.DefaultIfEmpty("TRUE AS present"))} ONE ROW PER MATCH {SkipOf(pattern)}"
             + $"PATTERN ({string.Join(' ', pattern.Variables.Select((it, i) => $"V{i}{it.Quantifier}"))}) "

@@ -39,8 +39,8 @@ internal sealed class Matches : Operator
 
     // The partition that is loaded. Its paths have the rows from the start up to the next one.
     private readonly RowWriter _partition = new();
-    private List<Datum[]> _paths = [];
-    private List<Datum[]> _extended = [];
+    private readonly List<Datum[]> _paths = [];
+    private readonly List<Datum[]> _extended = [];
     private long _start;
     private long _nextRow;
     private long _end;
@@ -187,7 +187,8 @@ internal sealed class Matches : Operator
         _extended.Clear();
         for (var i = 0; i < _paths.Count && _extended.Count <= MaxPaths; i++)
             _search.Extend(_paths[i], _extended);
-        (_paths, _extended) = (_extended, _paths);
+        _paths.Clear();
+        _paths.AddRange(_extended);
         _nextRow++;
         if (_paths.Find(_search.IsMatch) is { } match)
         {

@@ -335,6 +335,9 @@ public sealed record QueryPlan(PlanNode Root, IReadOnlyList<Column> Columns)
     /// <summary>The order of a SELECT. In other queries ORDER BY with LIMIT is a <see cref="TopNode"/>.</summary>
     public IReadOnlyList<SortKey> OrderBy { get; init; } = [];
 
+    /// <summary>The order in which a SELECT returns a materialized view's rows, if its sort keys are columns.</summary>
+    public IReadOnlyList<SortKey> OrderOfReads { get; init; } = [];
+
     public long Limit { get; init; } = long.MaxValue;
 
     public long Offset { get; init; }

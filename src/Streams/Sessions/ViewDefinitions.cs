@@ -43,8 +43,8 @@ internal sealed class ViewDefinitions(SessionContext session)
             var isRebuilt = old is not null && relation.Key is not null;
             await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isRebuilt);
             await CreateViewTopicAsync(entry, relation, statement.Name.At, undo, cancellation);
-            if (statement is CreateView { Query.OnlyOrdersResult: true })
-                session.Notice($"\"{entry.Name}\" keeps no order of its rows; order the SELECT that reads it");
+            if (statement is CreateView { Query.OnlyOrdersResult: true } && plan.OrderOfReads.Count == 0)
+                session.Notice($"\"{entry.Name}\" keeps no order of its rows; add its sort keys to its columns");
             if (statement is CreateView { IsWrittenAsStream: true } && relation.Key is not null)
                 session.Notice(
                     $"\"{entry.Name}\" is no stream: its rows change when those of its inputs do. To join each "

@@ -47,7 +47,7 @@ public sealed class FlinkComparisonTests
         await sql.RunAsync(patterns.Stream());
         var query = string.Join(" UNION ALL ", Enumerable.Range(0, 40).Select(patterns.Query));
         var difference = await CompareAsync(flink, sql, "matches", query);
-        Assert.True(difference.Length == 0, $"{difference}\n{query.Replace(" UNION ALL ", "\n")}");
+        Assert.True(difference.Length == 0, $"{query.Replace(" UNION ALL ", "\n")}\n{difference}");
         Faults.FaultRun.Report(
             $"patterns and matches: {(await sql.RunAsync("SELECT count(DISTINCT p), count(*) FROM matches"))[0]}");
     }

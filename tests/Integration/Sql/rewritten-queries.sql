@@ -118,3 +118,8 @@ SELECT a.id, b.id AS other FROM a LEFT JOIN b ON a.x = b.x WHERE to_timestamp(co
 SELECT x FROM a GROUP BY x HAVING to_timestamp(max(id)) < now() + INTERVAL '1 second' AND count(*) < 3
 SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.x = a.x AND to_timestamp(b.id) > now())
 SELECT id, (SELECT count(*) FROM b WHERE to_timestamp(b.id + a.y) > now()) AS c FROM a
+
+-- group: The order of a subquery
+SELECT array_agg(s), string_agg(id::text, ',') FROM (SELECT id, s FROM a ORDER BY y DESC, id) q WHERE id > 0
+SELECT * FROM (SELECT x, s FROM (SELECT * FROM a ORDER BY y DESC, id LIMIT 5) p WHERE id > 1) q LIMIT 2
+SELECT q.*, b.id FROM (SELECT x FROM a ORDER BY y, id LIMIT 3) q JOIN b USING (x)

@@ -1,0 +1,67 @@
+using Millrace.Testing;
+
+namespace Millrace.Integration.Sql;
+
+/// <summary>What the comparisons of views' rows do not reach: SELECT, its order, and the server's own clock.</summary>
+public sealed class OrdinaryQueryTests : IAsyncLifetime
+{
+    private MillraceBroker _broker = null!;
+    private SqlClient _sql = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _broker = await MillraceBroker.StartAsync();
+        _sql = new SqlClient(_broker.BootstrapServers);
+        await _sql.RunAsync("""
+            CREATE TABLE t (id int PRIMARY KEY, n int);
+            INSERT INTO t VALUES (1, 0), (2, 30), (3, 10), (1, 20)
+            """);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _sql.DisposeAsync();
+        await _broker.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task AViewIsReadInItsOrder()
+    {
+        Assert.Equal(["2|30", "1|20", "3|10"],
+            await _sql.RunAsync("CREATE MATERIALIZED VIEW kept AS SELECT * FROM t ORDER BY n DESC; TABLE kept"));
+        Assert.Equal(["3", "1"],
+            await _sql.RunAsync("CREATE VIEW named AS SELECT id FROM t ORDER BY n; SELECT * FROM named LIMIT 2"));
+        Assert.DoesNotContain("keeps no order", _sql.TakeLog());
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW lost AS SELECT id FROM t ORDER BY n");
+        Assert.Contains("keeps no order", _sql.TakeLog());
+    }
+
+    [Fact]
+    public async Task ASelectFailsOnlyAtRowsThatItHas()
+    {
+        Assert.Equal(["2", "3", "6"], await _sql.RunAsync("SELECT 60 / n FROM t ORDER BY 1"));
+        Assert.Equal(["2", "3", "6"],
+            await _sql.RunAsync("SELECT 6 / (SELECT count(*) FROM t u WHERE u.n <= t.n) FROM t ORDER BY 1"));
+        Assert.Equal("22012", (await _sql.FailsAsync("SELECT 60 / (n - 10) FROM t")).State);
+    }
+
+    [Fact]
+    public async Task RowsExpireWithoutARecord()
+    {
+        await _sql.RunAsync("""
+            CREATE STREAM s (id int, until timestamptz);
+            CREATE MATERIALIZED VIEW open AS SELECT id FROM s WHERE until > now();
+            INSERT INTO s VALUES (1, now() + INTERVAL '1 second'), (2, now() + INTERVAL '1 day');
+            FLUSH
+            """);
+        await Shared.Poll.Until(async () => await _sql.RunAsync("TABLE open") is ["2"], _sql.TakeLog);
+    }
+
+    [Fact]
+    public async Task ASelectFindsTheMatchesAfterAStartThatStaysOpen() => Assert.Equal(["2|3"], await _sql.RunAsync("""
+        CREATE STREAM s (n int, at timestamp);
+        INSERT INTO s VALUES (9, '2024-01-01'), (2, '2024-01-02'), (3, '2024-01-03');
+        SELECT * FROM s MATCH_RECOGNIZE (
+            ORDER BY at MEASURES a.n AS low, c.n AS high PATTERN (a b*? c) DEFINE c AS n > a.n)
+        """));
+}
