@@ -120,8 +120,11 @@ public sealed partial class Binder
         var size = Of("/", rows, tiles);
         var larger = Of("%", rows, tiles);
         var isInLarger = Of("<", before, Of("*", larger, Of("+", size, one)));
-        var tile = Of("case", isInLarger, Of("/", before, Of("+", size, one)), Of("/", Of("-", before, larger), size));
-        return Of("+", tile, one).Cast(SqlType.Integer);
+        var inLarger = Of("/", before, Of("+", size, one));
+
+        // On Flink, a row can have its number before the count includes it.
+        var inSmaller = Of("/", Of("-", before, larger), Of("greatest", size, one));
+        return Of("+", Of("case", isInLarger, inLarger, inSmaller), one).Cast(SqlType.Integer);
 
         Expr Counted(string function, Frame over) =>
             new PendingCall(AggregateCall.Count(Expr.True) with { Name = function }, over).ToExpr(call.At);

@@ -153,12 +153,15 @@ public sealed partial class FlinkScript
     {
         var terms = columns.Distinct().Order().Select(i => (Index: i, Term: value(i))).ToList();
         var items = terms.Select(it => it.Term.Text == $"c{it.Index}" ? it.Term.Text : $"{it.Term} AS c{it.Index}");
-        var select = $"  SELECT {List(items.Concat(more).DefaultIfEmpty("TRUE AS present"))} FROM {from};";
-        return new Step(Define("VIEW", "step", "AS", [select]),
-            terms.ToDictionary(it => it.Index, it => it.Term.With($"c{it.Index}")));
+        var select = $"SELECT {List(items.Concat(more).DefaultIfEmpty("TRUE AS present"))} FROM {from}";
+
+        // Flink cannot read back a view that has a pattern, so that step and those after it are subqueries.
+        var name = from.Contains(" MATCH_RECOGNIZE (", StringComparison.Ordinal) ? $"({select})"
+            : Define("VIEW", "step", "AS", [$"  {select};"]);
+        return new Step(name, terms.ToDictionary(it => it.Index, it => it.Term.With($"c{it.Index}")));
     }
 
-    /// <summary>A temporary view, with the columns that it has.</summary>
+    /// <summary>A temporary view or a subquery, with the columns that it has.</summary>
     private sealed record Step(string Name, Dictionary<int, FlinkTerm> Columns)
     {
         public FlinkTerm this[int column] => Columns[column];

@@ -74,13 +74,16 @@ internal sealed class TpcDatabase : IAsyncDisposable
         DELETE FROM {table.Name} WHERE ({table.Key}) IN (SELECT {table.Key} FROM gone_{table.Name});
         """)));
 
-    /// <summary>Gives as many rows the values of a deleted one, and then inserts the deleted rows again.</summary>
+    /// <summary>
+    /// Gives as many rows the values of a deleted one, and then inserts the deleted rows again. Dates are not updated,
+    /// since a query relies on their being unique.
+    /// </summary>
     public Task UpdateAndInsertAsync() => RunAsync(string.Concat(Tables.Select(table => $"""
         UPDATE {table.Name} t SET ({table.Values}) = (SELECT {table.Values} FROM (SELECT (pair.gone).*) g)
         FROM (SELECT place, gone
             FROM (SELECT ctid AS place, row_number() OVER (ORDER BY hashtext(t::text)) AS n FROM {table.Name} t) kept
             JOIN (SELECT gone, row_number() OVER (ORDER BY {table.Key}) AS n FROM gone_{table.Name} gone) g USING (n)
-        ) pair WHERE t.ctid = pair.place;
+        ) pair WHERE t.ctid = pair.place AND '{table.Name}' <> 'date_dim';
         INSERT INTO {table.Name} TABLE gone_{table.Name};
         """)));
 
