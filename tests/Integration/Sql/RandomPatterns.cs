@@ -36,9 +36,14 @@ internal sealed class RandomPatterns(Random random)
         var isFirstRequired = quantifiers[0] is not ("*" or "{,2}" or "?" or "*?");
         var skip = Pick(["", "AFTER MATCH SKIP TO NEXT ROW", "AFTER MATCH SKIP PAST LAST ROW",
             .. Either(isFirstRequired, $"AFTER MATCH SKIP TO FIRST {names[^1]}", $"AFTER MATCH SKIP TO {names[^1]}")]);
+        var measures = $"{Pick(names)}.id AS latest, FIRST({Pick(names)}.id + 1, 1) AS other, "
+            + $"sum({Pick(names)}.v) AS total, count(*) AS n, MATCH_ROWTIME() AS at";
+
+        // Such a start often has several matches while an earlier one is open, and Flink then returns any of them.
+        if (quantifiers[0] == "*?")
+            measures = "0 AS latest, 0 AS other, 0::bigint AS total, 0::bigint AS n, FIRST(at) AS at";
         return $"SELECT {number} AS p, * FROM s MATCH_RECOGNIZE (PARTITION BY k ORDER BY at, id DESC MEASURES "
-            + $"FIRST(id) AS head, {Pick(names)}.id AS latest, FIRST({Pick(names)}.id + 1, 1) AS other, "
-            + $"sum({Pick(names)}.v) AS total, count(*) AS n, MATCH_ROWTIME() AS at {skip} "
+            + $"FIRST(id) AS head, {measures} {skip} "
             + $"PATTERN ({string.Join(' ', names.Zip(quantifiers, string.Concat))}) "
             + $"{Pick("", "WITHIN INTERVAL '4' SECOND")} "
             + $"DEFINE {string.Join(", ", names.Select(name => $"{name} AS {Condition(name, Pick(names))}"))}) m";
