@@ -52,8 +52,8 @@ public sealed partial class Binder
         {
             _with = named.Earlier;
             var correlation = named.Correlation == _correlation ? _correlation : Barrier(named.Correlation);
-            var node = Within(correlation, () => BindNamed(named));
-            scope = Renamed(Scope.Of(node, name.Text), named.Query.Columns);
+            scope = Renamed(Within(correlation, () => named.Query.IsRecursive ? Scope.Of(BindNamed(named), name.Text)
+                : BindSubselect(named.Query.Query, name.Text)), named.Query.Columns);
         }
         else
         {

@@ -122,4 +122,5 @@ SELECT id, (SELECT count(*) FROM b WHERE to_timestamp(b.id + a.y) > now()) AS c 
 -- group: The order of a subquery
 SELECT array_agg(s), string_agg(id::text, ',') FROM (SELECT id, s FROM a ORDER BY y DESC, id) q WHERE id > 0
 SELECT * FROM (SELECT x, s FROM (SELECT * FROM a ORDER BY y DESC, id LIMIT 5) p WHERE id > 1) q LIMIT 2
+SELECT (WITH w AS (SELECT s FROM a ORDER BY id DESC) SELECT array_agg(s) FROM w) AS c
 SELECT q.*, b.id FROM (SELECT x FROM a ORDER BY y, id LIMIT 3) q JOIN b USING (x)
