@@ -15,6 +15,7 @@ public sealed partial class Binder
         FromRelation { AsOf: not null } => throw SqlException.Unsupported(
             "FOR SYSTEM_TIME AS OF anywhere but on the right side of an inner or left join"),
         FromRelation relation => BindRelation(relation.Name),
+        FromQuery { IsLateral: true } query => Scope.Of(BindQuery(query.Query)),
         FromQuery query => BindSubselect(query.Query, null),
         FromWindow window => BindWindow(window, BindFrom(window.Input)),
         FromMatch match => BindMatch(match, BindFrom(match.Input)),
