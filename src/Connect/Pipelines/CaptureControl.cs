@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Connect.Pipelines.PipelineProperties;
@@ -25,7 +27,8 @@ public sealed class CaptureControl(IConnectors connectors)
     public async Task<CapturePlan> PlanAsync(string name, PipelineRequest request, CancellationToken cancellation)
     {
         var url = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
-        var shared = await new CaptureSetup(connectors, url, request).FindSameAsync(cancellation);
+        var shared = await new CaptureSetup(connectors, url, request)
+            .FindSameAsync(capture => CanShareAsync(capture, request), cancellation);
         var properties = OfSource(shared?.Properties["topic.prefix"] ?? FreePrefix(name), url, request);
         properties[CaptureProperties.UsedBySql.Name] = "true";
 
@@ -69,6 +72,18 @@ public sealed class CaptureControl(IConnectors connectors)
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
         PipelineException.ThrowIf(await connectors.DeleteAsync(capture, dropSlot: true));
         await new PipelineControl(connectors).DeleteRemainsAsync(source);
+    }
+
+    /// <summary>
+    /// A pipeline's sink carries out cascades and migrations itself, so its topics can lack changes or have old events
+    /// under other keys. A capture of its own is checked for the first, and has none of the second.
+    /// </summary>
+    private async Task<bool> CanShareAsync(string capture, PipelineRequest request)
+    {
+        var lacksCascades = !request.IgnoreCascades && connectors.States.Any(
+            report => report.Name == capture && report.Findings.Any(finding => finding.Name == "foreign_key_cascade"));
+        return !lacksCascades && ((await connectors.OffsetsAsync(capture)).Value is not [{ Offset: { } offset }]
+            || !SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).HasMigrated);
     }
 
     private async Task MarkAsync(string capture, bool isUsed)
