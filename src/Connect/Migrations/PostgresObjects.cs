@@ -33,8 +33,8 @@ internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerabl
             }
             foreach (var need in _needs[key])
                 Add(need[1]!);
-            if (_objects.TryGetValue(key, out var found))
-                needed.Add(new NeededObject(found[1]!, found[2]!.TrimEnd()));
+            if (_objects.TryGetValue(key, out var found) && found is [_, { } identity, { } sql])
+                needed.Add(new NeededObject(identity, sql.TrimEnd()));
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Globalization;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
@@ -14,14 +15,25 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     private const string Session = "SET LOCAL search_path = pg_catalog; SET LOCAL DateStyle = ISO; "
         + "SET LOCAL jit = off; SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3";
 
-    /// <summary>Runs reads in a transaction. The methods that return SQL need one.</summary>
+    /// <summary>
+    /// Runs reads on one snapshot, which the methods that return SQL need. The server's functions that print DDL see
+    /// the latest catalog instead, so for an object that was just dropped they return NULL or fail.
+    /// </summary>
+    /// <exception cref="IOException">Such a function has failed, and the next attempt will not meet it.</exception>
     public async Task<T> InTransactionAsync<T>(Func<Task<T>> read, CancellationToken cancellation)
     {
-        await using var transaction = await sql.BeginTransactionAsync(cancellation);
+        await using var transaction = await sql.BeginTransactionAsync(IsolationLevel.RepeatableRead, cancellation);
         await QueryAsync(Session, cancellation);
-        var result = await read();
-        await transaction.CommitAsync(cancellation);
-        return result;
+        try
+        {
+            var result = await read();
+            await transaction.CommitAsync(cancellation);
+            return result;
+        }
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InternalError)
+        {
+            throw new IOException($"the catalog changed while it was read: {e.MessageText}");
+        }
     }
 
     /// <summary>The tables that the connector chooses, of all or of the given ones, without columns.</summary>
@@ -60,8 +72,8 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
                    table.Schema, table.Name, [.. columns[table.Oid].Select(StateOf)], filter.Keys.Of(table))
                {
                    PartitionKey = fact[2],
-                   Parts = [.. parts[table.Oid].Select(PartOf)],
-                   Partitions = [.. partitions[table.Oid].Select(PartOf)],
+                   Parts = PartsOf(parts[table.Oid]),
+                   Partitions = PartsOf(partitions[table.Oid]),
                    Labels = [.. labels[table.Oid].Select(row => new EnumLabel(row[1]!, row[2]!, row[3]!))],
                }
                select new TrackedTable(table.Oid, state, [.. columns[table.Oid].Select(TrackedOf)])
@@ -113,7 +125,8 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
 
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
-    private static PartState PartOf(string?[] row) => new(row[1]!, row[2]!, row[3]!, row[4]!);
+    private static List<PartState> PartsOf(IEnumerable<string?[]> rows) =>
+        [.. rows.Select(row => new PartState(row[1]!, row[2]!, row[3]!, row[4] ?? ""))];
 
     private static TrackedColumn TrackedOf(string?[] row) =>
         new(Number(row[1]), Oid(row[5]), Number(row[6]), Oid(row[7]));
