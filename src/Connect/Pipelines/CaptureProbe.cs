@@ -30,6 +30,9 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
         && source.All.GetValueOrDefault("snapshot.mode") != "initial_only";
 
+    /// <summary>Whether a connector in this state needs nobody's help, so that it is worth a wait.</summary>
+    public static bool ContinuesByItself(string state) => state is "RUNNING" or "UNASSIGNED" or "RESTARTING";
+
     public async Task<List<TableShape>> TablesAsync(CancellationToken cancellation)
     {
         await using var scanner = NewScanner();
@@ -59,7 +62,7 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
         for (var attempt = 0; ; await Task.Delay(Pauses.Delay(attempt++), cancellation))
         {
             var state = connectors.States.FirstOrDefault(it => it.Name == source.Name);
-            if (state is not { State: "RUNNING" or "UNASSIGNED" })
+            if (state is null || !ContinuesByItself(state.State))
                 return $"connector {source.Name} is {state?.State ?? "MISSING"}";
             if (!hasRows && (await connectors.OffsetsAsync(source.Name)).Value is [{ Offset: { } stored }])
             {

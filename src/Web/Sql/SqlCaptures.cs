@@ -34,7 +34,7 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
         TranslatedAsync(async () =>
         {
             var state = connectors.States.FirstOrDefault(it => it.Name == connector)?.State ?? "MISSING";
-            if (state is not ("RUNNING" or "UNASSIGNED"))
+            if (!CaptureProbe.ContinuesByItself(state))
                 return $"connector {connector} is {state}";
             var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
             return probe.ReadsLog ? await probe.AwaitAsync(report, cancellation) : null;
