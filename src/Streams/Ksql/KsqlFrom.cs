@@ -72,6 +72,9 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
     private void Join(string kind, KsqlSource first)
     {
         var (at, right) = (tokens.At, Source());
+        if (scope.Sources.Exists(source => source.Relation.Layout?.Window is not null))
+            throw SqlException.Unsupported("a join of windowed streams or tables", at,
+                "Join them in CREATE MATERIALIZED VIEW, on their keys and windowstart.");
         var limits = tokens.Accept("within") ? Within(kind, first, right, at) : "";
         if (right.IsStream && (limits.Length == 0 || !first.IsStream))
             throw new SqlException(SqlState.InvalidDefinition, "a stream is joined only to a stream, with WITHIN", at);

@@ -61,7 +61,7 @@ internal static class KsqlFunctions
         ["regexp_extract/3"] = "regexp_extract({1}, {0}, {2})",
         ["regexp_replace/3"] = @"regexp_replace({0}, {1}, regexp_replace({2}, '\$(\d)', '\\\1', 'g'), 'g')",
         ["extractjsonfield/2"] = $"(TRY_CAST({{0}} AS jsonb) #>> {Steps})",
-        ["array_length/1"] = "cardinality({0})",
+        ["array_length/1"] = "coalesce(array_length({0}, 1), cardinality({0}))",
         ["array_contains/2"] = "coalesce({1} = ANY({0}), false)",
         ["array_join/1"] = "array_to_string({0}, ',', 'null')",
         ["array_join/2"] = "array_to_string({0}, coalesce({1}, ''), 'null')",

@@ -159,7 +159,7 @@ internal sealed class KsqlQuery
     private List<KsqlItem> Star(List<KsqlSource> sources)
     {
         var items = sources.SelectMany(source => source.Columns, (source, column) => new KsqlItem(
-            source.Of(column.Name), _scope.Sources.Count > 1 ? $"{source.Alias}_{column.Name}" : column.Name)).ToList();
+            source.Of(column.Name), _scope.Sources.Count > 1 ? source.Prefixed(column.Name) : column.Name)).ToList();
         foreach (var key in _keys.Where(_ => sources == _scope.Sources && _scope.GroupBy.Count == 0))
         {
             if (!items.Exists(item => key.Contains(item.Sql)))
@@ -180,6 +180,6 @@ internal sealed class KsqlQuery
         var name = _tokens.Name();
         var owners = _scope.Sources.FindAll(source => source.Find(name) is not null);
         return owners.Count > 1 && owners.Find(source => source.Of(name) == term) is { } owner
-            ? $"{owner.Alias}_{name}" : name;
+            ? owner.Prefixed(name) : name;
     }
 }

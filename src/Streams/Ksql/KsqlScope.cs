@@ -24,6 +24,11 @@ internal sealed record KsqlSource(Relation Relation, string Alias)
 
     public string Of(string column) => $"{SqlType.Quote(Alias)}.{SqlType.Quote(column)}";
 
+    /// <summary>A column's name in a join. One that keeps its case in records follows the alias in upper case.
+    /// </summary>
+    public string Prefixed(string column) => Relation.Layout?.FieldOf(column).Any(char.IsLower) == true
+        ? $"{Alias.ToUpperInvariant()}_{column}" : $"{Alias}_{column}";
+
     public Column? Find(string name) => Columns.FirstOrDefault(column => column.Name == name)
         ?? Columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 }

@@ -107,7 +107,7 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
         tokens.Expect("]");
         return int.TryParse(index, out _) || scope.TypeOf(container, at).Kind != TypeKind.Array
             ? $"({container})[{index}]"
-            : $"({container})[CASE WHEN {index} < 0 THEN cardinality({container}) + {index} + 1 ELSE {index} END]";
+            : $"({container})[CASE WHEN {index} < 0 THEN array_length({container}, 1) + {index} + 1 ELSE {index} END]";
     }
 
     private string Primary(SqlType? expected)
