@@ -12,7 +12,8 @@ internal static class SearchPaths
     public static Statement Resolve(
         Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system)
     {
-        if (path is [SchemaNames.Public])
+        // ksqlDB has no schemas, so its statements and their translations name objects of public.
+        if (path is [SchemaNames.Public] || statement.IsKsql || statement.Origin is not null)
             return statement;
         var resolved = Parser.Parse(statement.Text, name => name.IsQualified ? null : Find(name.Text));
         if (resolved is not CreateStatement create)

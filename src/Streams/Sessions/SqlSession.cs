@@ -55,8 +55,8 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
             var catalog = await _session.Engine.CatalogAsync(cancellation);
-            statement = KsqlStatements.Translate(statement, catalog);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
+            statement = KsqlStatements.Translate(statement, catalog);
             var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], cancellation) with
             {
                 Inferred = (index, type) => types[index] = types[index].Kind == TypeKind.Unknown ? type : types[index],
@@ -80,8 +80,8 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         Audited(() => statement, async () =>
         {
             var catalog = await _session.Engine.CatalogAsync(cancellation);
-            statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
+            statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
             var context = ContextOf(catalog, parameters, cancellation);
             var continuous = Continuous(context);
             return statement switch
