@@ -49,8 +49,9 @@ internal sealed record SnapshotQueue
     public SnapshotQueue WithBackfill(string table)
     {
         var backfill = new TableSnapshot(table, "migration") { IsAttach = true };
-        return Tables.Any(t => t.Table == table && t is { IsRequired: true, IsRead: false, Chunks: 0, Filter: null })
-            ? this
+        var isDue = Tables.Any(
+            t => t.Table == table && t is { IsRequired: true, IsRead: false, Chunks: 0, Filter: null, Select: null });
+        return isDue ? this
             : this with { Tables = [.. Tables.Where(t => t.Table != table || t.Signal != backfill.Signal), backfill] };
     }
 
