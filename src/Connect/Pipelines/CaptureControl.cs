@@ -47,6 +47,11 @@ public sealed class CaptureControl(IConnectors connectors)
         if (TableSelection.Unmatched(request.Mask, columns, 3).FirstOrDefault() is { } mask)
             throw new ConnectorException($"the mask '{mask}' matches no column of the captured tables",
                 "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
+
+        // A pipeline whose target repeats MySQL's cascades has accepted them, but views would lack them.
+        if (shared is not null && url.IsMySql && (await CheckAsync(config, request, false, cancellation))
+            .FindAll(it => it is { Name: "foreign_key_cascade", Severity: Severity.Error }) is [_, ..] cascades)
+            throw new ConnectorException(cascades);
         if (shared is not null)
             return new CapturePlan(shared.Name, url, Exists: true, tables, [], () => MarkAsync(shared.Name, true));
         var findings = await CheckAsync(config, request, tables.Exists(it => it.Key.Count == 0), cancellation);

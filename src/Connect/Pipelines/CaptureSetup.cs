@@ -80,6 +80,12 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
         return found;
     }
 
+    /// <summary>The check of a source connector that runs already: its first reader may not have minded cascades.
+    /// </summary>
+    public async Task<List<Finding>> CheckSharedAsync(ConnectorConfig source, CancellationToken cancellation) =>
+        !url.IsMySql ? []
+        : (await CheckAsync(source, [], cancellation)).FindAll(finding => finding.Name == "foreign_key_cascade");
+
     private Finding Reworded(Finding finding, ConnectorConfig config) => finding.Name switch
     {
         "foreign_key_cascade" when !request.IgnoreCascades => finding with

@@ -54,6 +54,8 @@ public sealed partial class DatabaseUrl
 
     public bool IsPostgres => Scheme == "postgresql";
 
+    public bool IsMySql => Scheme is "mysql" or "mariadb";
+
     public bool IsMongo => Scheme is "mongodb" or "mongodb+srv";
 
     /// <summary>Whether the definitions of its tables can be read and written.</summary>

@@ -114,11 +114,10 @@ internal static partial class PipelineProperties
 
     private static string JdbcUrl(DatabaseUrl url)
     {
-        var isMySql = url.Scheme is "mysql" or "mariadb";
-        var tls = isMySql ? $"sslMode={MySqlTlsModes[url.TlsMode]}&allowPublicKeyRetrieval=true"
+        var tls = url.IsMySql ? $"sslMode={MySqlTlsModes[url.TlsMode]}&allowPublicKeyRetrieval=true"
             : $"sslmode={url.TlsMode}";
         var authority = url.Authority.Length == 0 ? ""
-            : $"&{(isMySql ? "serverSslCert" : "sslrootcert")}={Uri.EscapeDataString(url.Authority)}";
+            : $"&{(url.IsMySql ? "serverSslCert" : "sslrootcert")}={Uri.EscapeDataString(url.Authority)}";
         return $"jdbc:{url}?{tls}{authority}";
     }
 

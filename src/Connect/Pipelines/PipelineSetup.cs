@@ -49,7 +49,8 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         List<Finding> found =
         [
             .. survey.All(), .. schema.Findings,
-            .. shared is null ? await Captures.CheckAsync(sourceConfig, survey.Selected, cancellation) : [],
+            .. shared is null ? await Captures.CheckAsync(sourceConfig, survey.Selected, cancellation)
+                : await Captures.CheckSharedAsync(sourceConfig, cancellation),
         ];
         Migrations.PlanCascades(schema, found);
         var plan = new PipelinePlan(name, Exists: false)

@@ -1,5 +1,6 @@
 using Millrace.Integration.Connect;
 using Millrace.Integration.MySql.Binlog;
+using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 using static Millrace.Integration.Pipelines.PipelineCommands;
 
@@ -152,6 +153,24 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
             0, "replicate", MySqlUrl(from, source.Port, $":{Password}"), MySqlUrl(to, target.Port, $":{Password}"));
         await server.RunAsync(0, "pipeline", "cutover", _name);
         Assert.Equal(await source.ScriptAsync(Rows, _name), await target.ScriptAsync(Rows, _name));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task ATargetThatCannotRepeatCascadesIsRefusedAlsoIfItWouldShareTheCapture()
+    {
+        var mysql = await binlogs.GetAsync("mysql");
+        await CreateSourceAsync("mysql");
+        await mysql.ScriptAsync("DROP TABLE visits; CREATE TABLE pets (id int PRIMARY KEY, person bigint unsigned, "
+            + "FOREIGN KEY (person) REFERENCES people (id) ON DELETE CASCADE)", _name);
+        await Postgres.SqlAsync(_name, $"GRANT SET ON PARAMETER session_replication_role TO {_name}");
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await using var server = await MillraceServer.Start();
+        var source = MySqlUrl("mysql", mysql.Port, $":{Password}");
+        await server.RunAsync(0, "replicate", source, PostgresUrl($":{Password}"));
+
+        string[] second = ["replicate", source, $"redis://127.0.0.1:{redis.Port}"];
+        Assert.Contains("give --ignore-cascades", await server.RunAsync(2, second));
+        Assert.Contains("from the topics of", await server.RunAsync(0, [.. second, "--ignore-cascades"]));
     }
 
     private string PostgresUrl(string password) => $"postgresql://{_name}{password}@127.0.0.1:{Postgres.Port}/{_name}";
