@@ -38,7 +38,8 @@ internal static class LayoutOptions
     {
         if (OptionsOf(statement) is not { } options)
             return relation;
-        var (columns, at) = (relation.Columns, statement.Name.At);
+        var columns = relation.Columns;
+        var at = statement.Name.At;
         var keys = NamesOf(options, Keys).Select(IndexOf).ToList();
         var window = options.Value(Window, SqlType.Interval)?.Long is not { } size ? null
             : new KeyWindow(IndexOf(RecordLayout.WindowStart), IndexOf(RecordLayout.WindowEnd), size > 0 ? size : null);

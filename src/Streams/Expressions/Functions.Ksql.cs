@@ -1,3 +1,4 @@
+using System.Globalization;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Expressions;
@@ -36,6 +37,13 @@ public static partial class Functions
 
     /// <param name="masks">For upper case, lower case, digits and the rest. NULL keeps those characters.</param>
     private static Datum Mask(string text, Datum[] masks) => Datum.Of(string.Concat(text.Select(c =>
-        masks[char.IsUpper(c) ? 0 : char.IsLower(c) ? 1 : char.IsDigit(c) ? 2 : 3] is { IsNull: false } mask
-            && mask.Text is [var first, ..] ? first : c)));
+        masks[MaskIndex(c)] is { IsNull: false } mask && mask.Text is [var first, ..] ? first : c)));
+
+    private static int MaskIndex(char c) => char.GetUnicodeCategory(c) switch
+    {
+        UnicodeCategory.UppercaseLetter => 0,
+        UnicodeCategory.LowercaseLetter => 1,
+        UnicodeCategory.DecimalDigitNumber => 2,
+        _ => 3,
+    };
 }

@@ -19,22 +19,24 @@ internal sealed class JavaDatePattern
     public JavaDatePattern(string pattern, string zone)
     {
         _zone = SqlTimeZone.Parse(zone);
-        var (format, isQuoted) = (new StringBuilder("''"), false);
+        var format = new StringBuilder("''");
+        var isQuoted = false;
         for (var at = 0; at < pattern.Length;)
         {
             var c = pattern[at];
+            var isApostrophe = pattern.AsSpan(at).StartsWith("''");
             var length = isQuoted || !char.IsAsciiLetter(c) ? 1 : pattern.Skip(at).TakeWhile(it => it == c).Count();
-            if (pattern.AsSpan(at).StartsWith("''"))
-                (_, length) = (format.Append(@"\'"), 2);
+            if (isApostrophe)
+                format.Append(@"\'");
             else if (c == '\'')
                 isQuoted = !isQuoted;
             else if (isQuoted || !(char.IsAsciiLetter(c) || c is '[' or ']'))
                 format.Append('\\').Append(c);
-            else if (c is 'X' or 'x' or 'Z' && length <= 3)
-                (_, _offset) = (format.Append(OffsetMark), pattern.Substring(at, length));
             else
                 format.Append(FieldOf(c, length));
-            at += length;
+            if (!isQuoted && c is 'X' or 'x' or 'Z')
+                _offset = new string(c, length);
+            at += isApostrophe ? 2 : length;
         }
         _format = format.ToString();
     }
@@ -71,6 +73,7 @@ internal sealed class JavaDatePattern
         ('S', <= 7) => new string('f', length),
         ('E', <= 4) => length == 4 ? "dddd" : "ddd",
         ('a', 1) => "tt",
+        ('X' or 'x' or 'Z', <= 3) => OffsetMark,
         _ => throw SqlException.Unsupported($"{new string(letter, length)} in the pattern of a time",
             hint: "The letters y, M, d, E, H, h, a, m, s, S, X, x and Z are."),
     };

@@ -51,7 +51,8 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
 
     private KsqlSource Source()
     {
-        var (at, name) = (tokens.At, tokens.Name());
+        var at = tokens.At;
+        var name = tokens.Name();
         var relation = context.Find(new Name(name, at))
             ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", name, context.Names(), at);
         var hasAlias = tokens.Accept("as") || (tokens.IsName && !tokens.Is("within") && !tokens.Is("partition"));
@@ -71,7 +72,8 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
 
     private void Join(string kind, KsqlSource first)
     {
-        var (at, right) = (tokens.At, Source());
+        var at = tokens.At;
+        var right = Source();
         if (scope.Sources.Exists(source => source.Relation.Layout?.Window is not null))
             throw SqlException.Unsupported("a join of windowed streams or tables", at,
                 "Join them in CREATE MATERIALIZED VIEW, on their keys and windowstart.");
@@ -80,13 +82,15 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
             throw new SqlException(SqlState.InvalidDefinition, "a stream is joined only to a stream, with WITHIN", at);
         tokens.Expect("on");
         var isInParentheses = tokens.Accept("(");
-        var left = _terms.Value();
+        List<string> sides = [_terms.Value()];
         tokens.Expect("=");
-        var other = _terms.Value();
+        sides.Add(_terms.Value());
         if (isInParentheses)
             tokens.Expect(")");
-        if (left.Contains($"{SqlType.Quote(right.Alias)}.", StringComparison.Ordinal))
-            (left, other) = (other, left);
+        if (sides[0].Contains($"{SqlType.Quote(right.Alias)}.", StringComparison.Ordinal))
+            sides.Reverse();
+        var left = sides[0];
+        var other = sides[1];
         var lookup = first.IsStream && !right.IsStream ? " FOR SYSTEM_TIME AS OF now()" : "";
         var item = $"{SqlType.Quote(right.Relation.Name)}{lookup} AS {SqlType.Quote(right.Alias)}";
         _joins.Add((kind, right, $"{item} ON {left} = {other}{limits}"));

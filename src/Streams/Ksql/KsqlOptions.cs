@@ -68,7 +68,8 @@ internal sealed class KsqlOptions
     public string Sql(
         string topic, List<string> keys, string? window, IEnumerable<string> quotedNames, Relation? source)
     {
-        var (ofKey, ofValue) = (OptionOf("key_format"), OptionOf("value_format"));
+        var ofKey = OptionOf("key_format");
+        var ofValue = OptionOf("value_format");
         var key = _given.Choice(ofKey, keys.Count == 0 ? [.. Encodings.Keys, "kafka", "delimited", "none"]
             : ["kafka", "json", "delimited"]);
         var value = _given.Choice(ofValue, [.. Encodings.Keys, "kafka", "delimited"]);

@@ -21,8 +21,10 @@ internal sealed class KsqlQuery
 
     public KsqlQuery(KsqlTokens tokens, BindContext context, List<string> notices)
     {
-        (_tokens, _scope) = (tokens, new KsqlScope(context));
-        (_terms, _from) = (new KsqlTerms(tokens, _scope), new KsqlFrom(tokens, _scope, context, notices));
+        _tokens = tokens;
+        _scope = new KsqlScope(context);
+        _terms = new KsqlTerms(tokens, _scope);
+        _from = new KsqlFrom(tokens, _scope, context, notices);
 
         // The select list is read last, when its names are known.
         tokens.Expect("select");
@@ -143,12 +145,15 @@ internal sealed class KsqlQuery
             return Star(_scope.Sources);
         if (_tokens.Is(".", 1) && _tokens.Is("*", 2))
         {
-            var (at, alias) = (_tokens.At, _tokens.Name());
+            var at = _tokens.At;
+            var alias = _tokens.Name();
             _tokens.Expect(".", "*");
             return Star([_scope.Sources.Find(source => source.Alias == alias) ?? throw SqlException.Unknown(
                 SqlState.UndefinedTable, "relation", alias, _scope.Sources.Select(source => source.Alias), at)]);
         }
-        var (start, place, term) = (_tokens.Index, _tokens.At, _terms.Term());
+        var start = _tokens.Index;
+        var place = _tokens.At;
+        var term = _terms.Term();
         if (_tokens.Accept("->", "*"))
             return _scope.TypeOf(term, place).Fields
                 .Select(field => new KsqlItem($"({term}).{SqlType.Quote(field.Name)}", field.Name));

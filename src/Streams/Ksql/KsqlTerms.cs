@@ -29,7 +29,9 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
         var left = Product(expected);
         while (tokens.Is("+") || tokens.Is("-") || tokens.Is("||"))
         {
-            var (at, sign, right) = (tokens.At, tokens.Advance().Text, Product(null));
+            var at = tokens.At;
+            var sign = tokens.Advance().Text;
+            var right = Product(null);
             var joinsText = sign == "+" && scope.TypeOf(left, at).Kind == TypeKind.Text;
             left = Checked($"({left} {(joinsText ? "||" : sign)} {right})");
         }
@@ -112,7 +114,8 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
 
     private string Primary(SqlType? expected)
     {
-        var (at, token) = (tokens.At, tokens.Current);
+        var at = tokens.At;
+        var token = tokens.Current;
         if (token.Kind is TokenKind.String or TokenKind.Number or TokenKind.Parameter || tokens.Is("null")
             || tokens.Is("true") || tokens.Is("false"))
         {
@@ -190,7 +193,8 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
     {
         var value = Term();
         tokens.Expect("as");
-        var (from, to) = (scope.TypeOf(value, at), tokens.Type());
+        var from = scope.TypeOf(value, at);
+        var to = tokens.Type();
         return from.Kind == TypeKind.Double && to.Kind == TypeKind.Text ? $"ksql_text({value})"
             : to.IsInteger && from is { IsNumber: true, IsInteger: false } ? $"CAST(trunc({value}) AS {to})"
             : $"CAST({value} AS {to})";

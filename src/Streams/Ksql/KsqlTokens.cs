@@ -107,7 +107,8 @@ internal sealed class KsqlTokens
         }
         if (Accept("struct", "<"))
             return Closed(SqlType.StructOf(Separated(() => new SqlField(Name(), Type()))));
-        var (at, name) = (At, Name());
+        var at = At;
+        var name = Name();
         if (name == "decimal")
             name += $"({string.Join(',', InParentheses(() => Separated(() => Advance().Text)))})";
         else

@@ -23,7 +23,9 @@ internal sealed class KsqlTranslation
 
     private KsqlTranslation(KsqlTokens tokens, BindContext context, Statement statement)
     {
-        (_tokens, _context, _at) = (tokens, context, statement.At);
+        _tokens = tokens;
+        _context = context;
+        _at = statement.At;
         Sql = tokens.Accept("create") ? Create() : tokens.Accept("insert", "into") ? Insert()
             : Select(isContinuous: statement is SubscribeStatement);
         if (tokens.Current.Kind != TokenKind.End)
@@ -169,7 +171,8 @@ internal sealed class KsqlTranslation
 
     private string Insert()
     {
-        var (at, name) = (_tokens.At, _tokens.Name());
+        var at = _tokens.At;
+        var name = _tokens.Name();
         var target = new KsqlSource(_context.Find(new Name(name, at))
             ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", name, _context.Names(), at), name);
         var columns = _tokens.Is("(") ? _tokens.InParentheses(() => _tokens.Separated(() => Stored(target)))
@@ -178,7 +181,8 @@ internal sealed class KsqlTranslation
             + $"({string.Join(", ", columns.Select(it => SqlType.Quote(it.Name)))})";
         if (_tokens.Accept("values"))
         {
-            var (terms, index) = (new KsqlTerms(_tokens, new KsqlScope(_context)), 0);
+            var terms = new KsqlTerms(_tokens, new KsqlScope(_context));
+            var index = 0;
             var values = _tokens.InParentheses(
                 () => _tokens.Separated(() => terms.Term(columns.ElementAtOrDefault(index++)?.Type)));
             return $"{head} VALUES ({string.Join(", ", values)})";
@@ -190,7 +194,8 @@ internal sealed class KsqlTranslation
 
     private Column Stored(KsqlSource target)
     {
-        var (at, name) = (_tokens.At, _tokens.Name());
+        var at = _tokens.At;
+        var name = _tokens.Name();
         return target.Find(name) ?? throw (name == RecordLayout.RowTime
             ? SqlException.Unsupported("ROWTIME in an INSERT", at, "Declare a column as the stream's TIMESTAMP.")
             : SqlException.Unknown(SqlState.UndefinedColumn, "column", name, target.Columns.Select(it => it.Name), at));

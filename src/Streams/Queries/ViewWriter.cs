@@ -56,7 +56,10 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         _values = isTyped ? new TypedEncoder(view, null)
             : new RowEncoder(view.Columns) { ListsJsonNulls = entry.Rules >= CatalogEntry.ExactRules };
         if (view.Layout is not null)
-            (_keys, _values) = (new LayoutKey(view), new LayoutPart(view, isKey: false));
+        {
+            _keys = new LayoutKey(view);
+            _values = new LayoutPart(view, isKey: false);
+        }
         HasKeys = view.Key is not null || key.Count > 0 || view.Layout is not null;
         if (view.Insertion is { Target: var target })
             _inserts = (new RecordEncoder(target), new Datum[target.Columns.Count]);

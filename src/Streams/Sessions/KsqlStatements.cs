@@ -27,9 +27,25 @@ internal sealed class KsqlStatements(SessionContext session)
         translation.Notices.ForEach(session.Notice);
         if (translated is CreateRelation declaration && !catalog.Entries.ContainsKey(declaration.Name.Text)
             && translation.NewTopic is var (topic, partitions, isCompacted)
-            && (await session.Router.PartitionsAsync(topic, cancellation)).Count == 0)
+            && (await session.Router.PartitionsAsync(topic, cancellation)).Count == 0 && IsValid(declaration, catalog))
             await session.Router.CreateTopicAsync(topic, isCompacted, cancellation, partitions);
         return translated;
+    }
+
+    /// <summary>A declaration that will be refused must leave no topic. One without columns needs its topic's schema.
+    /// </summary>
+    private static bool IsValid(CreateRelation declaration, Catalog catalog)
+    {
+        try
+        {
+            var entry = new CatalogEntry(declaration.Name.Text, declaration.Kind, declaration.Text, "");
+            catalog.Define(declaration, entry);
+            return true;
+        }
+        catch (SqlException)
+        {
+            return false;
+        }
     }
 
     private static Statement Parsed(KsqlTranslation translation, Statement statement)

@@ -10,7 +10,8 @@ public sealed partial class Parser
     {
         if (!(Is("create") || Is("insert") || Is("select")) || !HasKsqlSyntax())
             return null;
-        var (start, none) = (_index, new ValuesQuery(Current.At, []));
+        var start = _index;
+        var none = new ValuesQuery(Current.At, []);
         Statement statement = new SelectStatement(none);
         if (Accept("insert", "into"))
         {
