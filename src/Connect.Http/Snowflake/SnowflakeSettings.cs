@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Millrace.Client;
 using Millrace.Connect.Config;
-using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
 

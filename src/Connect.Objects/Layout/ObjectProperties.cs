@@ -1,6 +1,4 @@
-using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
-using Millrace.Schemas.Converters;
 using static Millrace.Protocol.Config.ConfigRule;
 
 namespace Millrace.Connect.Objects.Layout;

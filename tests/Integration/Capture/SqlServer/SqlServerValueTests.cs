@@ -6,7 +6,6 @@ using System.Net.Sockets;
 using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
-using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
