@@ -10,7 +10,8 @@ SELECT attnum, attname, format_type(atttypid, atttypmod), atttypid::regtype, att
   WHERE attrelid = 'shop.lines'::regclass AND attnum > 0 ORDER BY 1;
 SELECT indexrelid::regclass, indkey, indkey[0], array_lower(indkey, 1), 1 = ANY(indkey), indisprimary,
   pg_get_indexdef(indexrelid, 2, true) FROM pg_index WHERE indrelid = 'shop.lines'::regclass;
-SELECT conname, contype, conkey, pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'shop.lines'::regclass;
+SELECT conname, contype, conkey, pg_get_constraintdef(oid) FROM pg_constraint
+  WHERE conrelid = 'shop.lines'::regclass AND contype <> 'n';
 SELECT DISTINCT r.ev_class::regclass::text, d.refobjid::regclass::text FROM pg_rewrite r JOIN pg_depend d ON d.objid = r.oid
   WHERE d.refobjid = 'shop.items'::regclass ORDER BY 1;
 SELECT table_name, column_name, ordinal_position, is_nullable, data_type, udt_name, character_maximum_length,
