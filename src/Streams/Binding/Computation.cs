@@ -63,7 +63,7 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         // The innermost call is first, since one prediction can be the input of another.
         while (Parts().LastOrDefault(it => it.Kind == ExprKind.Prediction) is { Detail: PendingPrediction model } call)
         {
-            Clauses.Forbid(call.Args[0], "the input of predict", ExprKind.Window);
+            Clauses.Forbid(call.Args[0], "the input of predict", ExprKind.Window, ExprKind.Set);
             Node = new ModelNode(Node, model.Endpoint, call.Args[0]);
             Replace(expr => expr.IsSame(call) ? LastColumn() : null);
         }
