@@ -30,7 +30,7 @@ internal sealed class LayoutKey(Relation relation) : IRowEncoder
         row[_window.End] = Datum.Of(Times.Checked((Int128?)start + _window.Size ?? TimeOf(key[^WindowBytes..])));
     }
 
-    /// <summary>Returns the default span for a record without a key.</summary>
+    /// <summary>Returns no bytes for a record without a key.</summary>
     public ReadOnlySpan<byte> Encode(Datum[] row, long copy = 0)
     {
         var columns = _columns.Encode(row);

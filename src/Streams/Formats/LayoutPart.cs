@@ -56,7 +56,7 @@ internal sealed class LayoutPart : IRowEncoder
             row[_indexes[i]] = _hasTime[i] ? KsqlValues.Load(_values[i], _types[i]) : _values[i];
     }
 
-    /// <summary>Returns the default span for a single column that is NULL, in a format that has no NULL.</summary>
+    /// <summary>Returns no bytes for a single column that is NULL, in a format that has no NULL.</summary>
     public ReadOnlySpan<byte> Encode(Datum[] row, long copy = 0)
     {
         for (var i = 0; i < _indexes.Length; i++)

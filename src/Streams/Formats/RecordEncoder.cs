@@ -27,9 +27,11 @@ internal sealed class RecordEncoder(Relation relation)
             .FirstOrDefault() is { } column)
             throw new SqlException(
                 SqlState.NotNullViolation, $"null value in column \"{column.Name}\" violates not-null constraint");
-        if (relation.Layout is not null)
-            return (LayoutKeys.Encode(row) is var key && key == default ? null : key.ToArray(),
-                LayoutValues.Encode(row).ToArray());
+        if (relation.Layout is { } layout)
+        {
+            var hasKey = layout.Window is not null || layout.Keys.Any(index => !row[index].IsNull);
+            return (hasKey ? LayoutKeys.Encode(row).ToArray() : null, LayoutValues.Encode(row).ToArray());
+        }
         if (relation.Encoding == Encoding.Raw)
             return (relation.Key is null ? null : row[0].Bytes.ToArray(), row[0].Bytes.ToArray());
         var value = Values.Encode(row).ToArray();
