@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Pipelines;
 

@@ -125,7 +125,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         await Postgres.SqlAsync(_name, "DELETE FROM visits WHERE n = 12000");
         var verifying = server.RunAsync(1, "pipeline", "verify", _name);
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while (!verifying.IsCompleted && await pace.WaitForNextTickAsync())
+        while (!verifying.IsCompleted && await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken))
             await mysql.ScriptAsync("UPDATE people SET d = d * 1.001", _name);
         Assert.Contains("people: 2 rows of the source, 0 differ", await verifying);
         Assert.Contains("visits: 15625 rows of the source, 1 differ", await verifying);

@@ -16,6 +16,8 @@ public sealed class StorePairTests(Servers servers)
 
     private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
 
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     private PrivatePostgres Postgres => servers.Postgres;
 
     private string PostgresUrl => $"postgresql://postgres@127.0.0.1:{Postgres.Port}/{_name}";
@@ -36,8 +38,8 @@ public sealed class StorePairTests(Servers servers)
         await redis.Database.HashSetAsync("orders:1", "total", "0");
         using var http = new HttpClient();
         using var repair =
-            await http.PostAsync(new Uri($"http://{server.Http}/pipelines/{_name}/verify?repair=true"), null);
-        Assert.True((bool)(await repair.Content.ReadFromJsonAsync<JsonNode>())!["is_equal"]!);
+            await http.PostAsync(new Uri($"http://{server.Http}/pipelines/{_name}/verify?repair=true"), null, Token);
+        Assert.True((bool)(await repair.Content.ReadFromJsonAsync<JsonNode>(Token))!["is_equal"]!);
         Assert.Equal("7.00", await redis.Database.HashGetAsync("orders:1", "total"));
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
@@ -51,8 +53,8 @@ public sealed class StorePairTests(Servers servers)
         await using var server = await MillraceServer.Start();
         var orders = mongo.Database.Client.GetDatabase("shop").GetCollection<BsonDocument>("orders");
         await orders.InsertManyAsync([.. Enumerable.Range(1, 3).Select(
-            id => BsonDocument.Parse($"{{_id: {id}, total: {id}.5, address: {{city: 'Ulm'}}}}"))]);
-        await orders.Indexes.CreateOneAsync(new CreateIndexModel<BsonDocument>("{total: -1}"));
+            id => BsonDocument.Parse($"{{_id: {id}, total: {id}.5, address: {{city: 'Ulm'}}}}"))], null, Token);
+        await orders.Indexes.CreateOneAsync(new CreateIndexModel<BsonDocument>("{total: -1}"), null, Token);
         var url = $"mongodb://127.0.0.1:{mongo.Port}";
         Assert.Contains("cannot be masked",
             await server.RunAsync(2, "replicate", $"{url}/shop", $"{url}/copy", "--mask", "orders.total"));
@@ -60,19 +62,19 @@ public sealed class StorePairTests(Servers servers)
         await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
         Assert.Contains("from the topics of connector shop-source",
             await server.RunAsync(0, "replicate", $"{url}/shop", PostgresUrl));
-        await orders.UpdateOneAsync("{_id: 1}", "{$set: {total: 7.25}}");
-        using (var session = await mongo.Database.Client.StartSessionAsync())
+        await orders.UpdateOneAsync("{_id: 1}", "{$set: {total: 7.25}}", cancellationToken: Token);
+        using (var session = await mongo.Database.Client.StartSessionAsync(null, Token))
         {
             session.StartTransaction();
-            await orders.DeleteOneAsync(session, "{_id: 2}");
-            await orders.InsertOneAsync(session, BsonDocument.Parse("{_id: 4, total: 4.5}"));
-            await session.CommitTransactionAsync();
+            await orders.DeleteOneAsync(session, "{_id: 2}", null, Token);
+            await orders.InsertOneAsync(session, BsonDocument.Parse("{_id: 4, total: 4.5}"), null, Token);
+            await session.CommitTransactionAsync(Token);
         }
         await server.RunAsync(0, "pipeline", "cutover", "shop");
         await server.RunAsync(0, "pipeline", "cutover", "shop-2");
 
         Assert.Equal(await AllAsync(orders), await AllAsync(mongo.Collection("orders")));
-        Assert.Contains(await (await mongo.Collection("orders").Indexes.ListAsync()).ToListAsync(),
+        Assert.Contains(await (await mongo.Collection("orders").Indexes.ListAsync(Token)).ToListAsync(Token),
             index => index["name"] == "total_-1");
         Assert.Equal("1 7.25 Ulm,3 3.5 Ulm,4 4.5", await Postgres.ScalarAsync<string>(_name,
             "SELECT string_agg(concat_ws(' ', _id, total, address ->> 'city'), ',' ORDER BY _id) FROM orders"));

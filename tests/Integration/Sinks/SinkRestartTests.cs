@@ -23,7 +23,7 @@ public sealed class SinkRestartTests
                 value.converter.schemas.enable=false
                 consumer.override.session.timeout.ms=1800000
                 consumer.override.max.poll.interval.ms=1800000
-                """);
+                """, TestContext.Current.CancellationToken);
             await using var server = await MillraceServer.Start(
                 "--connector", file, "--set", $"connector.allowed.directories={folder.FullName}");
             await WriteAsync(1);
