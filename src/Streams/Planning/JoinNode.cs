@@ -154,7 +154,7 @@ public sealed class JoinNode : PlanNode
             .. Kind == JoinKind.Full ? [] : Left.Keys.SelectMany(_ => right, (a, b) => (int[])[.. a, .. b]),
         ];
         var equal = pairs.Where(pair => Kind == JoinKind.Inner && ColumnsOf([pair.First, pair.Second]) is not null)
-            .Select(pair => new[] { pair.First.Index, pair.Second.Index + width }).ToList();
+            .Select(pair => new[] { Unfolded(pair.First).Index, Unfolded(pair.Second).Index + width }).ToList();
         return keys.SelectMany(key => new[]
         {
             key,
@@ -163,6 +163,7 @@ public sealed class JoinNode : PlanNode
         }).DistinctBy(key => string.Join(',', key));
 
         static bool Covers(IReadOnlyList<Expr> exprs, PlanNode side) => side.Keys.Any(
-            key => key.All(column => exprs.Any(expr => expr.Kind == ExprKind.Column && expr.Index == column)));
+            key => key.All(column => exprs.Select(Unfolded)
+                .Any(expr => expr.Kind == ExprKind.Column && expr.Index == column)));
     }
 }

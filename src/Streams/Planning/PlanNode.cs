@@ -87,7 +87,11 @@ public abstract class PlanNode(params PlanNode[] inputs)
 
     /// <summary>The columns if all expressions are columns.</summary>
     private protected static int[]? ColumnsOf(IEnumerable<Expr> exprs) =>
-        exprs.All(expr => expr.Kind == ExprKind.Column) ? [.. exprs.Select(expr => expr.Index)] : null;
+        exprs.Select(Unfolded).ToList() is var all && all.TrueForAll(expr => expr.Kind == ExprKind.Column)
+            ? [.. all.Select(expr => expr.Index)] : null;
+
+    /// <summary>A column of intervals is a key although it is folded, as in the views of release 0.2.0.</summary>
+    private protected static Expr Unfolded(Expr key) => key.Is(Functions.FoldedName) ? key.Args[0] : key;
 }
 
 /// <summary>The rows of a topic, with <see cref="Relation.AllColumns"/>.</summary>
