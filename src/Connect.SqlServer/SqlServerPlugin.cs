@@ -36,8 +36,11 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
             ? $"\\{instance}" : $":{config[SqlServerProperties.Port]}");
 
     public override JsonObject Partition(ConnectorConfig config) =>
-        new() { ["server"] = config[CaptureProperties.TopicPrefix],
-            ["database"] = config[SqlServerProperties.Databases][0] };
+        new()
+        {
+            ["server"] = config[CaptureProperties.TopicPrefix],
+            ["database"] = config[SqlServerProperties.Databases][0]
+        };
 
     public override LogPosition ParsePosition(JsonObject offset) => SqlServerPosition.Parse(offset);
 

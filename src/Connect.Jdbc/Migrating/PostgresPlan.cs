@@ -138,7 +138,8 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     }
 
     private MigrationStep WithDefault(ColumnState column) => Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} "
-        + (column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT")) with { IsOptional = true };
+        + (column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT")) with
+    { IsOptional = true };
 
     private string Definition(ColumnState column, string? standard) =>
         $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)}{CollationOf(column)}"

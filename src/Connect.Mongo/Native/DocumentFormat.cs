@@ -27,11 +27,11 @@ internal sealed class DocumentFormat
     {
         _values =
             new SchemaValues(config[NativeProperties.OutputJsonFormatter][NativeProperties.Formatters.Length..] switch
-        {
-            "ExtendedJson" => JsonForm.Canonical,
-            "SimplifiedJson" => JsonForm.Simplified,
-            _ => JsonForm.Strict,
-        }, config.AllowedLosses);
+            {
+                "ExtendedJson" => JsonForm.Canonical,
+                "SimplifiedJson" => JsonForm.Simplified,
+                _ => JsonForm.Strict,
+            }, config.AllowedLosses);
         var format = config[part == "key" ? NativeProperties.OutputFormatKey : NativeProperties.OutputFormatValue];
         _isBson = format == "bson";
         HasSchema = format == "schema";

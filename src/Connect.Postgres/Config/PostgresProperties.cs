@@ -72,7 +72,7 @@ internal static class PostgresProperties
         "Publish partitions' changes under the root table's name");
     public static readonly StringSetting SnapshotMode = new(Own, "snapshot.mode", "initial",
         "When to take an initial snapshot",
-        Among( "initial", "always", "initial_only", "no_data", "when_needed", SnapshotProperties.ByConfiguration));
+        Among("initial", "always", "initial_only", "no_data", "when_needed", SnapshotProperties.ByConfiguration));
     public static readonly IntSetting SnapshotFetchSize = new(Own, "snapshot.fetch.size", 10_240,
         "Without effect: snapshots use COPY", AtLeast(1));
     public static readonly IntSetting GapCheckIntervalMs = new(Own, "gap.check.interval.ms", 10_000,

@@ -44,8 +44,11 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     public byte[] ToJson()
     {
         var json = Log.ToJson();
-        if (Queue is not { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null,
-            HasMigrated: false })
+        if (Queue is not
+            {
+                Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null,
+                HasMigrated: false
+            })
             json[QueueMember] = Queue.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(json);
     }

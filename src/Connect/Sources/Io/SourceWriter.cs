@@ -36,7 +36,7 @@ internal sealed class SourceWriter : IDisposable
         {
             Compression = config.Compression(),
             AllowsAutoCreation = !config[KafkaProperties.TopicCreationEnable],
-                // As in Kafka Connect, the broker decides.
+            // As in Kafka Connect, the broker decides.
         }, log);
         _topics = new Topics(_router, config, log);
         _offsets = new OffsetStore(_router, config, keys, log);
