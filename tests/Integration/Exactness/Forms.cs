@@ -117,7 +117,7 @@ internal static partial class Forms
     {
         var parts = Matched(IntervalPattern(), text);
         return (Part("years") * 12 + Part("months"), Part("days"),
-            Part("hours") * 3600 + Part("minutes") * 60 + Part("seconds"));
+            (Part("hours") * 3600 + Part("minutes") * 60 + Part("seconds")) * (parts["minus"].Success ? -1 : 1));
 
         decimal Part(string name) => parts[name].Success ? decimal.Parse(parts[name].Value, Invariant) : 0;
     }
@@ -172,7 +172,10 @@ internal static partial class Forms
         + @"(Z|(?<zone>[-+]\d\d(:\d\d)?))?(?<bc> BC)?$")]
     private static partial Regex TimePattern();
 
+    /// <summary>ISO 8601, or PostgreSQL's default style, in which SQL shows an interval.</summary>
     [GeneratedRegex(@"^P((?<years>-?\d+)Y)?((?<months>-?\d+)M)?((?<days>-?\d+)D)?"
-        + @"(T((?<hours>-?\d+)H)?((?<minutes>-?\d+)M)?((?<seconds>-?[\d.]+)S)?)?$")]
+        + @"(T((?<hours>-?\d+)H)?((?<minutes>-?\d+)M)?((?<seconds>-?[\d.]+)S)?)?$"
+        + @"|^(?=.)((?<years>[-+]?\d+) years? ?)?((?<months>[-+]?\d+) mons? ?)?((?<days>[-+]?\d+) days? ?)?"
+        + @"(((?<minus>-)|\+)?(?<hours>\d+):(?<minutes>\d\d):(?<seconds>[\d.]+))?$")]
     private static partial Regex IntervalPattern();
 }
