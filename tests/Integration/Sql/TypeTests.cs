@@ -93,10 +93,14 @@ public sealed class TypeTests(Servers servers)
         Assert.Equal(expected, $"{SqlText.Format(result, value.Type)} of {value.Type}");
     }
 
+    [Fact]
+    public void AColumnOfIntervalsStaysTheKeyOfAView() => Assert.Equal(
+        [0], ViewOf("SELECT DISTINCT ON (span) span, n FROM events ORDER BY span, n DESC", rules: 0).Key);
+
     private static Relation ViewOf(string query, int rules)
     {
         var events = new CatalogEntry("events", ObjectKind.Stream,
-            "CREATE STREAM events (n int, at timestamp, WATERMARK FOR at AS at)", "1");
+            "CREATE STREAM events (n int, at timestamp, span interval, WATERMARK FOR at AS at)", "1");
         var view = new CatalogEntry("v", ObjectKind.MaterializedView, $"CREATE MATERIALIZED VIEW v AS {query}", "2")
         {
             Rules = rules,
