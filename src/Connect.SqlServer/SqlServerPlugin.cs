@@ -39,7 +39,7 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
         new()
         {
             ["server"] = config[CaptureProperties.TopicPrefix],
-            ["database"] = config[SqlServerProperties.Databases][0]
+            ["database"] = config[SqlServerProperties.Databases][0],
         };
 
     public override LogPosition ParsePosition(JsonObject offset) => SqlServerPosition.Parse(offset);

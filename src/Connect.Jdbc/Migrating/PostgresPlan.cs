@@ -137,9 +137,11 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             yield return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} SET NOT NULL") with { IsOptional = true };
     }
 
-    private MigrationStep WithDefault(ColumnState column) => Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} "
-        + (column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT")) with
-    { IsOptional = true };
+    private MigrationStep WithDefault(ColumnState column)
+    {
+        var action = column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT";
+        return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} {action}") with { IsOptional = true };
+    }
 
     private string Definition(ColumnState column, string? standard) =>
         $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)}{CollationOf(column)}"

@@ -25,13 +25,13 @@ internal sealed class DocumentFormat
     /// <exception cref="ConfigException">The Avro schema is invalid or not supported.</exception>
     public DocumentFormat(ConnectorConfig config, string part)
     {
-        _values =
-            new SchemaValues(config[NativeProperties.OutputJsonFormatter][NativeProperties.Formatters.Length..] switch
-            {
-                "ExtendedJson" => JsonForm.Canonical,
-                "SimplifiedJson" => JsonForm.Simplified,
-                _ => JsonForm.Strict,
-            }, config.AllowedLosses);
+        var form = config[NativeProperties.OutputJsonFormatter][NativeProperties.Formatters.Length..] switch
+        {
+            "ExtendedJson" => JsonForm.Canonical,
+            "SimplifiedJson" => JsonForm.Simplified,
+            _ => JsonForm.Strict,
+        };
+        _values = new SchemaValues(form, config.AllowedLosses);
         var format = config[part == "key" ? NativeProperties.OutputFormatKey : NativeProperties.OutputFormatValue];
         _isBson = format == "bson";
         HasSchema = format == "schema";

@@ -44,11 +44,9 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     public byte[] ToJson()
     {
         var json = Log.ToJson();
-        if (Queue is not
-            {
-                Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null,
-                HasMigrated: false
-            })
+        var isBlank = Queue is { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null }
+            && !Queue.HasMigrated;
+        if (!isBlank)
             json[QueueMember] = Queue.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(json);
     }

@@ -35,8 +35,8 @@ internal sealed class SourceWriter : IDisposable
         _producer = new TransactionalProducer(_router, new ProducerOptions(config.TransactionalId(), timeout)
         {
             Compression = config.Compression(),
+            // Without topic creation of its own, the broker decides, as in Kafka Connect.
             AllowsAutoCreation = !config[KafkaProperties.TopicCreationEnable],
-            // As in Kafka Connect, the broker decides.
         }, log);
         _topics = new Topics(_router, config, log);
         _offsets = new OffsetStore(_router, config, keys, log);
