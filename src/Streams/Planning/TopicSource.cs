@@ -24,6 +24,9 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
     /// <summary>The progress of its snapshot; null if it takes none.</summary>
     public string? Snapshot { get; init; }
 
+    /// <summary>Whether it has no position in its database's log yet. Only a capture is sure to get one.</summary>
+    public bool LacksPosition { get; init; }
+
     public bool IsRunning => State == "RUNNING";
 
     /// <summary>Why its topics may lack what the database has, to follow "connector NAME"; null if nothing is known.
@@ -32,6 +35,7 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
     {
         { IsRunning: false } => $"is {State}",
         { Snapshot: not null } => $"is taking a snapshot ({Snapshot})",
+        { LacksPosition: true } when Properties.ContainsKey("used.by.sql") => "is starting",
         { LagSeconds: >= ReportedLagSeconds } => $"is {LagSeconds:F0} seconds behind",
         _ => null,
     };
