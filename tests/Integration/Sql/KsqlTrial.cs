@@ -65,10 +65,7 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
         foreach (var line in results.Where(result => result != KsqlCase.Equal).Order(StringComparer.Ordinal))
             output.WriteLine(line);
         output.WriteLine(string.Join(", ", results.CountBy(result => result.Split(' ')[0])));
-
-        // Some tests show the differences that the manual lists, so the output is there to be read.
-        var differing = results.Count(result => result.StartsWith(KsqlCase.Differs, StringComparison.Ordinal));
-        Assert.InRange(differing, 0, results.Count(result => result == KsqlCase.Equal) / 6);
+        Assert.DoesNotContain(results, result => result.StartsWith(KsqlCase.Differs, StringComparison.Ordinal));
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
