@@ -110,7 +110,7 @@ public sealed partial class Parser
             throw SqlException.Unsupported($"the collation \"{name}\"", name.At, "Text is ordered by its UTF-8 bytes.");
     }
 
-    /// <summary>Whether the name of a type, which is the last token, goes on to a string, as in char(2) 'a'.</summary>
+    /// <summary>Whether a string follows the type whose name is the last token, as in char(2) 'a'.</summary>
     private bool IsTypedLiteral()
     {
         var ahead = Is("precision") || Is("varying") ? 1 : 0;

@@ -56,7 +56,7 @@ internal sealed class PageReader(ReplicationConnection sql, TablePages range) : 
     /// <summary>No columns order the rows of a page.</summary>
     public IReadOnlyList<string> KeyOf(Row row) => [];
 
-    /// <summary>The connection goes on to its reader's next range.</summary>
+    /// <summary>The connection stays open for its reader's next range.</summary>
     public ValueTask DisposeAsync() => default;
 
     private bool TryRead(Row row)

@@ -12,7 +12,7 @@ namespace Millrace.Connect.Cdc.Snapshots;
 /// the database: the log's positions are the watermarks. Invariants:
 /// 1. A chunk's rows and the position that records them are in one Kafka transaction.
 /// 2. A chunk is published only after every transaction that its query saw.
-/// 3. Only the first read of the queue advances, and only while the queue is not paused.
+/// 3. Only the snapshot at the head of the queue advances, and only while the queue is not paused.
 /// </summary>
 internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, IChunkSource source)
 {
@@ -166,7 +166,7 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
         await EndTurnAsync(error.Status, cancellation);
     }
 
-    /// <param name="status">The outcome, if the first read of the queue has ended.</param>
+    /// <param name="status">The outcome, if the snapshot at the head of the queue has ended.</param>
     /// <param name="cancellation">Cancels the wait for queue space.</param>
     private async Task EndTurnAsync(string? status, CancellationToken cancellation)
     {

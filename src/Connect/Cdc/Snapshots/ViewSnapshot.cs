@@ -12,7 +12,7 @@ namespace Millrace.Connect.Cdc.Snapshots;
 /// An initial or blocking snapshot: parallel readers read the ranges of one consistent view. Single use; owned by one
 /// task. Invariants:
 /// 1. Each stored position lists what remains, so incremental snapshots can continue after a crash.
-/// 2. No position is stored while a row that it counts as published is held back for its marker.
+/// 2. No position is stored while a row that it counts as published is still buffered for its marker.
 /// </summary>
 internal sealed class ViewSnapshot(CaptureContext context, RangePlan plan)
 {
