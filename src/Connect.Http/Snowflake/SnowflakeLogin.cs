@@ -5,6 +5,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Certificates;
 using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Http.Snowflake;
@@ -42,24 +44,24 @@ internal sealed class SnowflakeLogin(SnowflakeSettings settings)
         return new TokenSource(settings.TokenUrl, client, () => WarehouseHttp.NewClient(config.Context.Http));
     }
 
-    private string Jwt()
+    private RSA Key()
     {
-        using var key = RSA.Create();
-        var text = settings.Config[SnowflakeProperties.PrivateKey];
         try
         {
-            var bytes = Convert.FromBase64String(PemEncoding.TryFind(text, out var pem) ? text[pem.Base64Data] : text);
-            if (settings.Config[SnowflakeProperties.PrivateKeyPassphrase] is { Length: > 0 } passphrase)
-                key.ImportEncryptedPkcs8PrivateKey(passphrase, bytes, out _);
-            else
-                key.ImportPkcs8PrivateKey(bytes, out _);
+            return SigningKey.Load(
+                Setting(SnowflakeProperties.PrivateKey), Setting(SnowflakeProperties.PrivateKeyPassphrase));
         }
-        catch (Exception e) when (e is FormatException or CryptographicException)
+        catch (CertificateException e)
         {
-            throw new ConnectorException(
-                "snowflake.private.key is not an RSA key in PKCS #8, or its passphrase is wrong",
-                "give the content of rsa_key.p8, and snowflake.private.key.passphrase only if it is encrypted");
+            throw new ConnectorException($"{e.File} {e.Problem}", e.Remedy);
         }
+
+        TlsSetting Setting(StringSetting key) => new(key, settings.Config[key]);
+    }
+
+    private string Jwt()
+    {
+        using var key = Key();
 
         // The account is the host's first label, without the region. A global URL appends an ID after a hyphen.
         var labels = settings.Url.Host.Split('.');

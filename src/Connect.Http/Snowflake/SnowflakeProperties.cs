@@ -30,7 +30,7 @@ internal static class SnowflakeProperties
     public static readonly StringSetting Authenticator = new(All, "snowflake.authenticator", "snowflake_jwt",
         "A key pair, or OAuth.", ConfigRule.Among("snowflake_jwt", "oauth"));
     public static readonly PasswordSetting PrivateKey = new(All, "snowflake.private.key", "",
-        "The user's RSA key in PKCS #8, as Base64 or PEM.");
+        "The user's RSA key in PKCS #8 or PKCS #1, as Base64 or PEM.");
     public static readonly PasswordSetting PrivateKeyPassphrase = new(All, "snowflake.private.key.passphrase", "",
         "The passphrase of an encrypted key.");
     public static readonly StringSetting OauthClientId = new(All, "snowflake.oauth.client.id", "", "The OAuth client.");

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -46,7 +47,7 @@ internal static class CertificateDecoder
     /// <summary>Joins a certificate with its key, which is in a PEM or DER file.</summary>
     public static X509Certificate2 WithKey(X509Certificate2 certificate, CertificateFile keyFile, TlsSetting password)
     {
-        var key = keyFile.Format() == CertificateFormat.Pem ? keyFile.Text : DerKeyAsPem(keyFile);
+        var key = keyFile.Format() == CertificateFormat.Pem ? keyFile.Text : DerKeyAsPem(keyFile.Content);
         if (!key.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
             throw new CertificateException(keyFile, "holds no private key", "give the certificate's key too");
         return WithKey(certificate, key, keyFile, password);
@@ -56,13 +57,7 @@ internal static class CertificateDecoder
     public static X509Certificate2 WithKey(
         X509Certificate2 certificate, string key, CertificateFile keyFile, TlsSetting password)
     {
-        if (key.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
-        {
-            throw new CertificateException(
-                keyFile, "holds a key in OpenSSL's legacy encryption", "convert it with openssl pkcs8 -topk8");
-        }
-
-        var isEncrypted = key.Contains(EncryptedKey, StringComparison.Ordinal);
+        var isEncrypted = IsEncrypted(key, keyFile);
         try
         {
             var own = certificate.ExportCertificatePem();
@@ -78,22 +73,66 @@ internal static class CertificateDecoder
         }
     }
 
+    /// <summary>An RSA key in a setting, as PEM or as the Base64 of its DER.</summary>
+    public static RSA RsaKey(CertificateFile keyText, TlsSetting password)
+    {
+        var text = keyText.Text;
+
+        // The content decides the kind of key, because markers that are added by hand often name another.
+        var hasMarkers = PemEncoding.TryFind(text, out var pem)
+            && text[pem.Label].EndsWith("PRIVATE KEY", StringComparison.Ordinal);
+        var base64 = hasMarkers ? text[pem.Base64Data] : text;
+        var key = Base64.IsValid(base64) ? DerKeyAsPem(Convert.FromBase64String(base64)) : text;
+        if (!key.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
+            throw new CertificateException(keyText, "holds no private key", "give the content of the key's file");
+        var isEncrypted = IsEncrypted(key, keyText);
+        if (password.IsSet && !isEncrypted)
+            throw new CertificateException(keyText, "is not encrypted", $"remove {password}");
+        var rsa = RSA.Create();
+        try
+        {
+            if (isEncrypted)
+                rsa.ImportFromEncryptedPem(key, password.Value);
+            else
+                rsa.ImportFromPem(key);
+            return rsa;
+        }
+        catch (Exception failure) when (failure is CryptographicException or ArgumentException)
+        {
+            rsa.Dispose();
+            throw isEncrypted ? WrongPassword(keyText, password)
+                : new CertificateException(keyText, "is damaged, or is no RSA key", "give one whole RSA key");
+        }
+    }
+
     public static CertificateException WrongPassword(CertificateFile file, TlsSetting password) => new(
         file, $"is damaged, or {NotItsPassword(password)}",
         password.Name is null ? "give the certificates in PEM" : $"check {password}");
+
+    /// <exception cref="CertificateException">The key's encryption is not that of PKCS #8.</exception>
+    private static bool IsEncrypted(string key, CertificateFile keyFile)
+    {
+        if (key.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
+        {
+            throw new CertificateException(
+                keyFile, "holds a key in OpenSSL's legacy encryption", "convert it with openssl pkcs8 -topk8");
+        }
+
+        return key.Contains(EncryptedKey, StringComparison.Ordinal);
+    }
 
     private static string NotItsPassword(TlsSetting password) =>
         password.Name is null ? "has a password" : $"{password} is not its password";
 
     /// <summary>The types of a key's first two fields distinguish PKCS #8, encrypted PKCS #8, PKCS #1 and SEC 1.
     /// </summary>
-    private static string DerKeyAsPem(CertificateFile file)
+    private static string DerKeyAsPem(ReadOnlyMemory<byte> der)
     {
         try
         {
-            var fields = file.DerFields();
+            var fields = new AsnReader(der, AsnEncodingRules.BER).ReadSequence();
             if (fields.PeekTag() != Asn1Tag.Integer)
-                return PemEncoding.WriteString(EncryptedKey, file.Content.Span);
+                return PemEncoding.WriteString(EncryptedKey, der.Span);
             fields.ReadInteger();
             var label = (UniversalTagNumber)fields.PeekTag().TagValue switch
             {
@@ -101,7 +140,7 @@ internal static class CertificateDecoder
                 UniversalTagNumber.Integer => "RSA PRIVATE KEY",
                 _ => "EC PRIVATE KEY",
             };
-            return PemEncoding.WriteString(label, file.Content.Span);
+            return PemEncoding.WriteString(label, der.Span);
         }
         catch (AsnContentException)
         {
