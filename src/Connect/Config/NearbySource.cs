@@ -1,3 +1,4 @@
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Config;
@@ -19,26 +20,45 @@ public sealed record NearbySource(string Name, IReadOnlyDictionary<string, strin
     public bool RoutesTopics => Properties.Any(given => given.Key.StartsWith("transforms.", StringComparison.Ordinal)
         && given.Value.Contains("Router", StringComparison.Ordinal));
 
-    public string Placeholder =>
-        Properties.GetValueOrDefault("unavailable.value.placeholder")?.Trim() ?? ChangeReader.DefaultPlaceholder;
+    public string Placeholder => TextOf(CaptureProperties.Placeholder);
 
-    public bool Writes(string topic) => Properties.TryGetValue("topic.prefix", out var prefix)
-        && (Topics.Contains(topic) || topic.StartsWith(
-            prefix.Trim() + Properties.GetValueOrDefault("topic.delimiter", "."), StringComparison.Ordinal));
+    /// <summary>Null for a source without a topic.prefix.</summary>
+    public string? TopicPrefix => Properties.GetValueOrDefault(CaptureProperties.TopicPrefix)?.Trim();
+
+    /// <summary>The topic for its transaction metadata, whether or not it writes any.</summary>
+    public string? TransactionTopic => DelimitedPrefix is { } prefix
+        ? TopicCharacters.Sanitised(prefix + TextOf(CaptureProperties.TopicTransaction)) : null;
+
+    private string? DelimitedPrefix =>
+        TopicPrefix is { } prefix ? prefix + TextOf(CaptureProperties.TopicDelimiter) : null;
+
+    /// <summary>Whether it has reported the topic, or the topic begins as those that it names do.</summary>
+    public bool Writes(string topic)
+    {
+        if (DelimitedPrefix is not { } prefix)
+            return false;
+        var ofTables = TopicCharacters.Adjusted(TextOf(CaptureProperties.TopicNamingStrategy), prefix);
+        return Topics.Contains(topic) || topic.StartsWith(ofTables, StringComparison.Ordinal)
+            || topic.StartsWith(TopicCharacters.Sanitised(prefix), StringComparison.Ordinal);
+    }
 
     /// <summary>SQL has these types from its declarations, but a sink only from the records. MongoDB's are text.
     /// </summary>
     private IEnumerable<ExactSetting> OfTypes()
     {
-        const string Schemas = "value.converter.schemas.enable";
-        var isJson = Given("value.converter") is not { } converter || converter == "json"
+        var isJson = Given(CaptureProperties.ValueConverter) is not { } converter || converter == "json"
             || converter.EndsWith("jsonconverter", StringComparison.Ordinal);
-        var hasColumns = Given("connector.class")?.Contains("mongodb", StringComparison.Ordinal) != true;
-        if (isJson && hasColumns && Given(Schemas) == "false")
-            yield return new(Schemas, "true", "decimals and bytes become Base64 text, and times numbers");
-        if (Given("binary.handling.mode") is not (null or "bytes"))
-            yield return new("binary.handling.mode", "bytes", "bytes become text");
+        var hasColumns =
+            Given(CaptureProperties.ConnectorClass)?.Contains("mongodb", StringComparison.Ordinal) != true;
+        if (isJson && hasColumns && Given(CaptureProperties.ValueHasSchema) == "false")
+            yield return new(CaptureProperties.ValueHasSchema, "true",
+                "decimals and bytes become Base64 text, and times numbers");
+        if (Given(CaptureProperties.BinaryHandlingMode) is not (null or "bytes"))
+            yield return new(CaptureProperties.BinaryHandlingMode, "bytes", "bytes become text");
     }
+
+    private string TextOf(StringSetting setting) =>
+        Properties.TryGetValue(setting, out var text) ? setting.Normalize(text) : setting.Default ?? "";
 
     private string? Given(string name) => Properties.GetValueOrDefault(name)?.Trim().ToLowerInvariant();
 }

@@ -19,17 +19,16 @@ public sealed record CapturePlan(
 /// </summary>
 public sealed class CaptureControl(IConnectors connectors)
 {
-    private const int MaxPrefixLength = 36;
-
     /// <param name="name">The source's name, from which that of a new capture is derived.</param>
     /// <param name="request">Its target is not used.</param>
     /// <param name="cancellation">Cancels the checks.</param>
     public async Task<CapturePlan> PlanAsync(string name, PipelineRequest request, CancellationToken cancellation)
     {
         var url = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
-        var shared = await new CaptureSetup(connectors, url, request)
-            .FindSameAsync(capture => CanShareAsync(capture, request), cancellation);
-        var properties = OfSource(shared?.Properties["topic.prefix"] ?? FreePrefix(name), url, request);
+        var setup = new CaptureSetup(connectors, url, request, CaptureReader.Sql);
+        var shared = await setup.FindSameAsync(capture => CanShareAsync(capture, request), cancellation);
+        var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
+        var properties = OfSource(prefix, url, request);
         properties[CaptureProperties.UsedBySql.Name] = "true";
 
         // The tables are read with the given login, so sharing a capture needs one that works.
@@ -49,12 +48,12 @@ public sealed class CaptureControl(IConnectors connectors)
                 "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
 
         // A pipeline whose target repeats MySQL's cascades has accepted them, but views would lack them.
-        if (shared is not null && url.IsMySql && (await CheckAsync(config, request, false, cancellation))
-            .FindAll(it => it is { Name: "foreign_key_cascade", Severity: Severity.Error }) is [_, ..] cascades)
+        if (shared is not null && (await setup.CheckSharedAsync(config, cancellation))
+            .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
             throw new ConnectorException(cascades);
         if (shared is not null)
             return new CapturePlan(shared.Name, url, Exists: true, tables, [], () => MarkAsync(shared.Name, true));
-        var findings = await CheckAsync(config, request, tables.Exists(it => it.Key.Count == 0), cancellation);
+        var findings = await setup.CheckAsync(config, tables.Exists(it => it.Key.Count == 0), cancellation);
         if (findings.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
             throw new ConnectorException(errors);
         return new CapturePlan(config.Name, url, Exists: false, tables, findings, async () =>
@@ -96,48 +95,5 @@ public sealed class CaptureControl(IConnectors connectors)
         var change = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = isUsed ? "true" : null };
         if (connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) != isUsed)
             PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
-    }
-
-    private string FreePrefix(string name)
-    {
-        var taken = connectors.States.Select(connector => connector.Name).ToHashSet();
-        var prefixes = connectors.Sources().Select(it => it.Properties.GetValueOrDefault("topic.prefix")).ToHashSet();
-        var stem = string.Concat(name.ToLowerInvariant().Take(MaxPrefixLength)
-            .Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_')).TrimStart('_') is { Length: > 0 } own ? own : "sql";
-        return Enumerable.Range(2, taken.Count * 2).Select(n => $"{stem}-{n}").Prepend(stem)
-            .First(prefix => !taken.Contains(CaptureName(prefix)) && !prefixes.Contains(prefix));
-    }
-
-    /// <param name="lacksKey">Whether a table has no key, which the caller reports.</param>
-    private async Task<List<Finding>> CheckAsync(
-        ConnectorConfig source, PipelineRequest request, bool lacksKey, CancellationToken cancellation)
-    {
-        var all = await connectors.Plugins.Of(source.Given)
-            .PreflightAsync(source, connectors.BootstrapServers, cancellation);
-
-        // A view that is created after compaction lacks an unchanged large value, so that finding applies here.
-        var found = all.Where(it => it.Name == "toast" || !CaptureSetup.Irrelevant.Contains(it.Name))
-            .Where(it => !(lacksKey && it.Name == "replica_identity")).Select(Reworded).ToList();
-        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        if (await topics.NamesAsync(cancellation) is [_, ..] names)
-            found.Add(new Finding("topics_exist", "the tables would also have the records that these topics have "
-                + $"already: {NameList.Of(names)}", "give the source another name, or delete the topics"));
-        return found;
-
-        Finding Reworded(Finding finding) => finding.Name switch
-        {
-            "foreign_key_cascade" when !request.IgnoreCascades => finding with
-            {
-                Severity = Severity.Error,
-                Cure = "if those actions never run, add WITH (ignore_cascades = true). Otherwise views would keep "
-                    + "those rows unchanged: remove the actions from the foreign keys, or leave the table out",
-            },
-            "slot_in_use" or "slot_of_another" or "slot_without_position" => finding with
-            {
-                Cure = "give the source another name. If what made the slot is gone, run "
-                    + $"SELECT pg_drop_replication_slot('{source.Given["slot.name"]}'); in the database",
-            },
-            _ => finding,
-        };
     }
 }

@@ -28,7 +28,10 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
 
     /// <summary>Whether the connector follows a database's log, which the other members need.</summary>
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
-        && source.All.GetValueOrDefault("snapshot.mode") != "initial_only";
+        && source.All.GetValueOrDefault(SnapshotProperties.Mode) != "initial_only";
+
+    /// <summary>Whether the database is PostgreSQL, for a connector that a pipeline or SQL has created.</summary>
+    public bool IsPostgres => PipelineProperties.SchemeOf(source.Given) == "postgresql";
 
     /// <summary>Whether a connector in this state needs nobody's help, so that it is worth a wait.</summary>
     public static bool ContinuesByItself(string state) => state is "RUNNING" or "UNASSIGNED" or "RESTARTING";

@@ -6,10 +6,13 @@ using static Millrace.Connect.Pipelines.PipelineProperties;
 namespace Millrace.Connect.Pipelines;
 
 /// <summary>Finds or checks the source connector that a request needs. It does not look at the target.</summary>
-internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, PipelineRequest request)
+internal sealed class CaptureSetup(
+    IConnectors connectors, DatabaseUrl url, PipelineRequest request, CaptureReader reader)
 {
+    private const int MaxStemLength = 36;
+
     /// <summary>Findings of the connectors that do not apply to a pipeline, or that its own checks repeat.</summary>
-    public static readonly string[] Irrelevant =
+    private static readonly string[] Irrelevant =
     [
         "topic_missing", "toast", "no_key", "no_table", "no_tables", "pattern_without_table", "pattern_without_column",
         "not_capturable", "stats_privilege", "position_unknown",
@@ -34,7 +37,8 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
     /// compression.</summary>
     public async Task<bool> IsSameAsync(string connector, CancellationToken cancellation)
     {
-        if (connectors.Properties(connector) is not { } shown || !shown.TryGetValue("topic.prefix", out var prefix)
+        if (connectors.Properties(connector) is not { } shown
+            || !shown.TryGetValue(CaptureProperties.TopicPrefix, out var prefix)
             || shown.ContainsKey(TableSelection.MaskProperty) != request.Mask.Count > 0)
             return false;
         var wanted = OfSource(prefix, url, request);
@@ -65,18 +69,18 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
     }
 
     /// <summary>The checks of a source connector that does not exist yet.</summary>
-    public async Task<List<Finding>> CheckAsync(
-        ConnectorConfig source, List<SurveyedTable> tables, CancellationToken cancellation)
+    /// <param name="lacksKey">Whether a table has no key, which the caller reports.</param>
+    public async Task<List<Finding>> CheckAsync(ConnectorConfig source, bool lacksKey, CancellationToken cancellation)
     {
-        var lacksKey = tables.Exists(table => !table.HasKey);
         var found = (await connectors.Plugins.Of(source.Given)
                 .PreflightAsync(source, connectors.BootstrapServers, cancellation))
-            .Where(it => !Irrelevant.Contains(it.Name) && !(lacksKey && it.Name == "replica_identity"))
+            .Where(it => reader.AlsoChecks.Contains(it.Name) || !Irrelevant.Contains(it.Name))
+            .Where(it => !(lacksKey && it.Name == "replica_identity"))
             .Select(finding => Reworded(finding, source)).ToList();
         using var topics = new PipelineTopics(source, connectors.BootstrapServers);
         if (await topics.NamesAsync(cancellation) is [_, ..] names)
-            found.Add(new Finding("topics_exist", "the target would also get the records that these topics "
-                + $"have already: {NameList.Of(names)}", "give another --name, or delete the topics"));
+            found.Add(new Finding("topics_exist", $"{reader.Copy} would also get the records that these topics "
+                + $"have already: {NameList.Of(names)}", $"{reader.RenameRemedy}, or delete the topics"));
         return found;
     }
 
@@ -84,21 +88,37 @@ internal sealed class CaptureSetup(IConnectors connectors, DatabaseUrl url, Pipe
     /// </summary>
     public async Task<List<Finding>> CheckSharedAsync(ConnectorConfig source, CancellationToken cancellation) =>
         !url.IsMySql ? []
-        : (await CheckAsync(source, [], cancellation)).FindAll(finding => finding.Name == "foreign_key_cascade");
+        : (await CheckAsync(source, lacksKey: false, cancellation)).FindAll(it => it.Name == "foreign_key_cascade");
+
+    /// <summary>Whether a new capture can have this topic.prefix, and the connector's name that follows from it.
+    /// </summary>
+    public bool IsFree(string prefix) => !connectors.States.Any(connector => connector.Name == CaptureName(prefix))
+        && !connectors.Sources().Any(source => source.TopicPrefix == prefix);
+
+    /// <summary>Derives a name from any text, and numbers it until it is free.</summary>
+    /// <param name="fallback">The name for a text that has no letter or digit of ASCII.</param>
+    public static string FreeName(string text, string fallback, Func<string, bool> isFree)
+    {
+        var plain = string.Concat(text.ToLowerInvariant().Take(MaxStemLength)
+            .Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_')).TrimStart('_');
+        var stem = plain.Length > 0 ? plain : fallback;
+        var name = stem;
+        for (var number = 2; !isFree(name); number++)
+            name = $"{stem}-{number}";
+        return name;
+    }
 
     private Finding Reworded(Finding finding, ConnectorConfig config) => finding.Name switch
     {
         "foreign_key_cascade" when !request.IgnoreCascades => finding with
         {
             Severity = Severity.Error,
-            Cure = "if those actions never run, give --ignore-cascades. Otherwise the target would keep those rows "
-                + "unchanged: let the pipeline create these tables and their parents in PostgreSQL, MySQL or MariaDB, "
-                + "remove the actions from the foreign keys, or leave the table out with --exclude",
+            Cure = reader.CascadeRemedy,
         },
         "slot_in_use" or "slot_of_another" or "slot_without_position" => finding with
         {
-            Cure = "give another --name. If the pipeline that made the slot is gone, run "
-                + $"SELECT pg_drop_replication_slot('{config.Given["slot.name"]}');",
+            Cure = $"{reader.RenameRemedy}. If what made the slot is gone, run "
+                + $"SELECT pg_drop_replication_slot('{config.Given["slot.name"]}'); in the database",
         },
         _ => finding,
     };

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Pipelines;
 
@@ -19,7 +20,7 @@ internal static partial class PipelineProperties
         string name, string prefix, DatabaseUrl source, DatabaseUrl target, bool hasSchemas)
     {
         var properties = OfSession(name, target);
-        properties["topics.regex"] = $@"{prefix}\.[^.]+\.(.+)";
+        properties[SinkProperties.TopicsRegex] = $@"{prefix}\.[^.]+\.(.+)";
         if (target.IsRelational)
             AddRelational(properties, target);
         if (target.IsMongo)
@@ -64,7 +65,7 @@ internal static partial class PipelineProperties
             _ => OfSnowflakeSink(url),
         };
         var properties = own.Where(it => it.Value.Length > 0).Prepend(new("name", name)).ToDictionary();
-        properties["topics.regex"] = name;
+        properties[SinkProperties.TopicsRegex] = name;
         foreach (var (key, value) in url.IsMongo ? [] : url.Parameters)
         {
             if (key.Split('.')[0] is "name" or "connector" or "topics" or "transforms" or "pipeline")
@@ -92,7 +93,7 @@ internal static partial class PipelineProperties
         Dictionary<string, string> properties, string prefix, DatabaseUrl source, DatabaseUrl target, bool hasSchemas)
     {
         var flattens = source.IsMongo && !target.IsMongo;
-        properties["transforms"] = flattens ? "name,row" : "name";
+        properties[SinkProperties.Transforms] = flattens ? "name,row" : "name";
         properties["transforms.name.type"] = "org.apache.kafka.connect.transforms.RegexRouter";
         properties["transforms.name.regex"] =
             prefix + (source.Scheme == "sqlserver" ? @"\.[^.]+" : "") + @"\.([^.]+)\.(.+)";
@@ -106,7 +107,7 @@ internal static partial class PipelineProperties
 
     private static Dictionary<string, string> OfRelationalSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "io.debezium.connector.jdbc.JdbcSinkConnector",
+        [SinkProperties.ConnectorClass] = "io.debezium.connector.jdbc.JdbcSinkConnector",
         ["connection.url"] = url.Scheme == "sqlserver" ? SqlServerUrl(url) : JdbcUrl(url),
         ["connection.username"] = url.User,
         ["connection.password"] = url.Password,
@@ -133,7 +134,7 @@ internal static partial class PipelineProperties
 
     private static Dictionary<string, string> OfMongoSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "com.mongodb.kafka.connect.MongoSinkConnector",
+        [SinkProperties.ConnectorClass] = "com.mongodb.kafka.connect.MongoSinkConnector",
         ["connection.uri"] = MongoUrl(url, url.User.Length == 0 ? ""
             : $"{Uri.EscapeDataString(url.User)}:{Uri.EscapeDataString(url.Password)}@"),
         ["database"] = url.Database,
@@ -141,7 +142,7 @@ internal static partial class PipelineProperties
 
     private static Dictionary<string, string> OfRedisSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "com.redis.kafka.connect.RedisSinkConnector",
+        [SinkProperties.ConnectorClass] = "com.redis.kafka.connect.RedisSinkConnector",
         ["redis.uri"] = $"{url}",
         ["redis.username"] = url.User,
         ["redis.password"] = url.Password,
@@ -150,7 +151,7 @@ internal static partial class PipelineProperties
 
     private static Dictionary<string, string> OfSearchSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
+        [SinkProperties.ConnectorClass] = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
         ["connection.url"] = HttpUrl(url),
         ["connection.username"] = url.User,
         ["connection.password"] = url.Password,
@@ -159,7 +160,7 @@ internal static partial class PipelineProperties
 
     private static Dictionary<string, string> OfIcebergSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "org.apache.iceberg.connect.IcebergSinkConnector",
+        [SinkProperties.ConnectorClass] = "org.apache.iceberg.connect.IcebergSinkConnector",
         ["iceberg.catalog.uri"] = string.Join('/', [HttpUrl(url), .. url.Database.Split('/')[..^1]]),
         ["iceberg.catalog.credential"] = url.User.Length == 0 ? url.Password : $"{url.User}:{url.Password}",
         ["iceberg.tables"] = url.Database.Split('/')[^1] + ".${topic}",
@@ -172,7 +173,7 @@ internal static partial class PipelineProperties
     /// <summary>The password is a service account's key, as JSON.</summary>
     private static Dictionary<string, string> OfBigQuerySink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "com.wepay.kafka.connect.bigquery.BigQuerySinkConnector",
+        [SinkProperties.ConnectorClass] = "com.wepay.kafka.connect.bigquery.BigQuerySinkConnector",
         ["project"] = url.Server.Host,
         ["defaultDataset"] = url.Database,
         ["keySource"] = url.Password.Length == 0 ? "" : "JSON",
@@ -188,7 +189,7 @@ internal static partial class PipelineProperties
     /// <summary>The password is the user's private key.</summary>
     private static Dictionary<string, string> OfSnowflakeSink(DatabaseUrl url) => new()
     {
-        ["connector.class"] = "com.snowflake.kafka.connector.SnowflakeSinkConnector",
+        [SinkProperties.ConnectorClass] = "com.snowflake.kafka.connector.SnowflakeSinkConnector",
         ["snowflake.url.name"] = $"{url.Server}",
         ["snowflake.user.name"] = url.User,
         ["snowflake.private.key"] = url.Password,

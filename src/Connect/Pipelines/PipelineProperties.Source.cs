@@ -24,11 +24,11 @@ internal static partial class PipelineProperties
                 "leave the collection out with --exclude, or create a source with field.exclude.list");
         var properties = new Dictionary<string, string>
         {
-            ["name"] = CaptureName(prefix),
-            ["connector.class"] = Classes[url.IsMongo ? "mongodb" : url.Scheme],
-            ["topic.prefix"] = prefix,
+            [CaptureProperties.Name] = CaptureName(prefix),
+            [CaptureProperties.ConnectorClass] = Classes[url.IsMongo ? "mongodb" : url.Scheme],
+            [CaptureProperties.TopicPrefix] = prefix,
             ["event.profile"] = "exact",
-            ["topic.creation.default.partitions"] = "1", // A truncate is ordered only within its partition.
+            [KafkaProperties.DefaultPartitions] = "1", // A truncate is ordered only within its partition.
             [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
             [url.IsMongo ? TableSelection.CollectionsProperty : TableSelection.TablesProperty] =
                 TableSelection.TablesOf(request),
@@ -41,11 +41,18 @@ internal static partial class PipelineProperties
     /// <summary>The source connector's property that has its password.</summary>
     public static string SourcePasswordOf(DatabaseUrl url) => url.IsMongo ? "mongodb.password" : "database.password";
 
+    /// <summary>The scheme of the URL that <see cref="OfSource"/> has made a connector from.</summary>
+    public static string SchemeOf(IReadOnlyDictionary<string, string> source)
+    {
+        var given = source.GetValueOrDefault(CaptureProperties.ConnectorClass);
+        return Classes.FirstOrDefault(known => known.Value == given).Key ?? "postgresql";
+    }
+
     /// <summary>Reads back what <see cref="OfSource"/> has written. MongoDB's URL is a secret, and must not be masked.
     /// </summary>
     public static DatabaseUrl SourceUrl(IReadOnlyDictionary<string, string> source)
     {
-        var scheme = Classes.FirstOrDefault(known => known.Value == Given("connector.class")).Key ?? "postgresql";
+        var scheme = SchemeOf(source);
         if (scheme == "mongodb")
         {
             var login = Given("mongodb.user") is { Length: > 0 } user ? $"{Uri.EscapeDataString(user)}@" : "";

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using static Millrace.Connect.Pipelines.PipelineProperties;
 
@@ -9,12 +10,10 @@ namespace Millrace.Connect.Pipelines;
 /// <summary>Checks a request for a pipeline, and carries it out if no check finds an error.</summary>
 internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequest request)
 {
-    private const int MaxStemLength = 36;
-
     private readonly DatabaseUrl _source = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
     private readonly DatabaseUrl _target = DatabaseUrl.Parse("target", request.Target, request.TargetPassword);
 
-    private CaptureSetup Captures => new(connectors, _source, request);
+    private CaptureSetup Captures => new(connectors, _source, request, CaptureReader.Pipeline);
 
     private PipelineMigrations Migrations => new(connectors, _source, _target, request);
 
@@ -39,17 +38,18 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
     {
         var shared = await Captures.FindSameAsync(Migrations.CanShareAsync, cancellation);
         var name = ChooseName(needsCapture: shared is null);
-        var prefix = shared?.Properties["topic.prefix"] ?? name;
+        var prefix = shared?.TopicPrefix ?? name;
         var source = OfSource(prefix, _source, request).Concat(Migrations.OfSource()).ToDictionary();
         var sourceConfig = connectors.Resolve(source).Config;
         var survey = await Captures.SurveyAsync(sourceConfig, cancellation);
         var sink = SinkOf(name, prefix, survey.Selected);
         var sinkConfig = connectors.Resolve(sink).Config;
         var schema = await PlanAsync(sourceConfig, sinkConfig, survey.Selected, cancellation);
+        var lacksKey = survey.Selected.Exists(table => !table.HasKey);
         List<Finding> found =
         [
             .. survey.All(), .. schema.Findings,
-            .. shared is null ? await Captures.CheckAsync(sourceConfig, survey.Selected, cancellation)
+            .. shared is null ? await Captures.CheckAsync(sourceConfig, lacksKey, cancellation)
                 : await Captures.CheckSharedAsync(sourceConfig, cancellation),
         ];
         Migrations.PlanCascades(schema, found);
@@ -87,7 +87,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
     {
         var sink = OfSink(name, prefix, _source, _target, HasSchemas(tables));
         if (((SinkPlugin)connectors.Plugins.Of(sink)).Sink.HoldsTransactions(connectors.Resolve(sink).Config))
-            sink["transactions.topic"] = $"{prefix}.transaction";
+            sink[SinkProperties.Transactions] = $"{prefix}.transaction";
         return sink.UnionBy(Migrations.OfSink(), property => property.Key).ToDictionary();
     }
 
@@ -154,7 +154,6 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
     private string ChooseName(bool needsCapture)
     {
         var taken = connectors.States.Select(connector => connector.Name).ToHashSet();
-        var prefixes = connectors.Sources().Select(it => it.Properties.GetValueOrDefault("topic.prefix")).ToHashSet();
         if (request.Name is { } given)
         {
             if (!ValidName().IsMatch(given))
@@ -164,12 +163,9 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
                 $"the name {given} is taken by another pipeline or connector", "give another --name");
         }
 
-        var stem = string.Concat(_source.Database.ToLowerInvariant().Take(MaxStemLength)
-            .Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_')).TrimStart('_') is { Length: > 0 } own ? own : "copy";
-        return Enumerable.Range(2, taken.Count * 2).Select(n => $"{stem}-{n}").Prepend(stem).First(IsFree);
+        return CaptureSetup.FreeName(_source.Database, fallback: "copy", IsFree);
 
-        bool IsFree(string name) =>
-            !taken.Contains(name) && !(needsCapture && (taken.Contains(CaptureName(name)) || prefixes.Contains(name)));
+        bool IsFree(string name) => !taken.Contains(name) && (!needsCapture || Captures.IsFree(name));
     }
 
     [GeneratedRegex(@"\A[a-z0-9][a-z0-9_-]{0,39}\z")]

@@ -1,4 +1,5 @@
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 using static Millrace.Connect.Pipelines.PipelineProperties;
 
 namespace Millrace.Connect.Pipelines;
@@ -51,7 +52,8 @@ public sealed class PipelineStates(IConnectors connectors)
             LagSeconds = source.LagSeconds is { } lag && stage != Copying
                 ? Math.Round(Math.Max(lag, sink.LagSeconds ?? 0), 1) : null,
             CopiedRows = stage != Copying ? null : sink.Topics
-                .Where(it => it.Topic != properties.GetValueOrDefault("transactions.topic")).Sum(it => it.Committed),
+                .Where(it => it.Topic != properties.GetValueOrDefault(SinkProperties.Transactions))
+                .Sum(it => it.Committed),
             EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
                 ? rows : null,
             Tables = PipelineTables.Of(source, sink, properties),

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Pipelines;
 
@@ -42,7 +43,8 @@ internal static class PipelineTables
         var tables = new SortedDictionary<string, PipelineTable>(StringComparer.Ordinal);
         foreach (var name in estimates.Keys.Concat(names.Values))
             tables[name] = new PipelineTable(name, null);
-        foreach (var topic in sink.Topics.Where(it => it.Topic != properties.GetValueOrDefault("transactions.topic")))
+        var transactions = properties.GetValueOrDefault(SinkProperties.Transactions);
+        foreach (var topic in sink.Topics.Where(it => it.Topic != transactions))
         {
             // A source that is not running reports no tables.
             var name = names.GetValueOrDefault(topic.Topic) ?? topic.Topic.Split('.', 2)[^1];

@@ -12,7 +12,7 @@ namespace Millrace.Connect.Pipelines;
 internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapServers) : IDisposable
 {
     private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
-    private readonly string _prefix = source.Given["topic.prefix"] + ".";
+    private readonly string _prefix = source.Given[CaptureProperties.TopicPrefix] + ".";
 
     public async Task<List<string>> NamesAsync(CancellationToken cancellation) =>
         [.. (await PartitionsAsync(cancellation)).Select(partition => partition.Topic).Distinct()];

@@ -10,6 +10,9 @@ namespace Millrace.Connect.Sinks;
 /// <summary>The properties that all sinks share, with Kafka Connect's names.</summary>
 public static class SinkProperties
 {
+    /// <summary>A sink's consumer group is this and its name, unless <see cref="GroupId"/> is set.</summary>
+    internal const string GroupPrefix = "connect-";
+
     public const string Consumer = "consumer.override.";
 
     public static readonly SettingList All = new();
@@ -122,4 +125,8 @@ public static class SinkProperties
         .Harmless("it is not needed here", "tasks.max.enforce", "task.class", "task.id", "connector.plugin.version",
             "confluent.license", "offsets.storage.topic", "offset.flush.interval.ms")
         .Harmless("no licence is checked", "confluent.topic.*");
+
+    /// <summary>The consumer group of a sink, by its properties as they were given or validated.</summary>
+    public static string GroupOf(string connector, IReadOnlyDictionary<string, string>? properties) =>
+        properties?.GetValueOrDefault(GroupId)?.Trim() is { Length: > 0 } own ? own : GroupPrefix + connector;
 }

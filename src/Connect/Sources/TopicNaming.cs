@@ -1,7 +1,6 @@
-using System.Globalization;
-using System.Text;
 using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
+using static Millrace.Connect.Config.TopicCharacters;
 
 namespace Millrace.Connect.Sources;
 
@@ -18,7 +17,7 @@ internal sealed class TopicNaming
     private readonly string _prefix;
     private readonly string _delimiter;
     private readonly bool _hasSchema;
-    private readonly bool _isUnicode;
+    private readonly string _strategy;
     private readonly (UserPattern Regex, string Replacement)? _route;
     private readonly (UserPattern Regex, string Replacement)? _identifier;
 
@@ -29,7 +28,7 @@ internal sealed class TopicNaming
         _prefix = config[CaptureProperties.TopicPrefix];
         _delimiter = delimiter ?? config[CaptureProperties.TopicDelimiter];
         _hasSchema = strategy.Contains(".Schema", StringComparison.Ordinal);
-        _isUnicode = strategy.Contains("Unicode", StringComparison.Ordinal);
+        _strategy = strategy;
         Message = Sanitised(_prefix + _delimiter + "message");
         Transaction = Sanitised(_prefix + _delimiter + config[CaptureProperties.TopicTransaction]);
         Heartbeat = Sanitised(config[CaptureProperties.TopicHeartbeatName] is { Length: > 0 } name ? name
@@ -46,7 +45,7 @@ internal sealed class TopicNaming
     public string Delimiter => _delimiter;
 
     /// <summary>How the topics of tables begin, before topic.regex is applied.</summary>
-    public string TablePrefix => _isUnicode ? Escaped(_prefix + _delimiter) : Sanitised(_prefix + _delimiter);
+    public string TablePrefix => Adjusted(_strategy, _prefix + _delimiter);
 
     public string Message { get; }
 
@@ -64,7 +63,7 @@ internal sealed class TopicNaming
     /// <summary>The topic before topic.regex is applied.</summary>
     public string NameOf(string schema, string table)
     {
-        var name = _isUnicode ? Escaped(Origin(schema, table)) : Sanitised(Origin(schema, table));
+        var name = Adjusted(_strategy, Origin(schema, table));
         return name.Length > MaxLength ? name[..MaxLength] : name;
     }
 
@@ -75,26 +74,8 @@ internal sealed class TopicNaming
     public string IdentifierOf(string schema, string table) =>
         _identifier?.Regex.Replace(Origin(schema, table), _identifier.Value.Replacement) ?? Origin(schema, table);
 
-    /// <summary>Replaces each character that Kafka forbids in a topic name with '_'.</summary>
-    public static string Sanitised(string name) => string.Concat(name.Select(c => IsPlain(c) ? c : '_'));
-
     private string Origin(string schema, string table) =>
         _hasSchema ? string.Join(_delimiter, _prefix, schema, table) : string.Join(_delimiter, _prefix, table);
-
-    private static bool IsPlain(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '-';
-
-    private static string Escaped(string name)
-    {
-        var escaped = new StringBuilder(name.Length);
-        foreach (var c in name)
-        {
-            if (IsPlain(c))
-                escaped.Append(c);
-            else
-                escaped.Append(CultureInfo.InvariantCulture, $"_u{(c < 0x100 ? "00" : "")}{(int)c:x}");
-        }
-        return escaped.ToString();
-    }
 
     private static (UserPattern, string)? Rewrite(ConnectorConfig config, StringSetting regex,
         StringSetting replacement)

@@ -89,7 +89,8 @@ internal sealed class TransformChain
         }
         var chain = new TransformChain
         {
-            _lacksTombstones = bool.TryParse(properties.GetValueOrDefault("tombstones.on.delete"), out var on) && !on,
+            _lacksTombstones =
+                bool.TryParse(properties.GetValueOrDefault(CaptureProperties.TombstonesOnDelete), out var on) && !on,
         };
         foreach (var name in Names(properties, "transforms", report))
             report.Check(() => chain._steps.Add(StepOf(name)));

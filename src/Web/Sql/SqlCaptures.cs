@@ -18,10 +18,9 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
     public Task<IReadOnlyList<CapturedTable>> TablesAsync(string connector, CancellationToken cancellation) =>
         TranslatedAsync(async () =>
         {
-            var config = await connectors.ConfigAsync(connector, cancellation);
-            var isPostgres = config.Given.ContainsKey("slot.name");
-            var tables = TablesOf(await new CaptureProbe(connectors, config).TablesAsync(cancellation), isPostgres);
-            return isPostgres ? await PublishedAsync(connector, tables) : tables;
+            var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
+            var tables = TablesOf(await probe.TablesAsync(cancellation), probe.IsPostgres);
+            return probe.IsPostgres ? await PublishedAsync(connector, tables) : tables;
         });
 
     public async Task ResyncAsync(string connector, IReadOnlyList<string> tables)

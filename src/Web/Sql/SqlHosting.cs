@@ -145,9 +145,7 @@ public sealed class SqlHosting(
         var candidates = sources.Select(Describe).Where(HasPrefix).OrderByDescending(source => source.IsRunning);
         return candidates.DistinctBy(source => source.Modes).ToList() is [var only] ? only : null;
 
-        bool HasPrefix(TopicSource source) => source.Properties.TryGetValue("topic.prefix", out var prefix)
-            && topic.StartsWith(
-                prefix + source.Properties.GetValueOrDefault("topic.delimiter", "."), StringComparison.Ordinal);
+        bool HasPrefix(TopicSource source) => new NearbySource(source.Name, source.Properties).Writes(topic);
     }
 
     private TopicSource? ConnectorOf(string name) =>

@@ -22,6 +22,23 @@ public sealed class TopicNamingTests
         new TopicNaming(Config($"topic.naming.strategy=io.debezium.schema.{strategy}TopicNamingStrategy"))
             .TopicOf("my_s", "订t 1"));
 
+    /// <summary>Sinks, SQL and the console know a source only by the properties that it was given.</summary>
+    [Theory]
+    [InlineData("Schema", "my_shop.public.orders")]
+    [InlineData("SchemaUnicode", "my_u005fshop.public.orders")]
+    public void ASourceIsRecognisedByTheTopicsThatItNames(string strategy, string topic)
+    {
+        var config = Config("topic.prefix=my_shop;topic.transaction= commits;"
+            + $"topic.naming.strategy=io.debezium.schema.{strategy}TopicNamingStrategy");
+        var source = new NearbySource("shop", config.Given);
+
+        Assert.Equal(topic, new TopicNaming(config).TopicOf("public", "orders"));
+        Assert.True(source.Writes(topic));
+        Assert.False(source.Writes("my_shop2.public.orders"));
+        Assert.Equal("my_shop.commits", source.TransactionTopic);
+        Assert.Equal(new TopicNaming(config).Transaction, source.TransactionTopic);
+    }
+
     [Fact]
     public void NamesThatAreCutToKafkasLimitMayCollide()
     {

@@ -12,6 +12,7 @@ public sealed class SharedMechanisms
     [Theory]
     [InlineData("src/Protocol/Io/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
+    [InlineData("src/Protocol/Io/Certificates/", @"\.Import(\w*PrivateKey|FromEncryptedPem)\(")]
     [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
     [InlineData("src/Protocol/Io/Http/", NewHttpClient)]
     [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
@@ -77,6 +78,18 @@ public sealed class SharedMechanisms
         const string Read = @"(?i:config|broker)\.(All\[|(String|Text|Find|Int|Long|Bool|List)\()""";
 
         Assert.Empty(Matching(Read).Except(byName));
+    }
+
+    /// <summary>Given properties are plain dictionaries, so the compiler alone does not require their keys.</summary>
+    [Fact]
+    public void PipelinesAndTheFlowPageReadSharedPropertiesByTheirKeys()
+    {
+        string[] folders = ["src/Connect/Pipelines/", "src/Connect/Config/NearbySource.cs", "src/Web/Ui/Flow/"];
+        const string Shared = @"(topics?|transactions|snapshot|connector|consumer)\.[a-z.]+|topics";
+        const string Read = $@"(\[|(GetValueOrDefault|TryGetValue|ContainsKey|Given)\()""({Shared})""[\]),]";
+
+        Assert.DoesNotContain(
+            Matching(Read), path => folders.Any(folder => path.StartsWith(folder, StringComparison.Ordinal)));
     }
 
     /// <summary>Static fields are initialised from top to bottom, and a rule that is still null allows everything.

@@ -83,7 +83,8 @@ internal sealed class TopicOwners
     private Finding? Check(Owner owner)
     {
         var topic = owner.Topic;
-        if (topic is "" or "." or ".." || topic.Length > TopicNaming.MaxLength || TopicNaming.Sanitised(topic) != topic)
+        if (topic is "" or "." or ".." || topic.Length > TopicNaming.MaxLength
+            || TopicCharacters.Sanitised(topic) != topic)
             return new Finding(InvalidName, $"{owner.What} is routed to '{topic}', which is not a valid topic name",
                 $"correct the replacement: a name has 1 to {TopicNaming.MaxLength} letters, digits, '.', '_' and '-'");
         if (_byName.TryGetValue(owner.Name, out var first) && !IsSameTable(first, owner) && !IsMerged(first, owner))

@@ -119,7 +119,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
 
     private ConnectorException Renamed(WriterEntry former, SinkTargetName target)
     {
-        const string Prefix = "connect-";
+        const string Prefix = SinkProperties.GroupPrefix;
         var writer = former.Group.StartsWith(Prefix, StringComparison.Ordinal)
             ? $"connector {former.Group[Prefix.Length..]}" : $"the connector with the consumer group {former.Group}";
         return new ConnectorException(

@@ -10,8 +10,7 @@ internal static class SinkConfig
 {
     extension(ConnectorConfig config)
     {
-        public string GroupId =>
-            config[SinkProperties.GroupId] is { Length: > 0 } own ? own : $"connect-{config.Name}";
+        public string GroupId => SinkProperties.GroupOf(config.Name, config.All);
 
         public bool ToleratesErrors => config[SinkProperties.Tolerance] == "all";
 

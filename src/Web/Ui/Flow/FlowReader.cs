@@ -4,6 +4,7 @@ using Millrace.Admin.Groups;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 using Millrace.Core.Authorization;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
@@ -44,7 +45,8 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         _viewsByTopic.Clear();
         var reports = connectors.States;
         var hidden = view.Topics.Values.Where(topic => topic.IsInternal).Select(topic => topic.Topic.Name)
-            .Concat(reports.Select(TransactionTopicOf).OfType<string>()).Where(_ => !withInternal).ToHashSet();
+            .Concat(connectors.Sources().Select(source => source.TransactionTopic).OfType<string>())
+            .Where(_ => !withInternal).ToHashSet();
         if (sql is not null)
             await AddViewsAsync(sql, cancellation);
         foreach (var report in reports)
@@ -71,12 +73,6 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
     private FlowId Merged(FlowId id) => id.Kind == FlowKind.Topic ? _viewsByTopic.GetValueOrDefault(id.Name, id) : id;
 
     private double RateOf(string topic) => _view.Topics.GetValueOrDefault(topic)?.RecordsPerSecond ?? 0;
-
-    private string? TransactionTopicOf(ConnectorReport report) =>
-        connectors.Properties(report.Name) is { } given && given.TryGetValue("topic.prefix", out var prefix)
-            ? prefix + given.GetValueOrDefault("topic.delimiter", ".")
-                + given.GetValueOrDefault("topic.transaction", "transaction")
-            : null;
 
     private void AddConnector(ConnectorReport report, HashSet<string> hidden)
     {
@@ -107,7 +103,7 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
             return report.ActiveTopics;
         return report.Sink is null
             ? _view.Topics.Keys.Where(new Connect.Config.NearbySource(report.Name, properties).Writes)
-            : properties.GetValueOrDefault("topics", "").Split(',', StringSplitOptions.TrimEntries);
+            : properties.GetValueOrDefault(SinkProperties.Topics, "").Split(',', StringSplitOptions.TrimEntries);
     }
 
     private async Task AddViewsAsync(SqlSession sql, CancellationToken cancellation)
@@ -144,8 +140,8 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
 
     private async Task AddGroupsAsync(IReadOnlyList<ConnectorReport> reports, CancellationToken cancellation)
     {
-        var ofSinks = reports.Where(report => report.Sink is not null).Select(sink => connectors.Properties(sink.Name)
-            ?.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{sink.Name}");
+        var ofSinks = reports.Where(report => report.Sink is not null)
+            .Select(sink => SinkProperties.GroupOf(sink.Name, connectors.Properties(sink.Name)));
         var ids = (await cluster.Groups.ListAsync(cancellation)).Select(group => group.Id).Except(ofSinks).ToList();
         foreach (var (group, offsets) in await cluster.Groups.WithOffsetsAsync(ids, cancellation))
         {
