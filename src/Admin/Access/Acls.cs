@@ -1,3 +1,4 @@
+using Millrace.Admin.Settings;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
@@ -99,22 +100,10 @@ public sealed class Acls
 
     public async Task<IReadOnlyList<Acl>> ListAsync(AclFilter filter, CancellationToken cancellation = default)
     {
-        var response = await _router.AnyAsync(new Request<DescribeAclsResponse>(
-            ApiKey.DescribeAcls, new DescribeAclsRequest
-            {
-                ResourceTypeFilter = (sbyte)filter.ResourceType,
-                ResourceNameFilter = filter.ResourceName,
-                PatternTypeFilter = (sbyte)filter.PatternType,
-                PrincipalFilter = filter.Principal,
-                HostFilter = filter.Host,
-                Operation = (sbyte)filter.Operation,
-                PermissionType = (sbyte)filter.Permission,
-            }, 3, described => described.ErrorCode), cancellation);
+        var response = await _router.AnyAsync(Describe(filter), cancellation);
         ClusterException.Check(response.ErrorCode, Subject, BrokerMessage(response.ErrorCode, response.ErrorMessage),
             NeededPermission.OnCluster("Describe"));
-        return [.. response.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new Acl(
-            (AclResourceType)resource.ResourceType, resource.ResourceName, (AclPatternType)resource.PatternType,
-            acl.Principal, acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType))];
+        return AclsOf(response);
     }
 
     /// <summary>Returns <c>ann</c> or <c>user:ann</c> as <c>User:ann</c>, and any other principal as it is.</summary>
@@ -147,6 +136,8 @@ public sealed class Acls
             }, 3, created => created.Results.FirstOrDefault()?.ErrorCode ?? ErrorCode.None), cancellation);
         foreach (var result in response.Results)
             CheckChange(result.ErrorCode, result.ErrorMessage);
+        await _router.UntilBrokersShowAsync(
+            Describe(new AclFilter()), described => !acls.Except(AclsOf(described)).Any(), cancellation);
     }
 
     /// <summary>Deletes the matching entries and returns them.</summary>
@@ -173,10 +164,28 @@ public sealed class Acls
         CheckChange(result.ErrorCode, result.ErrorMessage);
         foreach (var acl in result.MatchingAcls)
             ClusterException.Check(acl.ErrorCode, Subject, acl.ErrorMessage);
+        await _router.UntilBrokersShowAsync(Describe(filter), described => AclsOf(described) is [], cancellation);
         return [.. result.MatchingAcls.Select(acl => new Acl(
             (AclResourceType)acl.ResourceType, acl.ResourceName, (AclPatternType)acl.PatternType, acl.Principal,
             acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType))];
     }
+
+    private static Request<DescribeAclsResponse> Describe(AclFilter filter) =>
+        new(ApiKey.DescribeAcls, new DescribeAclsRequest
+        {
+            ResourceTypeFilter = (sbyte)filter.ResourceType,
+            ResourceNameFilter = filter.ResourceName,
+            PatternTypeFilter = (sbyte)filter.PatternType,
+            PrincipalFilter = filter.Principal,
+            HostFilter = filter.Host,
+            Operation = (sbyte)filter.Operation,
+            PermissionType = (sbyte)filter.Permission,
+        }, 3, described => described.ErrorCode);
+
+    private static List<Acl> AclsOf(DescribeAclsResponse response) =>
+        [.. response.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new Acl(
+            (AclResourceType)resource.ResourceType, resource.ResourceName, (AclPatternType)resource.PatternType,
+            acl.Principal, acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType))];
 
     private static void CheckChange(ErrorCode code, string? message) =>
         ClusterException.Check(code, Subject, BrokerMessage(code, message), NeededPermission.OnCluster("Alter"));

@@ -1,3 +1,4 @@
+using Millrace.Admin.Settings;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol.Messages;
@@ -28,14 +29,10 @@ public sealed class Quotas
 
     public async Task<IReadOnlyList<Quota>> ListAsync(CancellationToken cancellation = default)
     {
-        var response = await _router.AnyAsync(new Request<DescribeClientQuotasResponse>(
-            ApiKey.DescribeClientQuotas, new DescribeClientQuotasRequest(), 1, described => described.ErrorCode),
-            cancellation);
+        var response = await _router.AnyAsync(Describe(), cancellation);
         ClusterException.Check(response.ErrorCode, "Quotas", response.ErrorMessage,
             needs: NeededPermission.OnCluster("DescribeConfigs"));
-        return [.. (response.Entries ?? []).Select(entry => new Quota(
-            new QuotaEntity(Part(entry, "user"), Part(entry, "client-id"), Part(entry, "ip")),
-            entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
+        return QuotasOf(response);
     }
 
     /// <param name="entity">The entity to change.</param>
@@ -67,7 +64,21 @@ public sealed class Quotas
             }, 1, altered => altered.Entries[0].ErrorCode), cancellation);
         ClusterException.Check(response.Entries[0].ErrorCode, "Quota", response.Entries[0].ErrorMessage,
             needs: NeededPermission.OnCluster("AlterConfigs"));
+        await _router.UntilBrokersShowAsync(Describe(), described =>
+        {
+            var limits = QuotasOf(described).Find(quota => quota.Entity == entity)?.Values;
+            return changes.All(change => limits is not null && limits.TryGetValue(change.Key, out var limit)
+                ? limit == change.Value : change.Value is null);
+        }, cancellation);
     }
+
+    private static Request<DescribeClientQuotasResponse> Describe() =>
+        new(ApiKey.DescribeClientQuotas, new DescribeClientQuotasRequest(), 1, described => described.ErrorCode);
+
+    private static List<Quota> QuotasOf(DescribeClientQuotasResponse response) =>
+        [.. (response.Entries ?? []).Select(entry => new Quota(
+            new QuotaEntity(Part(entry, "user"), Part(entry, "client-id"), Part(entry, "ip")),
+            entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
 
     private static string? Part(DescribeClientQuotasResponse.EntryData entry, string type) =>
         entry.Entity.Find(part => part.EntityType == type) is { } found ? found.EntityName ?? "" : null;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Admin.Settings;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol.Messages;
@@ -26,9 +27,7 @@ public sealed class Users
 
     public async Task<IReadOnlyList<ScramCredential>> ListAsync(CancellationToken cancellation = default)
     {
-        var response = await _router.AnyAsync(new Request<DescribeUserScramCredentialsResponse>(
-            ApiKey.DescribeUserScramCredentials, new DescribeUserScramCredentialsRequest { Users = null }, 0,
-            described => described.ErrorCode), cancellation);
+        var response = await _router.AnyAsync(Describe(), cancellation);
         ClusterException.Check(response.ErrorCode, "Users", response.ErrorMessage,
             needs: NeededPermission.OnCluster("Describe"));
         return [.. response.Results.OrderBy(result => result.User, StringComparer.Ordinal)
@@ -71,6 +70,10 @@ public sealed class Users
             Deletions = [new() { Name = user, Mechanism = (sbyte)mechanism }],
         }, cancellation);
 
+    private static Request<DescribeUserScramCredentialsResponse> Describe() => new(
+        ApiKey.DescribeUserScramCredentials, new DescribeUserScramCredentialsRequest { Users = null }, 0,
+        described => described.ErrorCode);
+
     private async Task AlterAsync(
         string user, AlterUserScramCredentialsRequest request, CancellationToken cancellation)
     {
@@ -78,5 +81,12 @@ public sealed class Users
             ApiKey.AlterUserScramCredentials, request, 0, altered => altered.Results[0].ErrorCode), cancellation);
         ClusterException.Check(response.Results[0].ErrorCode, user, response.Results[0].ErrorMessage,
             needs: NeededPermission.OnCluster("Alter"));
+        await _router.UntilBrokersShowAsync(Describe(), described =>
+        {
+            var mechanisms = described.Results.Where(result => result.User == user)
+                .SelectMany(result => result.CredentialInfos, (_, info) => info.Mechanism).ToList();
+            return request.Upsertions.All(added => mechanisms.Contains(added.Mechanism))
+                && !request.Deletions.Any(deleted => mechanisms.Contains(deleted.Mechanism));
+        }, cancellation);
     }
 }

@@ -113,6 +113,8 @@ public sealed class ReplicationAdmin
             cancellation);
         ClusterException.Check(response.ErrorCode, $"Broker {broker}", response.ErrorMessage,
             needs: NeededPermission.OnCluster("Alter"));
+        await _router.UntilBrokersShowAsync(
+            DescribeCluster(), cluster => cluster.Brokers.All(known => known.BrokerId != broker), cancellation);
     }
 
     private async Task<Dictionary<TopicPartition, ListPartitionReassignmentsResponse.OngoingPartitionReassignment>>

@@ -116,6 +116,13 @@ public sealed class Configs
             }, 1, altered => altered.Responses[0].ErrorCode), cancellation);
         ClusterException.Check(response.Responses[0].ErrorCode, resource.Name, response.Responses[0].ErrorMessage,
             needs: Needs("AlterConfigs", resource.Type, resource.Name));
+        if (resource.Type != ConfigResourceType.Topic)
+            return;
+
+        // Brokers normalise values, so only the presence of each override is compared.
+        await _router.UntilBrokersShowAsync(Describe([resource], isDocumented: false),
+            described => Values(described.Results[0]).Where(config => changes.ContainsKey(config.Name))
+                .All(config => config.IsOwn == (changes[config.Name] is not null)), cancellation);
     }
 
     /// <summary>Returns the names of the resources of a type that have their own settings.</summary>
