@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Transforms;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Jdbc.Polling;
 
@@ -49,6 +50,7 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
             throw new ConnectorException($"a row of {table.Label} has no valid offset: {e.Message}",
                 "correct the row or db.timezone, or leave the row out with a query", e);
         }
+        Invariant.That(output.Uncompleted == 0);
         await session.QueryAsync("COMMIT", cancellation);
         foreach (var finding in _records.Findings)
             output.Report(finding);

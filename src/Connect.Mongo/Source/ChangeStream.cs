@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
+using Millrace.Protocol;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
@@ -172,6 +173,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
     private ValueTask PublishAsync(
         ReadOnlyMemory<byte> bson, scoped in StreamEvent change, ulong time, CancellationToken cancellation)
     {
+        Invariant.That(_isOpen && time >= _resumed.Next);
         (_last, _source.Time, _source.WallTime) = (time, time, change.WallTime);
         output.CommitMicros = 1000 * (change.WallTime != 0 ? change.WallTime : 1000 * (long)(time >> 32));
         Pass(change.Token, time);

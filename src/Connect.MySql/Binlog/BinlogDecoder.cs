@@ -4,6 +4,7 @@ using System.Numerics;
 using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.MySql.Sessions;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.MySql.Binlog;
 
@@ -50,6 +51,7 @@ internal sealed class BinlogDecoder : IDisposable
     /// Other, and its events follow from <see cref="NextInPayload"/>.</summary>
     public BinlogEvent Decode(ReadOnlyMemory<byte> bytes)
     {
+        Invariant.That(!_payload.IsActive);
         var span = bytes.Span;
         CheckLength(span, span.Length);
         var isFormat = (EventType)span[4] == EventType.FormatDescription;
@@ -62,6 +64,7 @@ internal sealed class BinlogDecoder : IDisposable
     /// <summary>Starts a compressed transaction that is too large for memory.</summary>
     public BinlogEvent DecodeSpooled(SpoolReader spool, long length)
     {
+        Invariant.That(!_payload.IsActive);
         var head = new byte[1024];
         head = head[..spool(0, head.AsSpan(0, (int)Math.Clamp(length - ChecksumSize, 0, head.Length)))];
         CheckLength(head, length);
