@@ -34,6 +34,9 @@ internal sealed class MillraceServer : IAsyncDisposable
     /// <summary>Variables for the next start, each as NAME=value.</summary>
     public string[] Environment { get; set; } = [];
 
+    /// <summary>The program of the next start, which may be that of an earlier release.</summary>
+    public string Executable { get; set; } = Program;
+
     /// <summary>The process that runs, or ran last.</summary>
     public ChildProcess Process => _process ?? throw new InvalidOperationException("not started");
 
@@ -47,6 +50,14 @@ internal sealed class MillraceServer : IAsyncDisposable
         ?? Checkout.File("src", "Millrace", "bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, "net10.0",
             "millrace");
 
+    /// <summary>The program of release 0.2.0, which <c>./dev upgrade</c> builds. Skips the test without it.</summary>
+    public static string RequireRelease()
+    {
+        var release = System.Environment.GetEnvironmentVariable("MILLRACE_RELEASE");
+        Assert.SkipWhen(release is null, "MILLRACE_RELEASE is not set");
+        return release;
+    }
+
     /// <summary>Starts a server that serves, on a new data directory.</summary>
     public static Task<MillraceServer> Start(params string[] arguments) => StartWith(0, arguments);
 
@@ -59,9 +70,13 @@ internal sealed class MillraceServer : IAsyncDisposable
         StartWith(openFiles, arguments, _ => { });
 
     /// <summary>The same with variables of the environment, each as NAME=value.</summary>
-    public static async Task<MillraceServer> StartWithEnvironment(params string[] variables)
+    public static Task<MillraceServer> StartWithEnvironment(params string[] variables) =>
+        StartProgram(Program, variables);
+
+    /// <summary>The same with another program than this build's.</summary>
+    public static async Task<MillraceServer> StartProgram(string program, params string[] variables)
     {
-        var server = new MillraceServer([], 0, data: null) { Environment = variables };
+        var server = new MillraceServer([], 0, data: null) { Executable = program, Environment = variables };
         await server.StartAgain();
         return server;
     }
@@ -117,8 +132,8 @@ internal sealed class MillraceServer : IAsyncDisposable
 
         string[] command =
         [
-            "env", .. Environment, Program, "server", "--data", Data, "--kafka", Bootstrap, "--http", HttpScheme + Http,
-            .. _arguments,
+            "env", .. Environment, Executable, "server", "--data", Data, "--kafka", Bootstrap,
+            "--http", HttpScheme + Http, .. _arguments,
         ];
         _process = _openFiles == 0
             ? ChildProcess.Start(command[0], command[1..])

@@ -29,7 +29,17 @@ public abstract class SourceContract(Servers servers)
     {
         await using var source = await NewSourceAsync();
         await CreateAsync(source, IsFull ? 60_000 : 200);
-        await (source.IsProcess ? KillProgramAsync(source) : KillInProcessAsync(source));
+        await (source.IsProcess ? KillProgramAsync(source, MillraceServer.Program) : KillInProcessAsync(source));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PositionsOfTheReleaseContinue()
+    {
+        var release = MillraceServer.RequireRelease();
+        await using var source = await NewSourceAsync();
+        Assert.SkipUnless(source.IsProcess, "a release cannot reach a stand-in in the tests' process");
+        await CreateAsync(source, 200);
+        await KillProgramAsync(source, release);
     }
 
     [Fact]
@@ -219,11 +229,15 @@ public abstract class SourceContract(Servers servers)
         await plain.AssertFoldsToTableAsync("a");
     }
 
-    /// <summary>The connector comes by REST, with a reference in place of a value, and must start by itself.</summary>
-    private static async Task KillProgramAsync(TestSource source)
+    /// <summary>
+    /// The connector comes by REST, with a reference in place of a value, and must start by itself. The given program
+    /// runs until its first kill, and this build afterwards.
+    /// </summary>
+    private static async Task KillProgramAsync(TestSource source, string firstProgram)
     {
-        await using var server = await MillraceServer.StartWithEnvironment("CONTRACT_THREADS=2",
+        await using var server = await MillraceServer.StartProgram(firstProgram, "CONTRACT_THREADS=2",
             "MILLRACE_CONFIG_PROVIDERS=env", "MILLRACE_CONFIG_PROVIDERS_ENV_PARAM_ALLOWLIST_PATTERN=CONTRACT_.*");
+        server.Executable = MillraceServer.Program;
         await using var rig = new SourceRig(source, server.Bootstrap);
         using var http = new HttpClient { BaseAddress = new Uri($"http://{server.Http}/") };
         await using var workload = new MixedWorkload(source, Seed);

@@ -53,7 +53,7 @@ public sealed class ReleasedClusterTests
     public async Task NodesAreUpgradedInTurnWithoutAClientError()
     {
         await using var cluster = new MillraceCluster();
-        cluster.Nodes.ForEach(node => node.Program = ReleasedProgram());
+        cluster.Nodes.ForEach(node => node.Program = MillraceServer.RequireRelease());
         await cluster.StartAll();
         await Run(cluster, "", "topic", "create", "numbers", "-p", "6");
         await Run(cluster, "", "topic", "create", "ledger", "-p", "1");
@@ -97,13 +97,6 @@ public sealed class ReleasedClusterTests
     private static Task ChangeVoters(MillraceCluster cluster, string expected, params string[] arguments) =>
         VoterChangeTests.Until(cluster, cluster[1], expected, ["cluster", "voter", .. arguments]);
 
-    private static string ReleasedProgram()
-    {
-        var program = Environment.GetEnvironmentVariable("MILLRACE_RELEASE");
-        Assert.SkipWhen(program is null, "MILLRACE_RELEASE is not set");
-        return program!;
-    }
-
     /// <summary>The quorum stores the voters' addresses, so they are the same in every run.</summary>
     private static MillraceCluster RecordedCluster()
     {
@@ -124,7 +117,7 @@ public sealed class ReleasedClusterTests
     private static async Task Record()
     {
         await using var cluster = RecordedCluster();
-        cluster.Nodes.ForEach(node => node.Program = ReleasedProgram());
+        cluster.Nodes.ForEach(node => node.Program = MillraceServer.RequireRelease());
         await cluster.StartAll();
         await Run(cluster, "", "topic", "create", "orders", "-p", "2", "-c", "max.message.bytes=123456");
         await Run(cluster, "", "topic", "create", "patients", "-p", "1", "-c", "encryption.enable=true");

@@ -52,15 +52,14 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
     [Fact(Explicit = true)]
     public async Task SourcesRunOnceWhileTheirOwnerChangesBetweenReleases()
     {
-        var release = Environment.GetEnvironmentVariable("MILLRACE_RELEASE");
-        Assert.SkipWhen(release is null, "MILLRACE_RELEASE is not set");
+        var release = MillraceServer.RequireRelease();
         servers.Require();
         _sources = ["mixed_a", "mixed_b"];
         var owner = await SinkWorker.StartAsync(servers.Bootstrap, "mixed");
         await using var killed = owner.Process;
         foreach (var source in _sources)
             await CreateAsync(owner, source);
-        var old = await SinkWorker.StartProgramAsync(release!, servers.Bootstrap, "mixed");
+        var old = await SinkWorker.StartProgramAsync(release, servers.Bootstrap, "mixed");
         await using var upgraded = old.Process;
         await RunOnAsync(old, owner, owner);
         await CapturedAsync(owner);
