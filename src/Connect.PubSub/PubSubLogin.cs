@@ -1,6 +1,6 @@
 using Google.Apis.Auth.OAuth2;
 using Millrace.Connect.Config;
-using Millrace.Connect.Gcp;
+using Millrace.ObjectStores;
 
 namespace Millrace.Connect.PubSub;
 

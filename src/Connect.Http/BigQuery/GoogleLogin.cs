@@ -1,9 +1,9 @@
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
 using Millrace.Connect.Config;
-using Millrace.Connect.Gcp;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 
 namespace Millrace.Connect.Http.BigQuery;
 

@@ -1,5 +1,5 @@
 using Millrace.Connect.Config;
-using Millrace.Connect.S3;
+using Millrace.ObjectStores;
 using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Config;

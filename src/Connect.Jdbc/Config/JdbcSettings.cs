@@ -1,6 +1,6 @@
 using Millrace.Connect.Config;
-using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Types;
 
@@ -57,7 +57,8 @@ internal sealed class JdbcSettings
         Excluded = _isDebezium ? config[JdbcProperties.FieldExcludeList] : [];
         Zone = JavaZones.Find(config[Named(JdbcProperties.UseTimeZone, JdbcProperties.DbTimezone)])!;
         Names = new Naming(config, _isDebezium);
-        Staging = config[S3Properties.BucketName].Length > 0 ? S3Settings.Of(config) : null;
+        Staging = config[S3Properties.BucketName].Length > 0
+            ? S3Settings.Of(config, new SinkStoreContext(config.Context)) : null;
         Context = config.Context;
     }
 

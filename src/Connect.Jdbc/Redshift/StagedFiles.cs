@@ -1,8 +1,8 @@
 using System.IO.Compression;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Jdbc.Redshift;
@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.Redshift;
 /// </summary>
 internal sealed class StagedFiles(JdbcSettings settings, S3Settings place, string owner) : IDisposable
 {
-    private readonly S3Bucket _bucket = new(place, settings.Context.Http);
+    private readonly S3Store _bucket = new(place, new SinkStoreContext(settings.Context));
     private long _count;
 
     public Task CheckAsync(CancellationToken cancellation) => _bucket.CheckAsync(settings.StagingPrefix, cancellation);

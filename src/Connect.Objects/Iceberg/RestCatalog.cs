@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
-using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Iceberg;
@@ -20,15 +20,16 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private readonly string _uri = config[IcebergProperties.CatalogUri].TrimEnd('/') + "/v1/";
     private readonly RequestSigner? _signer = !Signs(config) ? null : new(config[IcebergProperties.RestSigningName],
         SigningRegion(config), config[IcebergProperties.RestAccessKeyId],
-        config[IcebergProperties.RestSecretAccessKey], config[IcebergProperties.RestSessionToken]);
+        config[IcebergProperties.RestSecretAccessKey], config[IcebergProperties.RestSessionToken],
+        new SinkStoreContext(config.Context));
 
     private Dictionary<string, string>? _settings;
 
     /// <summary>The catalog's defaults, the connector's iceberg.catalog.* and the catalog's overrides.</summary>
     public IReadOnlyDictionary<string, string> Settings => _settings!;
 
-    /// <summary>Creates the clients for the tables' stores.</summary>
-    public HttpFactory Http => config.Context.Http;
+    /// <summary>The context of the tables' stores.</summary>
+    public SinkStoreContext Context { get; } = new(config.Context);
 
     private TokenSource Tokens => field ??= NewTokens();
 
@@ -178,7 +179,10 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
                 [("audience", config[IcebergProperties.Audience]), ("resource", config[IcebergProperties.Resource])],
         };
         var url = config[IcebergProperties.Oauth2ServerUri] is { Length: > 0 } own ? own : _uri + "oauth/tokens";
-        return new(new Uri(url), client, () => Http.Create(Options)) { DefaultLifetime = TimeSpan.FromHours(1) };
+        return new(new Uri(url), client, () => Context.Http.Create(Options))
+        {
+            DefaultLifetime = TimeSpan.FromHours(1),
+        };
     }
 
     private async Task<string> LogInAsync(CancellationToken cancellation)

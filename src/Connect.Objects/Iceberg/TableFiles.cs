@@ -1,4 +1,4 @@
-using Millrace.Connect.Objects.Stores;
+using Millrace.ObjectStores;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -54,6 +54,6 @@ internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
                 "use a table whose location is in S3 or a compatible store");
         key = path;
         return _buckets.TryGetValue(bucket, out var store) ? store
-            : _buckets[bucket] = new S3Store(TableStorage.Of(bucket, table.Config, catalog.Settings), catalog.Http);
+            : _buckets[bucket] = new S3Store(TableStorage.Of(bucket, table.Config, catalog.Settings), catalog.Context);
     }
 }

@@ -1,4 +1,4 @@
-using Millrace.Connect.S3;
+using Millrace.ObjectStores;
 
 namespace Millrace.Connect.Objects.Iceberg;
 

@@ -1,6 +1,6 @@
 using Millrace.Connect.Config;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
@@ -10,10 +10,6 @@ namespace Millrace.Connect.Objects.Layout;
 /// <param name="compression">The name of the store's property for compression.</param>
 public abstract class ObjectSink(string compression) : ISink
 {
-    private protected static readonly ConfigRule Url = new("must be an http or https URL without a user or a query",
-        text => text.Length == 0 || (Uri.TryCreate(text, UriKind.Absolute, out var url)
-            && url is { Scheme: "http" or "https", UserInfo: "", Query: "" }));
-
     private readonly StringSetting _compression = ObjectProperties.Compression with { Name = compression };
 
     public IEnumerable<ConfigDefinition> Properties => [.. StoreProperties, .. ObjectProperties.With(_compression)];

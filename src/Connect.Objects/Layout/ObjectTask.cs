@@ -1,6 +1,6 @@
 using Millrace.Client;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Objects.Layout;

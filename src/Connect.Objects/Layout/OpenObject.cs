@@ -1,8 +1,8 @@
 using System.IO.Compression;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Objects.Formats;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Millrace.Connect.Objects.Columns;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Objects.Layout;

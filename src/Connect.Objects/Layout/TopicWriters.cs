@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.ObjectStores;
 
 namespace Millrace.Connect.Objects.Layout;
 

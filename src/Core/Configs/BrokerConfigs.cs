@@ -170,7 +170,7 @@ internal static class BrokerConfigs
             .Concat(GroupConfigs.OfBroker).Concat(ShareConfigs.OfBroker).Concat(ConnectionConfigs.OfBroker)
             .Concat(ControllerConfigs.OfBroker).Concat(ReplicationConfigs.OfBroker).Concat(QuorumConfigs.OfBroker)
             .Concat(AuthorizationConfigs.OfBroker)
-            .Concat(TlsConfigs.OfBroker)
+            .Concat(TlsConfigs.OfBroker).Concat(RemoteStoreConfigs.All)
             .Concat(SaslConfigs.OfBroker)
             .Concat(HttpConfigs.All).Concat(RegistryConfigs.All).Concat(SqlConfigs.All)
             .Concat(EncryptionConfigs.OfBroker).Concat(SecurityConfigs.OfBroker)

@@ -8,7 +8,7 @@ internal static class ArgumentSecrets
     private static readonly string[] Words =
     [
         "password", "passwd", "pwd", "secret", "jaas", "credential", "keystore.key", "key.pem", "user.info",
-        "auth.token",
+        "auth.token", "account.key", "sas.token",
     ];
 
     /// <summary>Whether the argument looks like the name of a secret, or has such a name in it.</summary>

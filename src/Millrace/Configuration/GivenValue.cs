@@ -28,6 +28,7 @@ internal sealed record GivenValue(string Key, string Text, string Origin)
 
     public bool IsSecret => SecretWords.Any(word => Key.Contains(word, StringComparison.OrdinalIgnoreCase))
         || (Key.EndsWith(".url", StringComparison.Ordinal) && Text.Contains('@'))
+        || (Key.StartsWith("remote.", StringComparison.Ordinal) && Text.Contains('=')) // the query of a store's URL
         || Text.Contains("password=", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether one pair of quotation marks encloses the whole value.</summary>

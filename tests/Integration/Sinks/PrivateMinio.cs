@@ -31,6 +31,10 @@ internal sealed class PrivateMinio : IAsyncDisposable
         ["aws.secret.access.key"] = SecretKey,
     };
 
+    /// <summary>The remote.log.storage.url of a prefix in the bucket.</summary>
+    public string RemoteUrl(string prefix) =>
+        $"s3://{Bucket}/{prefix}?store.url={Url}&aws.access.key.id={AccessKey}&aws.secret.access.key={SecretKey}";
+
     public static async Task<PrivateMinio> StartAsync()
     {
         var server = new PrivateMinio();

@@ -25,18 +25,20 @@ public sealed class Projects
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
         ["Connect"] = (["Client", "Schemas", "Protocol"], []),
         ["Connect.Postgres"] = (["Connect"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
-        ["Connect.Jdbc"] = (["Connect", "Connect.S3", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
+        ["Connect.Jdbc"] = (["Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
         ["Connect.SqlServer"] = (["Connect"], ["Microsoft.Data.SqlClient"]),
-        ["Connect.Gcp"] = (["Connect"], ["Google.Apis.Auth"]),
-        ["Connect.Http"] = (["Connect", "Connect.Gcp"], []),
+        ["Connect.Http"] = (["Connect", "ObjectStores"], []),
         ["Connect.Mongo"] = (["Connect"], ["MongoDB.Driver"]),
         ["Connect.MySql"] = (["Connect"], ["libsodium", "System.IO.Hashing"]),
         ["Connect.Redis"] = (["Connect"], ["StackExchange.Redis"]),
-        ["Connect.PubSub"] = (["Connect", "Connect.Gcp"], ["Google.Cloud.PubSub.V1"]),
-        ["Connect.Objects"] =
-            (["Connect", "Connect.Gcp", "Connect.S3"],
-                ["Apache.Avro", "Azure.Storage.Blobs", "Google.Cloud.Storage.V1", "Parquet.Net"]),
-        ["Connect.S3"] = (["Connect"], ["AWSSDK.S3", "AWSSDK.SecurityToken"]),
+        ["Connect.PubSub"] = (["Connect", "ObjectStores"], ["Google.Cloud.PubSub.V1"]),
+        ["Connect.Objects"] = (["Connect", "ObjectStores"], ["Apache.Avro", "Parquet.Net"]),
+        ["ObjectStores"] = (
+            ["Protocol"],
+            [
+                "AWSSDK.S3", "AWSSDK.SecurityToken", "Azure.Storage.Blobs", "Google.Apis.Auth",
+                "Google.Cloud.Storage.V1",
+            ]),
         ["Streams"] = (["Client", "Schemas", "Protocol"], ["NodaTime", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Admin"] = (["Client", "Connect", "Schemas", "Protocol"], []),
         ["Web"] = (["Admin", "Registry", "Broker", "Schemas", "Connect", "Streams"],
@@ -52,7 +54,7 @@ public sealed class Projects
             [
                 "Connect.PubSub",
                 "Protocol", "Core", "Broker", "Schemas", "Connect", "Connect.Postgres", "Admin", "Streams", "Web",
-                "Bench", "Broker.Etcd", "Demo", "Connect.Jdbc", "Connect.S3", "Connect.Objects",
+                "Bench", "Broker.Etcd", "Demo", "Connect.Jdbc", "ObjectStores", "Connect.Objects",
                 "Connect.Http", "Connect.Mongo", "Connect.MySql", "Connect.Redis", "Connect.SqlServer",
             ],
             [
@@ -63,8 +65,8 @@ public sealed class Projects
     };
 
     public static TheoryData<string> Rooms =>
-        [.. Directory.GetDirectories(Checkout.File("src")).Select(folder => Path.GetFileName(folder))
-            .Order(StringComparer.Ordinal)];
+        [.. Directory.GetDirectories(Checkout.File("src")).SelectMany(folder => Directory.GetFiles(folder, "*.csproj"))
+            .Select(project => Path.GetFileNameWithoutExtension(project)).Order(StringComparer.Ordinal)];
 
     [Theory]
     [MemberData(nameof(Rooms))]

@@ -16,7 +16,7 @@ public sealed class SharedMechanisms
     [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
     [InlineData("src/Protocol/Io/Http/", NewHttpClient)]
     [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
-    [InlineData("src/Connect.Gcp/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
+    [InlineData("src/ObjectStores/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
     [InlineData("src/Connect/Config/NameTemplate.cs", @"(Replace\(|Contains\(|const string \w+ = )""\$\{topic\}""")]
     [InlineData("src/Connect/Config/ConfigReferences.cs", @"\(\?<provider>|""\$\{(file|env):""")]
     [InlineData("src/Connect.Postgres/", @"\b(RelationId|Xmin|LastCommitLsn|OriginLsn)\b")]

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Net;
 using System.Numerics;
@@ -16,15 +15,15 @@ using Millrace.Shared;
 namespace Millrace.Integration.Sinks.Objects;
 
 /// <summary>
-/// A stand-in for Google Cloud Storage, written from the description of its JSON API: tokens, resumable uploads in one
-/// piece, generations, checksums, downloads and deletes. It has one bucket, and knows nothing of IAM or quotas.
+/// A stand-in for Google Cloud Storage, written from the description of its JSON API: tokens, resumable uploads,
+/// generations, checksums, lists, ranges and deletes. It has one bucket, and knows nothing of IAM or quotas.
 /// </summary>
 internal sealed class FakeGcs : ObjectServer
 {
     private const string Objects = "/storage/v1/b/lake/o";
     private readonly int _port = FreePort.Next();
     private readonly SortedDictionary<string, (byte[] Content, long Generation)> _objects = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, (string Name, string? Generation)> _uploads = [];
+    private readonly Dictionary<string, (string Name, string? Generation, List<byte> Content)> _uploads = [];
     private readonly Lock _gate = new();
     private long _generation;
     private WebApplication? _server;
@@ -116,8 +115,15 @@ internal sealed class FakeGcs : ObjectServer
         var (request, path) = (context.Request, context.Features.Get<IHttpRequestFeature>()!.RawTarget.Split('?')[0]);
         if (path == "/token")
             return (200, new { access_token = "token", token_type = "Bearer", expires_in = 3600 });
-        if (_uploads.TryRemove(path, out var upload))
+        if (_uploads.TryGetValue(path, out var upload))
         {
+            upload.Content.AddRange(content);
+            if (!$"{request.Headers.ContentRange}".EndsWith($"/{upload.Content.Count}", StringComparison.Ordinal))
+            {
+                context.Response.Headers.Range = $"bytes=0-{upload.Content.Count - 1}";
+                return (308, new { });
+            }
+            _uploads.Remove(path);
             if (LimitsNextReplace && upload.Generation is not (null or "0"))
             {
                 LimitsNextReplace = false;
@@ -125,7 +131,7 @@ internal sealed class FakeGcs : ObjectServer
             }
             if (upload.Generation is { } wanted && wanted != $"{_objects.GetValueOrDefault(upload.Name).Generation}")
                 return Error(412);
-            _objects[upload.Name] = (content, ++_generation);
+            _objects[upload.Name] = ([.. upload.Content], ++_generation);
             return (200, Describe(upload.Name));
         }
         if (!request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.Ordinal))
@@ -133,19 +139,35 @@ internal sealed class FakeGcs : ObjectServer
         if (path == "/upload" + Objects && request.Query["uploadType"] == "resumable")
         {
             var session = $"/sessions/{Guid.NewGuid():N}";
-            _uploads[session] = ((string)JsonNode.Parse(content)!["name"]!, request.Query["ifGenerationMatch"]);
+            _uploads[session] = ((string)JsonNode.Parse(content)!["name"]!, request.Query["ifGenerationMatch"], []);
             context.Response.Headers.Location = Url + session;
             return (200, new { });
         }
         if (path == Objects)
-            return (200, new { kind = "storage#objects" });
+            return (200, List(request.Query));
         if (path.Split(Objects + "/") is not [_, var escaped] || Uri.UnescapeDataString(escaped) is not { } name
             || !_objects.TryGetValue(name, out var stored))
             return Error(404);
         if (request.Method == "DELETE")
             return (204, _objects.Remove(name));
         context.Response.Headers["x-goog-hash"] = $"crc32c={Checksum(stored.Content)}";
+        if (request.GetTypedHeaders().Range?.Ranges.Single() is { From: { } from, To: { } to })
+            return from >= stored.Content.Length ? Error(416)
+                : (206, stored.Content[(int)from..(int)Math.Min(to + 1, stored.Content.Length)]);
         return (200, request.Query["alt"] == "media" ? stored.Content : Describe(name));
+    }
+
+    private object List(IQueryCollection query)
+    {
+        var limit = int.Parse(query["maxResults"]!);
+        var names = _objects.Keys.Where(name => name.StartsWith($"{query["prefix"]}", StringComparison.Ordinal)
+            && string.CompareOrdinal(name, query["pageToken"]) >= 0).ToList();
+        return new
+        {
+            kind = "storage#objects",
+            items = names.Take(limit).Select(Describe).ToList(),
+            nextPageToken = names.ElementAtOrDefault(limit),
+        };
     }
 
     private object Describe(string name) => new

@@ -2,11 +2,9 @@ using System.Text;
 using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Gcp;
 using Millrace.Connect.Objects.Layout;
-using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Io.Http;
+using Millrace.ObjectStores;
 
 namespace Millrace.Integration.Sinks.Objects;
 
@@ -51,7 +49,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         await FenceAsync(new DirectSink(new GcsSink(), [], "connector.class=GcsSinkConnector", "flush.size=2",
             $"gcs.bucket.name={bucket}", $"gcs.credentials.path={key}", $"topics.dir={prefix}"));
         using var store = await GcsStore.OpenAsync(
-            bucket, "", await GoogleKey.ReadAsync(key, Cancellation), HttpFactory.Unrestricted, Cancellation);
+            bucket, "", await GoogleKey.ReadAsync(key, Cancellation), new SinkStoreContext(new()), Cancellation);
         var last = await store.ReadAsync($"{prefix}/t/partition=0/t+0+0000000003.json", Cancellation);
         Assert.Equal("3\n4\n"u8.ToArray(), last?.Content);
     }
@@ -220,7 +218,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     [Fact]
     public async Task IsoTimesGetTimeColumnsExceptInATopicThatTheReleaseBegan()
     {
-        using var store = new FileStore(_files.Root, new(_files.Root));
+        using var store = new FileStore(_files.Root, new SinkStoreContext(new()));
         await store.ReplaceAsync("old/_millrace/lake/t+0", """{"next":0}"""u8.ToArray(), null, Cancellation);
         foreach (var (directory, type) in ((string, string)[])[("old", "VARCHAR"), ("new", "TIMESTAMP")])
         {

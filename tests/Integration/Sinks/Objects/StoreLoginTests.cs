@@ -2,9 +2,9 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Millrace.Connect;
 using Millrace.Connect.Objects.Iceberg;
-using Millrace.Connect.S3;
+using Millrace.Connect.Sinks;
 using Millrace.Integration.Sinks.Warehouses;
-using Millrace.Protocol.Io.Http;
+using Millrace.ObjectStores;
 
 namespace Millrace.Integration.Sinks.Objects;
 
@@ -60,9 +60,9 @@ public sealed class StoreLoginTests
         await using var server = new RegionalBucket();
         await server.StartAsync();
         var given = new S3Settings("lake", "us-east-1", server.Url, "key", "secret") { SendsChecksums = false };
-        using var strict = new S3Bucket(given, HttpFactory.Unrestricted);
-        using var found = new S3Bucket(
-            given with { FindsRegion = true, Acl = "bucket-owner-full-control" }, HttpFactory.Unrestricted);
+        using var strict = new S3Store(given, new SinkStoreContext(new()));
+        using var found = new S3Store(
+            given with { FindsRegion = true, Acl = "bucket-owner-full-control" }, new SinkStoreContext(new()));
 
         await Assert.ThrowsAsync<ConnectorException>(() => strict.ReplaceAsync("a", [1], null, Cancellation));
         using var content = new MemoryStream("whole"u8.ToArray());

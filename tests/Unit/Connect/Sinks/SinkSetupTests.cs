@@ -14,6 +14,7 @@ using Millrace.Connect.Objects.Layout;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.ObjectStores;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 using static System.StringComparison;
@@ -124,9 +125,10 @@ public sealed class SinkSetupTests
     {
         var config = Validate(new S3Sink(),
             $"{S3} s3.credentials.provider.class=com.amazonaws.auth.EnvironmentVariableCredentialsProvider");
-        Assert.Equal("AWS_ACCESS_KEY_ID", S3Sink.SettingsOf(config, name => name).AccessKey);
-        Assert.Throws<ConnectorException>(() => S3Sink.SettingsOf(config, _ => null));
-        Assert.Empty(S3Sink.SettingsOf(Validate(new S3Sink(), S3), name => name).AccessKey);
+        var context = new SinkStoreContext(config.Context);
+        Assert.Equal("AWS_ACCESS_KEY_ID", S3Kind.SettingsOf(config, context, name => name).AccessKey);
+        Assert.Throws<ConnectorException>(() => S3Kind.SettingsOf(config, context, _ => null));
+        Assert.Empty(S3Kind.SettingsOf(Validate(new S3Sink(), S3), context, name => name).AccessKey);
     }
 
     [Fact]

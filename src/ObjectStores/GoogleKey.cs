@@ -5,7 +5,7 @@ using Google.Apis.Auth.OAuth2;
 using Google.Apis.Http;
 using Millrace.Protocol.Io.Http;
 
-namespace Millrace.Connect.Gcp;
+namespace Millrace.ObjectStores;
 
 /// <summary>The JSON key of a Google service account. Every connector reads its key through this type.</summary>
 public sealed class GoogleKey

@@ -3,18 +3,18 @@ using System.Security.Cryptography;
 using System.Text;
 using Amazon.Runtime;
 using Amazon.Runtime.Credentials;
-using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
-namespace Millrace.Connect.S3;
+namespace Millrace.ObjectStores;
 
 /// <summary>Signs requests to an AWS service other than S3 with Signature Version 4.</summary>
 /// <param name="accessKey">Empty for the SDK's default credential chain.</param>
-public sealed class RequestSigner(string service, string region, string accessKey, string secretKey, string token)
+public sealed class RequestSigner(
+    string service, string region, string accessKey, string secretKey, string token, IStoreContext context)
 {
     private const string Algorithm = "AWS4-HMAC-SHA256";
 
     /// <param name="request">Its query must be in canonical form: encoded, and sorted by name.</param>
-    /// <exception cref="SinkUnavailableException">The default chain has no credentials.</exception>
     public async Task SignAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
         var (url, login) = (request.RequestUri!, await CredentialsAsync());
@@ -56,7 +56,7 @@ public sealed class RequestSigner(string service, string region, string accessKe
         }
         catch (Exception e) when (e is AmazonClientException or AmazonServiceException)
         {
-            throw new SinkUnavailableException($"there are no AWS credentials to sign requests with: {e.Message}", e);
+            throw context.Unavailable($"there are no AWS credentials to sign requests with: {e.Message}", e);
         }
     }
 }

@@ -6,19 +6,18 @@ using Google;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
 using Google.Cloud.Storage.V1;
-using Millrace.Connect.Gcp;
-using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Http;
 
-namespace Millrace.Connect.Objects.Stores;
+namespace Millrace.ObjectStores;
 
 /// <summary>A bucket of Google Cloud Storage.</summary>
 /// <param name="isLimited">Whether the service is known to allow only one write of an object in a second.</param>
-internal sealed class GcsStore(StorageClient client, string bucket, bool isLimited) : IObjectStore
+public sealed class GcsStore(StorageClient client, string bucket, bool isLimited, IStoreContext context) : IObjectStore
 {
     public const string KeyRemedy = "give a service account's JSON key as gcs.credentials.json or gcs.credentials.path";
     private const string ContentType = "application/octet-stream";
     private const int MaxAttempts = 5;
+    private const int DownloadChunkBytes = 64 << 10;
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<string, long> _replacedAt = [];
     private bool _isLimited = isLimited;
@@ -26,23 +25,22 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
     /// <param name="endpoint">Empty for Google's.</param>
     /// <param name="key">Null for Application Default Credentials.</param>
     public static async Task<IObjectStore> OpenAsync(
-        string bucket, string endpoint, GoogleKey? key, HttpFactory http, CancellationToken cancellation)
+        string bucket, string endpoint, GoogleKey? key, IStoreContext context, CancellationToken cancellation)
     {
         var builder = new StorageClientBuilder
         {
-            GoogleCredential = key?.Credential(http).ToGoogleCredential() ?? await DefaultAsync(cancellation),
-            HttpClientFactory = GoogleKey.ClientsOf(http),
+            GoogleCredential = key?.Credential(context.Http).ToGoogleCredential()
+                ?? await DefaultAsync(context, cancellation),
+            HttpClientFactory = GoogleKey.ClientsOf(context.Http),
             BaseUri = endpoint.Length > 0 ? endpoint.TrimEnd('/') + "/storage/v1/" : null,
         };
-        return new GcsStore(await builder.BuildAsync(cancellation), bucket, isLimited: endpoint.Length == 0);
+        return new GcsStore(await builder.BuildAsync(cancellation), bucket, isLimited: endpoint.Length == 0, context);
     }
 
-    public Task CheckAsync(string prefix, CancellationToken cancellation) => CallAsync(
-        () => client.ListObjectsAsync(bucket, prefix, new() { RetryOptions = RetryOptions.Never })
-            .ReadPageAsync(1, cancellation), cancellation);
+    public Task CheckAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, null, 1, cancellation);
 
     public Task PutAsync(string key, ArraySegment<byte> content, CancellationToken cancellation) =>
-        CallAsync(() => UploadAsync(key, content, null, cancellation), cancellation);
+        CallAsync(() => WriteAsync(key, content, null, cancellation), cancellation);
 
     public Task DeleteAsync(string key, CancellationToken cancellation) => CallAsync(async () =>
     {
@@ -71,7 +69,7 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
                     await Task.Delay(rest, cancellation);
                 try
                 {
-                    return await UploadAsync(
+                    return await WriteAsync(
                         key, content, long.Parse(version ?? "0", CultureInfo.InvariantCulture), cancellation);
                 }
                 catch (GoogleApiException e)
@@ -86,9 +84,48 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
             }
         }, cancellation, expected: 412);
 
+    /// <summary>The SDK computes the CRC32C checksum while it uploads, and fails unless the service's is equal.
+    /// </summary>
+    public async Task<bool> UploadAsync(string key, Stream content, bool overwrite, CancellationToken cancellation)
+    {
+        var options = new UploadObjectOptions { IfGenerationMatch = overwrite ? null : 0 };
+        return await CallAsync(() => client.UploadObjectAsync(bucket, key, ContentType, content, options, cancellation),
+            cancellation, expected: 412) is not null;
+    }
+
+    public Task<int?> ReadRangeAsync(
+        string key, long position, ArraySegment<byte> destination, CancellationToken cancellation) =>
+        CallAsync<int?>(async () =>
+        {
+            using var content = new MemoryStream(destination.Array!, destination.Offset, destination.Count);
+            var options = new DownloadObjectOptions
+            {
+                Range = new(position, position + destination.Count - 1),
+                ChunkSize = DownloadChunkBytes,
+                DownloadValidationMode = DownloadValidationMode.Never, // the checksum is of the whole object
+            };
+            try
+            {
+                await client.DownloadObjectAsync(bucket, key, content, options, cancellation);
+                return (int)content.Position;
+            }
+            catch (GoogleApiException e) when (e.HttpStatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+            {
+                return 0;
+            }
+        }, cancellation, expected: 404);
+
+    public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
+    {
+        var options = new ListObjectsOptions { PageToken = page, RetryOptions = RetryOptions.Never };
+        var listed = (await CallAsync(
+            () => client.ListObjectsAsync(bucket, prefix, options).ReadPageAsync(limit, cancellation), cancellation))!;
+        return new([.. listed.Select(it => (it.Name, (long)(it.Size ?? 0)))], listed.NextPageToken);
+    }
+
     public void Dispose() => client.Dispose();
 
-    private static async Task<GoogleCredential> DefaultAsync(CancellationToken cancellation)
+    private static async Task<GoogleCredential> DefaultAsync(IStoreContext context, CancellationToken cancellation)
     {
         try
         {
@@ -97,11 +134,11 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
         catch (Exception e) when (e is not OperationCanceledException)
         {
             // The parser's message can quote a key.
-            throw new ConnectorException("there are no Application Default Credentials", KeyRemedy);
+            throw context.Refused("there are no Application Default Credentials", KeyRemedy);
         }
     }
 
-    private async Task<string> UploadAsync(
+    private async Task<string> WriteAsync(
         string key, ArraySegment<byte> content, long? generation, CancellationToken cancellation)
     {
         using var stream = new MemoryStream(content.Array!, content.Offset, content.Count);
@@ -124,13 +161,13 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
         catch (Exception e) when ((int?)((e as GoogleApiException)?.HttpStatusCode
             ?? (e as TokenResponseException)?.StatusCode) is >= 400 and < 500 and not (408 or 410 or 429))
         {
-            throw new ConnectorException($"gs://{bucket} refused a request: {e.Message}",
+            throw context.Refused($"gs://{bucket} refused a request: {e.Message}",
                 "check gcs.bucket.name, the key, and that its account has the role Storage Object User", e);
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested
             && e is GoogleApiException or TokenResponseException or OperationCanceledException)
         {
-            throw new SinkUnavailableException($"gs://{bucket} is not available: {e.Message}", e);
+            throw context.Unavailable($"gs://{bucket} is not available: {e.Message}", e);
         }
     }
 }

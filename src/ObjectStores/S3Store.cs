@@ -1,22 +1,21 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using System.Security.Cryptography;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Http;
+using Millrace.Protocol.Records;
 
-namespace Millrace.Connect.S3;
+namespace Millrace.ObjectStores;
 
-/// <summary>
-/// Uploads objects to one bucket. The SDK does not retry: a failure becomes a <see cref="SinkUnavailableException"/>
-/// or a <see cref="ConnectorException"/>, and the runtime decides.
-/// </summary>
-public sealed class S3Bucket : IDisposable
+/// <summary>A bucket of Amazon S3 or of a compatible store.</summary>
+public sealed class S3Store : IObjectStore
 {
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(5);
-
+    private readonly IStoreContext _context;
     private readonly S3Settings _settings;
     private readonly Connections _connections;
     private readonly AmazonS3Client _first;
@@ -24,10 +23,11 @@ public sealed class S3Bucket : IDisposable
     /// <summary>The client for the region that the store has named; null if it has named none.</summary>
     private AmazonS3Client? _moved;
 
-    public S3Bucket(S3Settings settings, HttpFactory http)
+    public S3Store(S3Settings settings, IStoreContext context)
     {
+        _context = context;
         _settings = settings;
-        _connections = new Connections(http);
+        _connections = new Connections(context);
         _first = Connect(settings);
     }
 
@@ -40,6 +40,69 @@ public sealed class S3Bucket : IDisposable
             content.Position = start;
             return client.PutObjectAsync(Upload(key, content), cancellation);
         }, cancellation);
+    }
+
+    public async Task PutAsync(string key, ArraySegment<byte> content, CancellationToken cancellation)
+    {
+        using var stream = new MemoryStream(content.Array!, content.Offset, content.Count);
+        await PutAsync(key, stream, cancellation);
+    }
+
+    /// <summary>Uploads in one request, so that an interrupted upload leaves no parts in the bucket.</summary>
+    [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that every store verifies.")]
+    public async Task<bool> UploadAsync(string key, Stream content, bool overwrite, CancellationToken cancellation)
+    {
+        var crc = _settings.SendsChecksums ? Crc32COf(content) : null;
+        var md5 = crc is null ? Convert.ToBase64String(await MD5.HashDataAsync(content, cancellation)) : null;
+        var stored = await CallAsync(async client =>
+        {
+            content.Position = 0;
+            var request = Upload(key, content);
+            request.ChecksumCRC32C = crc;
+            request.MD5Digest = md5;
+            request.IfNoneMatch = overwrite ? null : "*";
+
+            // Under TLS, the signed checksum protects the body without a pass of SHA-256.
+            request.DisablePayloadSigning = !_settings.Endpoint.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
+            try
+            {
+                return await client.PutObjectAsync(request, cancellation);
+            }
+            catch (AmazonS3Exception e) when (e.ErrorCode == "PreconditionFailed")
+            {
+                return null;
+            }
+        }, cancellation);
+        if (stored is not null && crc is not null && stored.ChecksumCRC32C != crc)
+            throw _context.Refused($"{_settings} did not confirm the CRC32C checksum of {key}",
+                $"set {S3Properties.ChecksumsEnabled}=false, so that it verifies Content-MD5 instead");
+        return stored is not null;
+    }
+
+    public Task<int?> ReadRangeAsync(
+        string key, long position, ArraySegment<byte> destination, CancellationToken cancellation) =>
+        CallAsync<int?>(async client =>
+        {
+            var range = new ByteRange(position, position + destination.Count - 1);
+            try
+            {
+                using var response = await client.GetObjectAsync(
+                    new GetObjectRequest { BucketName = _settings.Bucket, Key = key, ByteRange = range }, cancellation);
+                return await response.ResponseStream.ReadAtLeastAsync(
+                    destination, destination.Count, throwOnEndOfStream: false, cancellation);
+            }
+            catch (AmazonS3Exception e) when (e.ErrorCode is "NoSuchKey" or "InvalidRange")
+            {
+                return e.ErrorCode == "NoSuchKey" ? null : 0;
+            }
+        }, cancellation);
+
+    public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
+    {
+        var listed = await CallAsync(client => client.ListObjectsV2Async(
+            new() { BucketName = _settings.Bucket, Prefix = prefix, ContinuationToken = page, MaxKeys = limit },
+            cancellation), cancellation);
+        return new([.. (listed.S3Objects ?? []).Select(it => (it.Key, it.Size ?? 0))], listed.NextContinuationToken);
     }
 
     /// <summary>Writes an object if it still has an ETag. Returns the new ETag; null if it has another.</summary>
@@ -61,7 +124,7 @@ public sealed class S3Bucket : IDisposable
         }, cancellation);
 
     /// <summary>Returns an object with its ETag; null if there is none.</summary>
-    public Task<(byte[] Content, string Version)?> GetAsync(string key, CancellationToken cancellation) =>
+    public Task<(byte[] Content, string Version)?> ReadAsync(string key, CancellationToken cancellation) =>
         CallAsync<(byte[] Content, string Version)?>(async client =>
         {
             try
@@ -81,10 +144,7 @@ public sealed class S3Bucket : IDisposable
         CallAsync(client => client.DeleteObjectAsync(_settings.Bucket, key, cancellation), cancellation);
 
     /// <summary>Checks that the bucket exists and that the credentials may list the prefix.</summary>
-    public Task CheckAsync(string prefix, CancellationToken cancellation) => CallAsync(
-        client => client.ListObjectsV2Async(
-            new ListObjectsV2Request { BucketName = _settings.Bucket, Prefix = prefix, MaxKeys = 1 }, cancellation),
-        cancellation);
+    public Task CheckAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, null, 1, cancellation);
 
     public void Dispose()
     {
@@ -92,9 +152,20 @@ public sealed class S3Bucket : IDisposable
         _moved?.Dispose();
     }
 
+    /// <summary>The SDK computes this checksum only with a native extension.</summary>
+    private static string Crc32COf(Stream content)
+    {
+        var buffer = new byte[64 << 10];
+        uint crc = 0;
+        while (content.Read(buffer) is > 0 and var count)
+            crc = Crc32C.Append(crc, buffer.AsSpan(0, count));
+        BinaryPrimitives.WriteUInt32BigEndian(buffer, crc);
+        return Convert.ToBase64String(buffer, 0, sizeof(uint));
+    }
+
     private AmazonS3Client Connect(S3Settings settings)
     {
-        var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = RequestTimeout };
+        var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = _context.RequestTimeout };
         config.HttpClientFactory = _connections;
         if (settings.Endpoint.Length > 0)
             (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) =
@@ -151,24 +222,24 @@ public sealed class S3Bucket : IDisposable
         catch (AmazonServiceException e) when (e.StatusCode is >= HttpStatusCode.MultipleChoices
             and < HttpStatusCode.InternalServerError
             and not (HttpStatusCode.RequestTimeout or HttpStatusCode.Conflict or HttpStatusCode.TooManyRequests)
-            && e.ErrorCode is not ("RequestTimeout" or "ExpiredToken" or "BadDigest")
+            && e.ErrorCode is not ("RequestTimeout" or "ExpiredToken" or "BadDigest" or "XAmzContentChecksumMismatch")
             && e.ErrorCode?.Contains("Throttl", StringComparison.Ordinal) != true)
         {
-            throw new ConnectorException(
+            throw _context.Refused(
                 $"{_settings} refused a request: {e.Message} ({e.ErrorCode})", _settings.Remedy, e);
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested && e is AmazonServiceException
             or AmazonClientException or HttpRequestException or IOException or OperationCanceledException)
         {
-            throw new SinkUnavailableException($"{_settings} is not available: {e.Message}", e);
+            throw _context.Unavailable($"{_settings} is not available: {e.Message}", e);
         }
     }
 
     /// <summary>Applies connector.allowed.hosts to every connection, also to one that a catalog names.</summary>
-    private sealed class Connections(HttpFactory http) : HttpClientFactory
+    private sealed class Connections(IStoreContext context) : HttpClientFactory
     {
-        private static readonly HttpOptions Options = new() { Timeout = RequestTimeout };
+        private readonly HttpOptions _options = new() { Timeout = context.RequestTimeout };
 
-        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => http.CreateShared(Options);
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => context.Http.CreateShared(_options);
     }
 }

@@ -1,6 +1,7 @@
-using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Http;
 
-namespace Millrace.Connect.S3;
+namespace Millrace.ObjectStores;
 
 /// <summary>How to reach a bucket, by the property names of Confluent's S3 sink. It does not load the SDK.</summary>
 /// <param name="Endpoint">The URL of a compatible store; empty for Amazon S3.</param>
@@ -33,8 +34,8 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
 
     public string Host => Endpoint.Length > 0 ? new Uri(Endpoint).IdnHost : $"{Bucket}.s3.{Region}.amazonaws.com";
 
-    /// <exception cref="ConfigException">Only one half of the access key is given.</exception>
-    public static S3Settings Of(ConnectorConfig config)
+    /// <summary>Reads <see cref="S3Properties.All"/>, and refuses one half of an access key.</summary>
+    public static S3Settings Of(SettingValues config, IStoreContext context)
     {
         var settings = new S3Settings(config[S3Properties.BucketName], config[S3Properties.RegionName],
             config[S3Properties.StoreUrl], config[S3Properties.AccessKeyId], config[S3Properties.SecretAccessKey])
@@ -42,8 +43,7 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
             SendsChecksums = config[S3Properties.ChecksumsEnabled],
         };
         return settings.AccessKey.Length == 0 == (settings.SecretKey.Length == 0) ? settings
-            : throw new ConfigException(S3Properties.AccessKeyId, null,
-                "must be given together with aws.secret.access.key");
+            : throw context.Invalid(S3Properties.AccessKeyId, "must be given together with aws.secret.access.key");
     }
 
     /// <summary>Returns the bucket's URL. The default ToString of a record would include the secret.</summary>

@@ -1,6 +1,6 @@
 using Millrace.Protocol.Config;
 
-namespace Millrace.Connect.S3;
+namespace Millrace.ObjectStores;
 
 /// <summary>The properties that reach a bucket, with the names of Confluent's S3 sink.</summary>
 public static class S3Properties

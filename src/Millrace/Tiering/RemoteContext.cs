@@ -1,0 +1,33 @@
+using Millrace.Core.Tiering;
+using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Http;
+
+namespace Millrace.Tiering;
+
+/// <summary>The context of tiered storage's store. The operator chooses its address, so every host is allowed.
+/// </summary>
+internal sealed class RemoteContext : IStoreContext
+{
+    public static RemoteContext Instance { get; } = new();
+
+    public HttpFactory Http => HttpFactory.Unrestricted;
+
+    /// <summary>A segment may take long on a slow link. The store itself ends a call that stalls.</summary>
+    public TimeSpan RequestTimeout => TimeSpan.FromHours(6);
+
+    public Exception Invalid(ConfigDefinition property, string problem) =>
+        new FormatException($"{property}: {problem}");
+
+    public Exception Refused(string problem, string remedy, Exception? cause = null) =>
+        new StoreCallException(new(RemoteError.Refused, $"{problem}. Fix: {remedy}"), cause);
+
+    public Exception Unavailable(string problem, Exception cause) =>
+        new StoreCallException(new(RemoteError.Unavailable, problem), cause);
+}
+
+/// <summary>A failure of the remote store, for callers that await its calls.</summary>
+internal sealed class StoreCallException(RemoteFailure failure, Exception? cause = null)
+    : IOException(failure.Message, cause)
+{
+    public RemoteFailure Failure => failure;
+}

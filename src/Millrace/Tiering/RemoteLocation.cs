@@ -1,0 +1,112 @@
+using Millrace.ObjectStores;
+using Millrace.Protocol.Config;
+
+namespace Millrace.Tiering;
+
+/// <summary>A parsed remote.log.storage.url: a bucket, a prefix, and in its query the properties of a sink.</summary>
+internal sealed class RemoteLocation : SettingValues
+{
+    /// <summary>A shared access signature is a query itself, so it takes the rest of the URL as it is.</summary>
+    private const string SasToken = "azblob.sas.token";
+
+    private const string Forms =
+        "must be s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, gs://BUCKET/PREFIX or file:///DIRECTORY";
+
+    private readonly Dictionary<string, string> _given = [];
+
+    /// <summary>Null for a directory.</summary>
+    private readonly StoreKind? _kind;
+
+    private RemoteLocation(string url, StoreKind? kind) => (Url, _kind) = (url, kind);
+
+    /// <summary>The URL without its query, and so without secrets.</summary>
+    public string Url { get; }
+
+    /// <summary>What all keys start with: empty, or a path that ends with a slash.</summary>
+    public string Prefix { get; private init; } = "";
+
+    /// <summary>The path of a file:// store; null for the others.</summary>
+    public string? Directory { get; private init; }
+
+    public bool IsPlainHttp =>
+        _given.GetValueOrDefault(S3Properties.StoreUrl, "").StartsWith("http:", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Validates a URL without contacting the store.</summary>
+    /// <exception cref="FormatException">It is invalid. The message quotes no secret.</exception>
+    public static RemoteLocation Parse(string url)
+    {
+        var (place, query) = url.Split('?', 2) is [var before, var after] ? (before, after) : (url, "");
+        if (place.TrimEnd('/').Split("://", 2) is not [var scheme, var path])
+            throw new FormatException(Forms);
+        return scheme.ToLowerInvariant() switch
+        {
+            "s3" => OfBucket(new S3Kind(), "s3", path, query),
+            "azure" => OfBucket(new AzureKind(), "azure", path, query),
+            "gs" => OfBucket(new GcsKind(), "gs", path, query),
+            "file" => OfDirectory(Uri.UnescapeDataString(path), query),
+            _ => throw new FormatException(Forms),
+        };
+    }
+
+    /// <summary>Returns the store, which connects when it is first used.</summary>
+    public RemoteStore Open() => new(Url, Prefix, async cancellation => _kind is null
+        ? new FileStore(Directory!, RemoteContext.Instance)
+        : await _kind.OpenAsync(this, _given.Keys, RemoteContext.Instance, cancellation));
+
+    public override string TextOf(ConfigDefinition setting) => _given.GetValueOrDefault(setting.Name, setting.Default!);
+
+    private static RemoteLocation OfDirectory(string path, string query)
+    {
+        if (!path.StartsWith('/') || path.Any(char.IsControl) || query.Length > 0)
+            throw new FormatException("a directory is an absolute path without a query, such as file:///mnt/archive");
+        return new RemoteLocation($"file://{path}", null) { Directory = Path.GetFullPath(path) };
+    }
+
+    private static RemoteLocation OfBucket(StoreKind kind, string scheme, string path, string query)
+    {
+        var parts = path.Split('/');
+        if (!parts.All(IsName))
+        {
+            throw new FormatException("the bucket and each folder of the prefix must have only letters, digits, dots, "
+                + "underscores and hyphens; an endpoint and credentials follow a '?', as in ?store.url=https://HOST");
+        }
+        var location = new RemoteLocation($"{scheme}://{path}", kind)
+        {
+            Prefix = string.Concat(parts.Skip(1).Select(folder => folder + '/')),
+        };
+        location.Set(kind.Bucket, parts[0]);
+        location.ReadQuery(query, [.. kind.Properties]);
+        kind.Check(location, RemoteContext.Instance);
+        return location;
+
+        static bool IsName(string part) => part is not ("" or "." or "..")
+            && part.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
+    }
+
+    private void ReadQuery(string query, List<ConfigDefinition> properties)
+    {
+        if (query.Split($"{SasToken}=", 2) is [var others, var token])
+            query = $"{others}{SasToken}={Uri.EscapeDataString(token)}";
+        foreach (var (index, pair) in query.Split('&', StringSplitOptions.RemoveEmptyEntries).Index())
+        {
+            // An unknown name may be the rest of a secret that has an ampersand, so it is not shown.
+            if (pair.Split('=', 2) is not [var name, var value]
+                || properties.Find(it => it.Name == name) is not { } key)
+            {
+                throw new FormatException($"part {index + 1} of the query must be NAME=VALUE, with %26 for an '&', and "
+                    + $"one of the names {string.Join(", ", properties.Where(it => !_given.ContainsKey(it.Name)))}");
+            }
+            Set(key, key.Normalize(Uri.UnescapeDataString(value)));
+        }
+        if (properties.Find(it => it.Required && TextOf(it).Length == 0) is { } missing)
+            throw new FormatException($"the query must give {missing}");
+    }
+
+    private void Set(ConfigDefinition property, string value)
+    {
+        if (property.WhatIsWrong(value) is { } problem)
+            throw new FormatException($"{property} {problem}");
+        if (!_given.TryAdd(property.Name, value))
+            throw new FormatException($"{property} is given twice");
+    }
+}

@@ -1,0 +1,162 @@
+using System.Runtime.InteropServices;
+using Millrace.Core.Tiering;
+using Millrace.ObjectStores;
+
+namespace Millrace.Tiering;
+
+/// <summary>
+/// Tiered storage's view of an object store. Every call runs on the thread pool. Thread-safe.
+/// 1. Nothing is written before the store has shown that it refuses to create an object twice, on which fencing rests.
+/// 2. A failure to connect, or of that check, fails only the calls that waited for it; the next call tries again.
+/// </summary>
+internal sealed class RemoteStore(string url, string root, Func<CancellationToken, Task<IObjectStore>> open)
+    : IRemoteStore
+{
+    private readonly CancellationTokenSource _closing = new();
+    private readonly Lock _gate = new();
+    private Task<IObjectStore>? _opened;
+    private Task<bool>? _checked;
+
+    public string Url => url;
+
+    /// <summary>The time after which a call without progress fails.</summary>
+    public TimeSpan StallTimeout { get; set; } = TimeSpan.FromSeconds(60);
+
+    public void Put(string key, IRemoteContent content, Action<RemoteFailure?> done) =>
+        Report(() => WriteAsync(key, content, overwrite: true), result => done(result.Failure));
+
+    public void Create(string key, IRemoteContent content, Action<RemoteFailure?> done) =>
+        Report(() => WriteAsync(key, content, overwrite: false), result => done(result.Failure));
+
+    public void Get(string key, Action<RemoteResult<byte[]>> done) => Report(() => GetAsync(key), done);
+
+    public void Read(string key, long position, Memory<byte> destination, Action<RemoteResult<int>> done) =>
+        Report(() => ReadAsync(key, position, destination), done);
+
+    public void List(string prefix, string? page, int limit, Action<RemoteResult<RemotePage>> done) =>
+        Report(() => ListAsync(prefix, page, limit), done);
+
+    public void Delete(string key, Action<RemoteFailure?> done) => Report(() => CallAsync(async (store, stall) =>
+    {
+        await store.DeleteAsync(PathOf(key), stall.Token);
+        return true;
+    }), result => done(result.Failure));
+
+    /// <exception cref="StoreCallException">The object is missing, or the store has failed.</exception>
+    public Task<byte[]> GetAsync(string key) =>
+        CallAsync(async (store, stall) => await store.DownloadAsync(PathOf(key), stall.Token) ?? throw Missing(key));
+
+    /// <inheritdoc cref="GetAsync"/>
+    public Task<int> ReadAsync(string key, long position, Memory<byte> destination) => CallAsync(async (store, stall) =>
+    {
+        if (destination.IsEmpty)
+            return 0;
+        var isArray = MemoryMarshal.TryGetArray<byte>(destination, out var array);
+        var buffer = isArray ? array : new byte[destination.Length];
+        var count = await store.ReadRangeAsync(PathOf(key), position, buffer, stall.Token) ?? throw Missing(key);
+        if (!isArray)
+            buffer.AsMemory(0, count).CopyTo(destination);
+        return count;
+    });
+
+    /// <exception cref="StoreCallException">The store has failed.</exception>
+    public async IAsyncEnumerable<RemoteObject> ListAllAsync(string prefix)
+    {
+        RemotePage? page = null;
+        do
+        {
+            page = await ListAsync(prefix, page?.Next, IRemoteStore.MaxPageSize);
+            foreach (var listed in page.Objects)
+                yield return listed;
+        }
+        while (page.Next is not null);
+    }
+
+    /// <summary>Checks the login, the rights to write and delete, and conditional writes.</summary>
+    public void Check(Action<RemoteFailure?> done) => Report(CheckAsync, result => done(result.Failure));
+
+    public void Dispose()
+    {
+        if (_closing.IsCancellationRequested)
+            return;
+        _closing.Cancel();
+        _closing.Dispose();
+        if (_opened is { IsCompletedSuccessfully: true } opened)
+            opened.Result.Dispose();
+    }
+
+    /// <summary>A callback that throws is a bug, and ends the process as it does on any other thread.</summary>
+    private static void Report<T>(Func<Task<T>> call, Action<RemoteResult<T>> done)
+    {
+        var task = Task.Run(call);
+        task.ConfigureAwait(false).GetAwaiter().OnCompleted(() => done(
+            task.Exception?.InnerException is StoreCallException failed ? failed.Failure
+                : new RemoteResult<T>(task.Result)));
+    }
+
+    private Task<RemotePage> ListAsync(string prefix, string? page, int limit) => CallAsync(async (store, stall) =>
+    {
+        var found = await store.ListAsync(PathOf(prefix), page, Math.Min(limit, IRemoteStore.MaxPageSize), stall.Token);
+        return new RemotePage([.. found.Objects.Select(it => new RemoteObject(it.Key[root.Length..], it.Length))],
+            string.IsNullOrEmpty(found.Next) ? null : found.Next);
+    });
+
+    private async Task<bool> WriteAsync(string key, IRemoteContent content, bool overwrite)
+    {
+        await CheckAsync();
+        return await UploadAsync(key, content, overwrite) ? true
+            : throw new StoreCallException(new(RemoteError.AlreadyExists, $"{url}/{key} exists"));
+    }
+
+    private Task<bool> UploadAsync(string key, IRemoteContent content, bool overwrite) =>
+        CallAsync(async (store, stall) =>
+        {
+            await using var stream = new ContentStream(content, () =>
+            {
+                stall.Token.ThrowIfCancellationRequested();
+                stall.CancelAfter(StallTimeout);
+            });
+            return await store.UploadAsync(PathOf(key), stream, overwrite, stall.Token);
+        });
+
+    private Task<bool> CheckAsync() => UntilSuccess(ref _checked, () => CallAsync(async (store, stall) =>
+    {
+        var key = $"probe/{Guid.NewGuid():N}";
+        var isFenced = await UploadAsync(key, new RemoteBytes("first"u8.ToArray()), overwrite: false)
+            && !await UploadAsync(key, new RemoteBytes("second"u8.ToArray()), overwrite: false);
+        await store.DeleteAsync(PathOf(key), stall.Token);
+        return isFenced ? true : throw RemoteContext.Instance.Refused(
+            $"{url} ignores conditional writes, so a former leader could overwrite its successor's objects",
+            "use a store, or a version of it, that supports If-None-Match");
+    }));
+
+    /// <summary>Shares one attempt among its callers, and starts another if the last has failed.</summary>
+    private Task<T> UntilSuccess<T>(ref Task<T>? attempt, Func<Task<T>> start)
+    {
+        lock (_gate)
+            return attempt is { IsFaulted: false, IsCanceled: false } ? attempt : attempt = Task.Run(start);
+    }
+
+    /// <summary>Runs a call with its timeout. It fails only with a <see cref="StoreCallException"/>.</summary>
+    private async Task<T> CallAsync<T>(Func<IObjectStore, CancellationTokenSource, Task<T>> call)
+    {
+        try
+        {
+            using var stall = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
+            stall.CancelAfter(StallTimeout);
+            return await call(await UntilSuccess(ref _opened, () => open(stall.Token)), stall);
+        }
+        catch (Exception e) when (e is not StoreCallException)
+        {
+            var reason = e is OperationCanceledException ? $"no progress for {StallTimeout.TotalSeconds} s" : e.Message;
+            throw RemoteContext.Instance.Unavailable(
+                _closing.IsCancellationRequested ? $"{url} is closed" : $"{url} is not available: {reason}", e);
+        }
+    }
+
+    /// <summary>A key may come from the store's own content, and must not lead out of the prefix.</summary>
+    private string PathOf(string key) => !key.Split('/').Contains("..") ? root + key
+        : throw new StoreCallException(new(RemoteError.Refused, $"{key} is not below {url}"));
+
+    private StoreCallException Missing(string key) => new(new(RemoteError.NotFound, $"{url}/{key} does not exist"));
+}

@@ -1,0 +1,57 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace Millrace.ObjectStores;
+
+/// <summary>The system calls that a <see cref="FileStore"/> needs and .NET lacks.</summary>
+internal static class DurableFiles
+{
+    public static bool IsWritable(string path) => Access(Terminated(path), 2 /* W_OK */) == 0;
+
+    /// <summary>Gives a file a second name unless that exists. .NET's move checks and renames in two steps.</summary>
+    public static bool TryLink(string file, string name)
+    {
+        var isLinked = Link(Terminated(file), Terminated(name)) == 0;
+        if (!isLinked && Marshal.GetLastPInvokeError() != 17 /* EEXIST */)
+            throw new IOException($"Cannot create {name}: {Marshal.GetLastPInvokeErrorMessage()}");
+        return isLinked;
+    }
+
+    public static void Write(string path, ReadOnlySpan<byte> content)
+    {
+        using var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write);
+        RandomAccess.Write(file, content, 0);
+        Sync(file, path);
+    }
+
+    /// <summary>.NET does not open directories.</summary>
+    public static void Sync(string directory)
+    {
+        using var handle = new SafeFileHandle(Open(Terminated(directory), 0x80000 /* O_CLOEXEC */), ownsHandle: true);
+        if (handle.IsInvalid)
+            throw new IOException($"Cannot open {directory} to sync it");
+        Sync(handle, directory);
+    }
+
+    /// <summary>.NET's own flush hides some of the errors.</summary>
+    public static void Sync(SafeFileHandle handle, string path)
+    {
+        if (Fsync(handle) != 0)
+            throw new IOException($"Cannot sync {path}: {Marshal.GetLastPInvokeErrorMessage()}");
+    }
+
+    private static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
+
+    [DllImport("libc", EntryPoint = "open")]
+    private static extern int Open(byte[] path, int flags);
+
+    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static extern int Fsync(SafeFileHandle file);
+
+    [DllImport("libc", EntryPoint = "access")]
+    private static extern int Access(byte[] path, int mode);
+
+    [DllImport("libc", EntryPoint = "link", SetLastError = true)]
+    private static extern int Link(byte[] file, byte[] name);
+}
