@@ -1,4 +1,5 @@
 # Returns the size of each partition in each data directory.
+# The tagged fields come from the leader of a tiered partition.
 api 35 DescribeLogDirs
 
 request 1-5 flexible 2
@@ -19,6 +20,11 @@ response 1-5 flexible 2
         PartitionSize        int64
         OffsetLag            int64
         IsFutureKey          bool
+        RemoteBytes          int64 2.. tag 10000 = -1
+        RemoteEndOffset      int64 2.. tag 10001
+        LocalStartOffset     int64 2.. tag 10002
+        UploadLagBytes       int64 2.. tag 10003
+        UploadLagMs          int64 2.. tag 10004
     TotalBytes               int64 4.. = -1
     UsableBytes              int64 4.. = -1
     IsCordoned               bool 5

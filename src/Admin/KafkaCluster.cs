@@ -115,7 +115,7 @@ public sealed class KafkaCluster : IDisposable
             directory.UsableBytes < 0 ? null : directory.UsableBytes,
             [.. directory.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => new ReplicaSize(
                 new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize,
-                partition.OffsetLag))]))];
+                partition.OffsetLag, RemoteSize.Of(partition)))]))];
     }
 
     public void Dispose()
@@ -136,4 +136,14 @@ public sealed record LogDirectory(
     int Broker, string Path, ErrorCode Error, long? TotalBytes, long? UsableBytes, IReadOnlyList<ReplicaSize> Replicas);
 
 /// <summary>A replica's size on disk and its offset lag.</summary>
-public sealed record ReplicaSize(TopicPartition Partition, long Bytes, long OffsetLag);
+/// <param name="Remote">Null unless the replica leads a tiered partition of Millrace.</param>
+public sealed record ReplicaSize(TopicPartition Partition, long Bytes, long OffsetLag, RemoteSize? Remote = null);
+
+/// <summary>What the object store has of a partition, and what it lacks.</summary>
+/// <param name="Lag">For how long the oldest record that is not uploaded has waited.</param>
+public sealed record RemoteSize(long Bytes, long EndOffset, long LocalStartOffset, long LagBytes, TimeSpan Lag)
+{
+    internal static RemoteSize? Of(DescribeLogDirsResponse.Partition partition) => partition.RemoteBytes < 0 ? null
+        : new(partition.RemoteBytes, partition.RemoteEndOffset, partition.LocalStartOffset, partition.UploadLagBytes,
+            TimeSpan.FromMilliseconds(partition.UploadLagMs));
+}

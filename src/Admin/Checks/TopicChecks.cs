@@ -79,7 +79,7 @@ internal static class TopicChecks
     {
         var isDeleted = settings["cleanup.policy"]?.Contains("delete", StringComparison.Ordinal) == true;
         var (time, size) = (settings.Number("retention.ms"), settings.Number("retention.bytes"));
-        if (isDeleted && time == -1 && size == -1)
+        if (isDeleted && time == -1 && size == -1 && !TieringChecks.IsUploaded(settings))
             yield return Hint("retention_unlimited",
                 $"{topic.Name} has unlimited retention and will eventually fill the disk.",
                 $"millrace config set topic/{topic.Name} retention.bytes=... (for each partition) or retention.ms=...");

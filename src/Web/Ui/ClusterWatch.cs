@@ -63,13 +63,14 @@ internal sealed class ClusterWatch(KafkaCluster cluster, Caller caller) : IDispo
         var starts = await cluster.Topics.OffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await cluster.Topics.OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
         var directories = await DirectoriesAsync(cancellation);
-        var sizes = directories.SelectMany(directory => directory.Replicas).ToLookup(r => r.Partition, r => r.Bytes);
+        var sizes = directories.SelectMany(directory => directory.Replicas).ToLookup(r => r.Partition);
         var taken = TimeProvider.System.GetTimestamp();
         return new ClusterView(taken, description, directories, topics.ToDictionary(topic => topic.Name, topic =>
         {
             var view = new TopicView(topic, [.. topic.Partitions.Zip(topic.TopicPartitions, (partition, id) =>
                 new PartitionView(partition, starts.GetValueOrDefault(id), ends.GetValueOrDefault(id),
-                    sizes.Contains(id) ? sizes[id].Sum() : null))]);
+                    sizes.Contains(id) ? sizes[id].Sum(replica => replica.Bytes) : null,
+                    sizes[id].FirstOrDefault(replica => replica.Remote is not null)?.Remote))]);
             return before?.Topics.GetValueOrDefault(topic.Name) is not { } old || old.Topic.Id != topic.Id ? view
                 : view with { RecordsPerSecond = view.RateSince(old, taken - before.Taken) };
         }));
@@ -113,6 +114,9 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
     /// <summary>The size on disk of all replicas; null if no broker reports it.</summary>
     public long? Bytes => Partitions.All(p => p.Bytes is null) ? null : Partitions.Sum(p => p.Bytes);
 
+    /// <summary>The size in the object store; null unless the topic is tiered.</summary>
+    public long? RemoteBytes => Partitions.All(p => p.Remote is null) ? null : Partitions.Sum(p => p.Remote?.Bytes);
+
     public double RecordsPerSecond { get; init; }
 
     /// <summary>Whether the server keeps its own state there: that of groups, connectors, schemas or views.</summary>
@@ -130,5 +134,5 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
         - old.Partitions.Sum(p => p.End)) / TimeProvider.System.GetElapsedTime(0, ticks).TotalSeconds;
 }
 
-/// <summary>A partition's start and end offsets, and the size on disk of all its replicas.</summary>
-public sealed record PartitionView(Partition Partition, long Start, long End, long? Bytes);
+/// <summary>A partition's start and end offsets, the size on disk of all its replicas, and its remote tier.</summary>
+public sealed record PartitionView(Partition Partition, long Start, long End, long? Bytes, RemoteSize? Remote);

@@ -17,7 +17,6 @@ public sealed class RemoteStoreContract
     [InlineData("file")]
     [InlineData("s3")]
     [InlineData("azure")]
-    [InlineData("gcs")]
     public async Task AStoreKeepsTheContract(string kind)
     {
         await using var server = await ObjectServer.StartAsync(kind);

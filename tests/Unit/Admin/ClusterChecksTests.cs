@@ -56,6 +56,19 @@ public sealed class ClusterChecksTests
         {
             HangingTransactions = [new PartitionProducer(new TopicPartition("t", 0), 7, 0, 1, default, 5)],
         },
+        ["local_retention_unset"] = Healthy with
+        {
+            TopicSettings = Settings(
+                ("remote.storage.enable", "true"), ("local.retention.ms", "-2"), ("local.retention.bytes", "-2"),
+                ("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")),
+        },
+        ["remote_upload_behind"] = Healthy with
+        {
+            TopicSettings = Settings(("remote.storage.enable", "true")),
+            BrokerSettings = Settings(("remote.log.upload.interval.ms", "300000")).Values.ToDictionary(_ => 1),
+            Directories =
+                [new(1, "/d", ErrorCode.None, 100, 50, [new(new("t", 0), 9, 0, new(0, 0, 0, 9, new(0, 16, 0)))])],
+        },
         ["not_checked"] = Healthy with { Unread = new Dictionary<string, string> { ["quotas"] = "may not" } },
     };
 

@@ -1,8 +1,10 @@
 using System.CommandLine;
+using System.Text.Json;
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Protocol;
@@ -77,7 +79,7 @@ internal static class TopicCommand
                 topic.TopicPartitions, OffsetSpec.Earliest, run.Cancelled);
             var ends = await run.Cluster.Topics.OffsetsAsync(topic.TopicPartitions, OffsetSpec.Latest, run.Cancelled);
             var settings = await SettingsAsync(run, topic.Name);
-            run.Answer.Show(new
+            var document = JsonSerializer.SerializeToNode(new
             {
                 topic.Name,
                 Id = $"{topic.Id}",
@@ -91,7 +93,10 @@ internal static class TopicCommand
                     Start = Found(starts, partition.Id),
                     End = Found(ends, partition.Id),
                 }),
-            });
+            }, Answer.Json)!;
+            if (TopicTiers.IsTiered(settings))
+                document["tiers"] = await TopicTiers.DescribeAsync(run, topic.Name);
+            run.Answer.Show(document);
 
             long? Found(Dictionary<TopicPartition, long> offsets, int partition) =>
                 offsets.TryGetValue(new TopicPartition(topic.Name, partition), out var offset) ? offset : null;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Returns the size of each partition in each data directory. Versions 1 to 5.</summary>
+/// <summary>Returns the size of each partition in each data directory. The tagged fields come from the leader of a tiered partition. Versions 1 to 5.</summary>
 public sealed class DescribeLogDirsRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -75,7 +75,7 @@ public sealed class DescribeLogDirsRequest : IMessage
     }
 }
 
-/// <summary>Returns the size of each partition in each data directory. Versions 1 to 5.</summary>
+/// <summary>Returns the size of each partition in each data directory. The tagged fields come from the leader of a tiered partition. Versions 1 to 5.</summary>
 public sealed class DescribeLogDirsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;
@@ -234,6 +234,16 @@ public sealed class DescribeLogDirsResponse : IMessage, IThrottled
 
         public bool IsFutureKey { get; set; }
 
+        public long RemoteBytes { get; set; } = -1;
+
+        public long RemoteEndOffset { get; set; }
+
+        public long LocalStartOffset { get; set; }
+
+        public long UploadLagBytes { get; set; }
+
+        public long UploadLagMs { get; set; }
+
         public void Read(ref WireReader reader, short version)
         {
             var flexible = version >= 2;
@@ -243,7 +253,30 @@ public sealed class DescribeLogDirsResponse : IMessage, IThrottled
             IsFutureKey = reader.Boolean();
             if (flexible)
             {
-                reader.SkipTags();
+                for (var tags = reader.TagCount(); tags > 0; tags--)
+                {
+                    switch (reader.Tag(out var size))
+                    {
+                        case 10000:
+                            RemoteBytes = reader.Int64();
+                            break;
+                        case 10001:
+                            RemoteEndOffset = reader.Int64();
+                            break;
+                        case 10002:
+                            LocalStartOffset = reader.Int64();
+                            break;
+                        case 10003:
+                            UploadLagBytes = reader.Int64();
+                            break;
+                        case 10004:
+                            UploadLagMs = reader.Int64();
+                            break;
+                        default:
+                            reader.Skip(size);
+                            break;
+                    }
+                }
             }
         }
 
@@ -256,7 +289,42 @@ public sealed class DescribeLogDirsResponse : IMessage, IThrottled
             writer.Boolean(IsFutureKey);
             if (flexible)
             {
-                writer.UnsignedVarint(0);
+                var hasRemoteBytes = RemoteBytes != -1;
+                var hasRemoteEndOffset = RemoteEndOffset != 0;
+                var hasLocalStartOffset = LocalStartOffset != 0;
+                var hasUploadLagBytes = UploadLagBytes != 0;
+                var hasUploadLagMs = UploadLagMs != 0;
+                writer.UnsignedVarint((hasRemoteBytes ? 1u : 0u) + (hasRemoteEndOffset ? 1u : 0u) + (hasLocalStartOffset ? 1u : 0u) + (hasUploadLagBytes ? 1u : 0u) + (hasUploadLagMs ? 1u : 0u));
+                if (hasRemoteBytes)
+                {
+                    var start = writer.BeginTag(10000);
+                    writer.Int64(RemoteBytes);
+                    writer.EndTag(start);
+                }
+                if (hasRemoteEndOffset)
+                {
+                    var start = writer.BeginTag(10001);
+                    writer.Int64(RemoteEndOffset);
+                    writer.EndTag(start);
+                }
+                if (hasLocalStartOffset)
+                {
+                    var start = writer.BeginTag(10002);
+                    writer.Int64(LocalStartOffset);
+                    writer.EndTag(start);
+                }
+                if (hasUploadLagBytes)
+                {
+                    var start = writer.BeginTag(10003);
+                    writer.Int64(UploadLagBytes);
+                    writer.EndTag(start);
+                }
+                if (hasUploadLagMs)
+                {
+                    var start = writer.BeginTag(10004);
+                    writer.Int64(UploadLagMs);
+                    writer.EndTag(start);
+                }
             }
         }
     }

@@ -159,7 +159,7 @@ internal sealed class FakeGcs : ObjectServer
 
     private object List(IQueryCollection query)
     {
-        var limit = int.Parse(query["maxResults"]!);
+        var limit = int.Parse(query["maxResults"].SingleOrDefault() ?? "1000");
         var names = _objects.Keys.Where(name => name.StartsWith($"{query["prefix"]}", StringComparison.Ordinal)
             && string.CompareOrdinal(name, query["pageToken"]) >= 0).ToList();
         return new
