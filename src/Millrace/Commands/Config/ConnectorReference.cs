@@ -1,12 +1,15 @@
 using Millrace.Configuration;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
+using Millrace.Connect.Descriptions;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Config;
 
-/// <summary>Writes every connector's properties in Markdown, as docs/reference/connectors.md has them.</summary>
+/// <summary>
+/// Writes the properties of every connector, converter and transform in Markdown, for docs/reference/connectors.md.
+/// </summary>
 internal static class ConnectorReference
 {
     /// <param name="output">Receives the tables.</param>
@@ -15,23 +18,34 @@ internal static class ConnectorReference
     {
         foreach (var group in Plugins.All.Installed.GroupBy(GroupOf))
         {
-            var sections = group.Select(plugin => new Section(plugin.Class, RowsOf(plugin, text))).ToList();
+            var sections = group
+                .Select(plugin => new Section(plugin.Class, RowsOf(plugin.Load().Properties, text))).ToList();
             var shared = sections[0].Rows.Where(row => sections.TrueForAll(it => it.Rows.Contains(row))).ToList();
             Table(output, group.Key, shared);
-            foreach (var alike in sections.GroupBy(section => string.Join('\n', section.Rows)))
-            {
-                var classes = string.Join(", ", alike.Select(section => section.Class));
-                Table(output, classes, [.. alike.First().Rows.Except(shared)]);
-            }
+            Tables(output, sections, shared);
+        }
+
+        var others = PluginCatalog.All.DistinctBy(plugin => plugin.Class);
+        Tables(output, others.Select(plugin => new Section(plugin.Class, RowsOf(plugin.Properties(), text))), []);
+    }
+
+    /// <summary>Classes with the same properties share a table.</summary>
+    private static void Tables(TextWriter output, IEnumerable<Section> sections, List<string> sharedRows)
+    {
+        foreach (var alike in sections.GroupBy(section => string.Join('\n', section.Rows)))
+        {
+            var classes = string.Join(", ", alike.Select(section => section.Class));
+            Table(output, classes.Replace("$", "\\$", StringComparison.Ordinal),
+                [.. alike.First().Rows.Except(sharedRows)]);
         }
     }
 
     private static string GroupOf(InstalledPlugin plugin) => plugin.Type == ConnectorType.Sink ? "All sinks"
         : plugin.Load() is ICapturePlugin ? "All sources of Debezium" : "All other sources";
 
-    private static List<string> RowsOf(InstalledPlugin plugin, string text) =>
+    private static List<string> RowsOf(IEnumerable<ConfigDefinition> properties, string text) =>
     [
-        .. plugin.Load().Properties.Where(property => property.Name.Contains(text, StringComparison.Ordinal))
+        .. properties.Where(property => property.Name.Contains(text, StringComparison.Ordinal))
             .DistinctBy(property => property.Name).OrderBy(property => property.Name, StringComparer.Ordinal)
             .Select(Row),
     ];
