@@ -8,8 +8,8 @@ namespace Millrace.Streams.Operators;
 
 /// <summary>
 /// Window functions. <see cref="IFrames"/> computes them over a partition's rows in order. If a watermark follows that
-/// order, rows wait for it and each is computed once. Otherwise all rows are kept, and an epoch computes the partitions
-/// that it touches again and emits the difference.
+/// order, rows wait for it and each is computed once. Otherwise all rows are kept, and an epoch emits the difference
+/// in the rows whose frames it changes. If the frames are unbounded, it computes its partitions again.
 /// </summary>
 internal sealed class Over : Operator
 {
@@ -22,6 +22,9 @@ internal sealed class Over : Operator
     private readonly Datum[] _values;
     private readonly Datum[] _output;
     private readonly IFrames _frames;
+
+    /// <summary>Null unless the rows are kept and their frames are bounded.</summary>
+    private readonly FrameChanges? _changes;
 
     /// <summary>With a watermark, the state of each partition; otherwise the rows that were emitted for it.</summary>
     private readonly StateTable _partitions;
@@ -51,6 +54,8 @@ internal sealed class Over : Operator
         _values = new Datum[inputs.Length];
         _output = new Datum[node.Columns.Count];
         _frames = node.Frame.Extent is null ? new Frames(node, context) : new MovingFrames(node, context);
+        if (node.Bound is null && context.BatchTime is null && FrameReach.Of(node) is { } reach)
+            _changes = new FrameChanges(reach, _rows, context.NewScratch());
         _touched = context.NewScratch();
         _difference = context.NewScratch();
         _cursor = new Cursor(_rows);
@@ -86,7 +91,7 @@ internal sealed class Over : Operator
         for (var i = 0; i < order.Count; i++)
             _key.Sorted(_values[width + i], order[i].IsDescending, order[i].NullsFirst);
         _value.Long(_key.Length);
-        _rows.Add(_key.Values(Inputs).Columns(row, _stored).Span, count, _value.Span);
+        (_changes?.Table ?? _rows).Add(_key.Values(Inputs).Columns(row, _stored).Span, count, _value.Span);
     }
 
     public override void Flush()
@@ -94,17 +99,17 @@ internal sealed class Over : Operator
         _closed = _context.Now(_node.Bound);
         for (_cursor.Seek([]); _node.Bound is not null && _cursor.MoveNext() && IsBefore(_cursor.Key, _closed);)
         {
-            var (partition, peers) = Layout();
+            var (partition, peers) = Peers.LayoutAt(_cursor);
             var state = new Datum[_frames.Width];
             if (_partitions.TryGet(_cursor.Key[partition], out var stored))
                 new RowReader(stored).Values(state);
             AddPeers(state, _cursor.Key[partition], _cursor.Key[..peers]);
-            Compute(state, _cursor.Key[partition], _cursor.Key[..peers]);
+            Compute(state, _cursor.Key[partition], _cursor.Key[..peers], sign: 1);
             _partitions.Put(_cursor.Key[partition], _value.Reset().Values(state).Span);
             _peers.DeleteAll(_cursor.Key[..peers]);
         }
         for (var touched = new Cursor(_touched).Seek([]); touched.MoveNext(); touched.Delete())
-            Recompute(touched.Key);
+            Recompute(touched.Key.ToArray());
     }
 
     private TableLayout DeclareRows() => new(
@@ -120,28 +125,15 @@ internal sealed class Over : Operator
             ["copies"], Version: 1)
         : new("partitions of windows", [.. PartsOf(_node.Frame.PartitionBy)], [.. _frames.Slots], Version: 1);
 
-    /// <summary>Where the partition is in the key at the cursor, and where the prefix of its peers ends.</summary>
-    private (Range Partition, int Peers) Layout()
+    private void Recompute(byte[] partition)
     {
-        var value = new RowReader(_cursor.Value);
-        value.Long();
-        return ((int)value.Long()..(int)value.Long(), (int)value.Long());
-    }
-
-    private void Recompute(ReadOnlySpan<byte> partition)
-    {
-        var state = new Datum[_frames.Width];
-        for (_cursor.Seek(partition); LooksAhead && NextPeers(partition) is { } peers;)
-            AddPeers(state, partition, peers);
-        for (_cursor.Seek(partition); NextPeers(partition) is { } peers;)
+        if (_changes is null || !TryRecomputeRuns(_changes, partition))
         {
-            if (!LooksAhead)
-                AddPeers(state, partition, peers);
-            Compute(state, partition, peers);
+            var all = new KeyRange(partition, partition);
+            Compute(partition, new ChangedRun(all, all, all), sign: 1);
+            for (var emitted = new Cursor(_partitions).Seek(partition); emitted.MoveNext();)
+                _difference.Add(emitted.Key, -emitted.Count);
         }
-        _frames.Forget(partition);
-        for (var emitted = new Cursor(_partitions).Seek(partition); emitted.MoveNext();)
-            _difference.Add(emitted.Key, -emitted.Count);
         for (var changes = new Cursor(_difference).Seek(partition); changes.MoveNext(); changes.Delete())
         {
             var count = changes.Count;
@@ -151,14 +143,59 @@ internal sealed class Over : Operator
         }
     }
 
-    /// <summary>Moves the cursor over the next rows that have equal sort keys, and returns their prefix.</summary>
-    private byte[]? NextPeers(ReadOnlySpan<byte> partition)
+    /// <summary>
+    /// Applies a partition's changes, and computes the rows around them before and after. Returns false if an old
+    /// result is not as it was emitted: a sum keeps the scale of a numeric that has left the frame, so its text
+    /// depends on the row at which the computation starts.
+    /// </summary>
+    private bool TryRecomputeRuns(FrameChanges changes, byte[] partition)
     {
-        if (!_cursor.MoveNext())
-            return null;
-        var peers = _cursor.Key[..Layout().Peers].ToArray();
-        _cursor.Seek([.. peers, byte.MaxValue], partition.Length);
-        return peers;
+        while (changes.NextRun(partition) is { } run)
+        {
+            Compute(partition, run, sign: -1);
+            changes.Apply(run);
+            Compute(partition, run, sign: 1);
+        }
+        for (var change = new Cursor(_difference).Seek(partition); change.MoveNext();)
+        {
+            var retracted = -change.Count;
+            if (retracted > 0 && retracted > EmittedCopies(change.Key))
+            {
+                _difference.Clear();
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private long EmittedCopies(ReadOnlySpan<byte> key) =>
+        _partitions.TryGet(key, out var copies) ? new RowReader(copies).Long() : 0;
+
+    /// <summary>Adds the results of a run's affected rows to the difference, or with the sign -1 subtracts them.
+    /// </summary>
+    private void Compute(byte[] partition, ChangedRun run, int sign)
+    {
+        var state = new Datum[_frames.Width];
+        foreach (var peers in LooksAhead ? PeersIn(run.Read) : [])
+            AddPeers(state, partition, peers);
+        foreach (var peers in PeersIn(run.Read with { Last = run.Affected.Last }))
+        {
+            if (!LooksAhead)
+                AddPeers(state, partition, peers);
+            Compute(state, partition, peers, run.Affected.Contains(peers) ? sign : 0);
+        }
+        _frames.Forget(partition);
+    }
+
+    /// <summary>The prefix of each set of rows that have equal sort keys.</summary>
+    private IEnumerable<byte[]> PeersIn(KeyRange range)
+    {
+        for (_cursor.Seek(range.First, 0); _cursor.MoveNext() && range.Contains(_cursor.Key);)
+        {
+            var peers = _cursor.Key[..Peers.LayoutAt(_cursor).Peers].ToArray();
+            _cursor.Seek(KeyRange.After(peers), 0);
+            yield return peers;
+        }
     }
 
     private void AddPeers(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
@@ -172,7 +209,8 @@ internal sealed class Over : Operator
     }
 
     /// <summary>Computes the rows that have equal sort keys.</summary>
-    private void Compute(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
+    /// <param name="sign">1 for new results, -1 for old ones, and 0 if the frames only pass the rows.</param>
+    private void Compute(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers, int sign)
     {
         for (_peers.Seek(peers); _peers.MoveNext();)
         {
@@ -184,10 +222,13 @@ internal sealed class Over : Operator
                 _context.Check();
                 if (AddsEachRow)
                     _frames.Add(state, partition, Inputs, 1);
-                if (_frames.Next(state, partition, Inputs, _output.AsSpan(_node.Input.Columns.Count)) is { } error)
+                var error = _frames.Next(state, partition, Inputs, _output.AsSpan(_node.Input.Columns.Count));
+                if (sign == 0 || (sign < 0 && error is not null))
+                    continue;
+                if (error is not null)
                     _context.Fail(error, _node.Input, _output, 1);
                 else if (_node.Bound is null)
-                    _difference.Add(_key.Reset().Raw(partition).Columns(_output, _emitted).Span, 1);
+                    _difference.Add(_key.Reset().Raw(partition).Columns(_output, _emitted).Span, sign);
                 else
                     _next(_output, 1);
             }

@@ -326,7 +326,7 @@ public sealed class OverNode : PlanNode
 
     public IReadOnlyList<AggregateCall> Calls { get; }
 
-    /// <summary>The watermark for which rows wait; null if every change computes its partition again.</summary>
+    /// <summary>The watermark for which rows wait; null if all rows are kept, and their results can change.</summary>
     public TimeBound? Bound { get; }
 
     internal bool OnClose { get; }

@@ -251,11 +251,24 @@ internal sealed class Cursor(StateTable table)
             _page = table.PageAt(++_at.Page);
             _at.Entry = 0;
         }
-        var key = _page.Key(_at.Entry);
-        if (!key.StartsWith(_prefix.Span))
-            return false;
-        _key.Reset().Raw(key);
-        return true;
+        return TakeKey();
+    }
+
+    /// <summary>Moves to the last entry before the cursor's key.</summary>
+    public bool MovePrevious()
+    {
+        var index = table.PageOf(Key);
+        var found = (_page = table.PageAt(index)).Find(Key);
+        _at = (index, (found < 0 ? ~found : found) - 1, table.Version);
+        while (_at.Entry < 0)
+        {
+            if (_at.Page == 0)
+                return false;
+            table.Evict();
+            _page = table.PageAt(--_at.Page);
+            _at.Entry = _page.Count - 1;
+        }
+        return TakeKey();
     }
 
     /// <summary>Deletes the entry at the cursor.</summary>
@@ -265,5 +278,14 @@ internal sealed class Cursor(StateTable table)
     {
         for (Seek(prefix); MoveNext();)
             Delete();
+    }
+
+    private bool TakeKey()
+    {
+        var key = _page!.Key(_at.Entry);
+        if (!key.StartsWith(_prefix.Span))
+            return false;
+        _key.Reset().Raw(key);
+        return true;
     }
 }

@@ -19,15 +19,22 @@ internal sealed class RandomQueries(Random random)
 
     private const string Series = "[[generate_series(1, y % 4)||unnest(generate_series(1, y % 4))::int]]";
 
+    /// <summary>Enough rows, by the key k, that a change is beyond the bounded frames of most.</summary>
+    private const string Scattered =
+        "(SELECT id * 3 + x AS k, x, y FROM a UNION ALL SELECT id * 7 % 23, x, y FROM e) s";
+
     /// <summary>A query, and whether it must be created with EMIT ON WINDOW CLOSE.</summary>
     public (string Sql, bool OnClose) Next() => random.Next(8) == 0 ? (Closed(), true)
         : (Query(random.Next(1, 4)), false);
 
     /// <summary>A query with just one operator: a frame, or a pattern or frame by event time.</summary>
-    public string NextSimple() => random.Next(3) switch
+    public string NextSimple() => random.Next(5) switch
     {
         0 => $"SELECT x, {Aggregate($" OVER ({AnyFrame("y", "")})")} AS y FROM a",
         1 => $"SELECT x, {Aggregate($" OVER ({AnyFrame("t", "SECOND")})")} AS y FROM e [[||WHERE t < {{e}}]]",
+        2 => $"SELECT x, {Aggregate($" OVER ({AnyFrame("k", "")})")} AS y FROM {Scattered}",
+        3 => $"SELECT x, {Pick("lag(y)", "lead(y, 2)", "sum(y)")} OVER (ORDER BY k NULLS LAST, y NULLS LAST, "
+            + $"x NULLS LAST ROWS 2 PRECEDING)::int AS y FROM {Scattered}",
         _ => Match(),
     };
 

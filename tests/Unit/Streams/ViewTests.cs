@@ -204,6 +204,41 @@ public sealed class ViewTests : IDisposable
         Assert.StartsWith($"State: {bound}", Explain.Lines(_plan).Last(), StringComparison.Ordinal);
     }
 
+    /// <summary>Computing a row allocates, so the allocations show how many rows an epoch computes.</summary>
+    [Theory]
+    [InlineData("sum(x) OVER (ORDER BY id ROWS 1 PRECEDING)", "700|6", "701|6")]
+    [InlineData("sum(x) OVER (ORDER BY id DESC RANGE 1 PRECEDING)", "699|6", "700|6")]
+    [InlineData("sum(x) OVER (ORDER BY id RANGE BETWEEN 1 PRECEDING AND 1 FOLLOWING)", "699|7", "700|7", "701|7")]
+    [InlineData("max(x) OVER (ORDER BY id / 2 GROUPS BETWEEN 2 FOLLOWING AND 2 FOLLOWING)", "696|5", "697|5")]
+    [InlineData("lead(x, 3) OVER (ORDER BY id)", "697|5")]
+    public void AChangeComputesOnlyTheBoundedFramesAroundIt(string call, params string[] expected)
+    {
+        const int Rows = 4000;
+        Start($"SELECT id, {call} FROM u");
+        for (var id = 0; id < Rows; id++)
+            Push("u", $$"""{"id":{{id}},"x":1}""");
+        Epoch();
+        Push("u", """{"id":700,"x":5}""");
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var changed = Epoch();
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Rows * 32);
+        Assert.Equal(expected, changed.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void AFramesSumIsRetractedWithTheScaleThatItWasEmittedWith()
+    {
+        Start("SELECT count(*), sum(length(s::text)) FROM (SELECT id, sum(x::numeric) OVER (ORDER BY id ROWS 1 "
+            + "PRECEDING) AS s FROM u) f WHERE id = 9");
+        for (var id = 0; id < 10; id++)
+            Push("u", $$"""{"id":{{id}},"x":{{(id == 0 ? "0.25" : "1")}}}""");
+        Epoch();
+        Push("u", """{"id":9,"x":1.125}""");
+        Assert.Equal([$"1|{"2.125".Length}"], Epoch());
+    }
+
     public void Dispose() => _store.Dispose();
 
     internal static Millrace.Protocol.Records.Record RecordOf(string value, string key, (string, string)? header) =>
