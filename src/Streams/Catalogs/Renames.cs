@@ -1,3 +1,4 @@
+using Millrace.Protocol;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 
@@ -78,6 +79,7 @@ internal static class Renames
             if (catalog.Entries.GetValueOrDefault(name) is { FirstName: null } namesake)
                 catalog = catalog.With(name, namesake with { FirstName = catalog.FreeFirstName(name) });
         }
+        Invariant.That(catalog.Entries.Values.CountBy(it => it.FirstName ?? it.Name).All(name => name.Value == 1));
         return catalog;
     }
 

@@ -1,3 +1,4 @@
+using Millrace.Protocol;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
@@ -90,6 +91,7 @@ internal sealed class ClockFilter : Operator
             var row = new RowReader(_cursor.Key);
             if (!IsReached(row.Value()))
                 return;
+            Invariant.That(_cursor.Count > 0);
             _hadRows = true;
             row.Columns(_output, _stored);
             _next(_output, _node.Expires ? -_cursor.Count : _cursor.Count);

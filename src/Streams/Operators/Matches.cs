@@ -1,3 +1,4 @@
+using Millrace.Protocol;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
@@ -127,7 +128,8 @@ internal sealed class Matches : Operator
 
     private Datum[] Read(long place)
     {
-        _rows.TryGet(KeyOf(_start + place), out var stored);
+        var isStored = _rows.TryGet(KeyOf(_start + place), out var stored);
+        Invariant.That(isStored);
         new RowReader(stored).Columns(_row, _stored);
         return _row;
     }
@@ -174,12 +176,15 @@ internal sealed class Matches : Operator
             _searches.Delete(_partition.Span);
             return;
         }
+        Invariant.That(_start <= _nextRow && _nextRow <= _end);
         _value.Reset().Long(_start).Long(_nextRow).Long(_end);
         foreach (var path in _paths)
             _value.Values(path);
         _searches.Put(_partition.Span, _value.Span);
-        if (Deadline is { } deadline)
-            _timers.Put(_key.Reset().Long(deadline).Raw(_partition.Span).Span, []);
+        if (Deadline is not { } deadline)
+            return;
+        Invariant.That(deadline > now);
+        _timers.Put(_key.Reset().Long(deadline).Raw(_partition.Span).Span, []);
     }
 
     private void TakeNextRow()

@@ -1,3 +1,4 @@
+using Millrace.Protocol;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
@@ -159,6 +160,7 @@ internal sealed class MovingFrames : IFrames
     /// <summary>Moves an edge over the other row.</summary>
     private void Pass(Datum[] state, ReadOnlySpan<byte> partition, int edge)
     {
+        Invariant.That(state[edge].Long == _other.Number && _other.Number < state[Added].Long);
         var wasAggregated = IsAggregated(state, _other.Number);
         Step(state, edge);
         if (IsAggregated(state, _other.Number) != wasAggregated)
@@ -210,7 +212,8 @@ internal sealed class MovingFrames : IFrames
 
     private Row Read(Row row, ReadOnlySpan<byte> partition, long number)
     {
-        _rows.TryGet(KeyOf(partition, number), out var stored);
+        var isStored = _rows.TryGet(KeyOf(partition, number), out var stored);
+        Invariant.That(isStored);
         var reader = new RowReader(stored);
         row.Number = number;
         row.Group = reader.Long();

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Client.Routing;
+using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Operators;
@@ -59,6 +60,7 @@ internal sealed class ViewRun : IDisposable
     /// <param name="startPrevious">Runs the definition that is being replaced until the result is disposed.</param>
     public void Run(Func<IDisposable> startPrevious)
     {
+        Invariant.That(_execution is null);
         try
         {
             var start = Restore();
@@ -180,6 +182,7 @@ internal sealed class ViewRun : IDisposable
     private void Commit(Positions positions, bool force)
     {
         var feed = _execution.Feed;
+        Invariant.That(feed.IsAtBoundary || feed.IsDone);
         _execution.Flush();
         foreach (var change in _execution.Drain())
             _writer.Publish(change);
@@ -198,6 +201,7 @@ internal sealed class ViewRun : IDisposable
             _committed = (Stopwatch.GetTimestamp(), offsets);
             _epochs++;
         }
+        Invariant.That(!_writer.IsOpen);
         var isReplacing = _entry.Previous is not null && positions.Rebuilds is null;
         var waiting = isReplacing ? QueryState.Replacing : QueryState.Starting;
         var warning = !_writer.IsLive && positions.Rebuilds is not null

@@ -164,6 +164,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     public void Commit()
     {
         _producer.Commit(_cancellation);
+        Invariant.That(!_producer.HasUncommitted);
         IsOpen = false;
         _hasMarkedEpoch = false;
     }
