@@ -29,7 +29,9 @@ public sealed class CaptureControl(IConnectors connectors)
         var shared = await setup.FindSameAsync(capture => CanShareAsync(capture, request), cancellation);
         var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
         var properties = OfSource(prefix, url, request);
-        properties[CaptureProperties.UsedBySql.Name] = "true";
+        var marks = PropertiesForSql(url);
+        foreach (var (property, value) in marks)
+            properties[property] = value!;
 
         // The tables are read with the given login, so sharing a capture needs one that works.
         var config = connectors.Resolve(properties).Config;
@@ -52,7 +54,7 @@ public sealed class CaptureControl(IConnectors connectors)
             .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
             throw new ConnectorException(cascades);
         if (shared is not null)
-            return new CapturePlan(shared.Name, url, Exists: true, tables, [], () => MarkAsync(shared.Name, true));
+            return new CapturePlan(shared.Name, url, Exists: true, tables, [], () => PatchAsync(shared.Name, marks));
         var findings = await setup.CheckAsync(config, tables.Exists(it => it.Key.Count == 0), cancellation);
         if (findings.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
             throw new ConnectorException(errors);
@@ -70,7 +72,7 @@ public sealed class CaptureControl(IConnectors connectors)
     {
         if (pipelines.Count > 0)
         {
-            await MarkAsync(capture, false);
+            await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null });
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
@@ -90,10 +92,22 @@ public sealed class CaptureControl(IConnectors connectors)
             || !SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).HasMigrated);
     }
 
-    private async Task MarkAsync(string capture, bool isUsed)
+    /// <summary>A view cannot repeat what a migration does to old rows, so it needs them again.</summary>
+    private static Dictionary<string, string?> PropertiesForSql(DatabaseUrl source)
     {
-        var change = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = isUsed ? "true" : null };
-        if (connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) != isUsed)
+        var properties = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = "true" };
+        if (source.HasCatalog)
+        {
+            properties[MigrationProperties.Provide.Name] = "true";
+            properties[MigrationProperties.Backfill.Name] = "always";
+        }
+        return properties;
+    }
+
+    private async Task PatchAsync(string capture, Dictionary<string, string?> change)
+    {
+        var present = connectors.Properties(capture);
+        if (change.Any(property => present?.GetValueOrDefault(property.Key) != property.Value))
             PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
     }
 }

@@ -120,8 +120,11 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         if (statement is InsertStatement insert)
             return Definitions.OfInsert(insert, entry, context);
         var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
-        return statement is not CreateRelation ? relation
-            : relation with { Connector = () => ConnectorOf(relation) ?? MissingConnectorOf(entry) };
+        return statement is not CreateRelation ? relation : relation with
+        {
+            Connector = () => ConnectorOf(relation) ?? MissingConnectorOf(entry),
+            Divergence = entry.Divergence,
+        };
     }
 
     /// <summary>A source's table always has a connector, so its absence is a state of that.</summary>

@@ -78,6 +78,9 @@ public sealed record CatalogEntry(
     /// <summary>For a table that a source has declared, its name in the database.</summary>
     public string? CapturedTable { get; init; }
 
+    /// <summary>Why such a table no longer follows the database's; null while it does.</summary>
+    public string? Divergence { get; init; }
+
     /// <summary>The connector of a source or a sink.</summary>
     internal string Connector => Capture?.Connector ?? Name;
 

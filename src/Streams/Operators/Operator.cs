@@ -129,10 +129,16 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
         return false;
     }
 
+    private static bool HasEnum(ScanNode scan) => scan.Columns.Any(column => column.Type.Labels is not null);
+
     private void Report(SqlException error, PlanNode node, Datum[] row, RecordPlace? place)
     {
         if (BatchTime is not null)
             throw error;
+
+        // The database accepts such a row, so readers must learn that the result lacks it.
+        if (Enums.IsUnknownLabel(error) && node.Nodes.OfType<ScanNode>().FirstOrDefault(HasEnum) is { } scan)
+            StaleRows.Add(scan.Relation.Name, [], $"{error.Message}; create the view again to give it new labels");
         dropped(new DroppedRow("error", error.Describe(), node.Columns, row) { Place = place });
     }
 }

@@ -98,6 +98,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>Returns the server's connector that writes the topic now; null if there is none.</summary>
     internal Func<TopicSource?> Connector { get; init; } = () => null;
 
+    /// <summary>Why a source's table no longer follows the database's; null while it does.</summary>
+    public string? Divergence { get; init; }
+
     /// <summary>Whether the key is one column in the form of Kafka's serializers, such as four bytes for an integer.
     /// </summary>
     public bool HasKafkaKey { get; init; }

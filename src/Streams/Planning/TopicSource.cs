@@ -21,6 +21,9 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
     /// <summary>The topics of the tables that it has met.</summary>
     public IEnumerable<string> TableTopics { get; init; } = [];
 
+    /// <summary>Names a finding by which a topic can differ from its table; null if there is none.</summary>
+    public Func<string, string?> FindingOf { get; init; } = _ => null;
+
     /// <summary>The progress of its snapshot; null if it takes none.</summary>
     public string? Snapshot { get; init; }
 

@@ -90,8 +90,17 @@ internal sealed class QueryHealth(SessionContext session)
         (await session.Router.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation))
             .Values.Any(start => start > 0);
 
-    public static string? ConnectorWarningOf(Relation input) => input.Connector() is { Delay: { } delay } connector
-        ? $"connector {connector.Name} {delay}, so the rows of \"{input.Name}\" may be out of date" : null;
+    public static string? ConnectorWarningOf(Relation input)
+    {
+        var cause = input.Divergence ?? input.Connector() switch
+        {
+            { Delay: { } delay } connector => $"connector {connector.Name} {delay}",
+            { } connector when connector.FindingOf(input.Topic!) is { } finding =>
+                $"connector {connector.Name} has the finding {finding} in its status",
+            _ => null,
+        };
+        return cause is null ? null : $"{cause}, so the rows of \"{input.Name}\" may be out of date";
+    }
 
     /// <summary>A query's status, with a warning if a connector that feeds it is behind, or its input was incomplete.
     /// </summary>

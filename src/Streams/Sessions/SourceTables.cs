@@ -52,9 +52,23 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
                 Attempt(() => Declare(table));
         }
         foreach (var (name, entry) in entries)
+        {
+            SetDivergence(entry, $"the database no longer has table {name}");
             Problems.Add(new SqlException(SqlState.UndefinedTable,
                 $"the database no longer has table {name}, so \"{entry.Name}\" keeps its last rows"));
+        }
         return this;
+    }
+
+    /// <summary>Whether a column's new type is an enum that has all labels of its old one, in their order.</summary>
+    private static bool OnlyGainsLabels(StoredColumn? old, StoredColumn now) =>
+        old is not null && Parser.ParseType(old.Type).Labels is { } labels
+        && Parser.ParseType(now.Type).Labels?.Intersect(labels).SequenceEqual(labels) == true;
+
+    private void SetDivergence(CatalogEntry table, string? reason)
+    {
+        if (table.Divergence != reason)
+            Catalog = Catalog.With(table.Name, table with { Divergence = reason });
     }
 
     private bool Attempt(Action change)
@@ -121,10 +135,17 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
         var before = LastSeen(entry);
         var now = InferredColumns.Of(table.Row, table.Key);
         if (!before.Where(it => it.IsKey).Select(it => it.Name).ToHashSet().SetEquals(table.Key))
-            throw new SqlException(SqlState.InvalidDefinition, $"the key of table {table.FullName} has changed")
+        {
+            var problem = $"the key of table {table.FullName} has changed";
+            SetDivergence(entry, problem);
+            throw new SqlException(SqlState.InvalidDefinition, problem)
             {
                 Hint = "Its topic has rows under both keys. Drop the source, and create it again.",
             };
+        }
+        if (entry.Divergence is not null)
+            Rewritten.Add(table);
+        SetDivergence(entry, null);
         foreach (var dropped in before.Where(old => !now.Exists(it => it.Name == old.Name)))
             Attempt(() => Alter(entry.Name, dropped.Name, null));
         var declared = Catalog.RelationOf(entry).Columns.Select(column => column.Name).ToHashSet();
@@ -134,12 +155,9 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
             var isDroppedByUser = old is not null && !declared.Contains(column.Name);
             if (isDroppedByUser || !Attempt(() => Alter(entry.Name, column.Name, column.Type)))
                 continue;
-            var onlyGainsLabels = IsEnum(old) && IsEnum(column);
-            if (!onlyGainsLabels && !Rewritten.Contains(table))
+            if (!OnlyGainsLabels(old, column) && !Rewritten.Contains(table))
                 Rewritten.Add(table);
         }
-
-        static bool IsEnum(StoredColumn? column) => column?.Type.StartsWith("enum(", StringComparison.Ordinal) == true;
     }
 
     private void Alter(string table, string column, string? type) =>

@@ -1,6 +1,7 @@
 using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -18,8 +19,7 @@ internal sealed class SourceWaits(SessionContext session)
     {
         if (session.Engine.Host.Captures is not { } captures)
             return;
-        var relations = objects.Select(catalog.RelationOf).ToList();
-        var read = relations.UnionBy(relations.SelectMany(it => it.Plan?.Inputs ?? []), it => it.Name).ToList();
+        var read = WithAllInputs(objects, catalog);
         var sources = read.Select(it => catalog.Entries[it.Name]).Where(it => it.CapturedTable is not null)
             .Select(table => catalog.Entries[table.Input!]).Distinct();
         foreach (var source in sources)
@@ -73,6 +73,21 @@ internal sealed class SourceWaits(SessionContext session)
                 throw;
         }
         return await run();
+    }
+
+    /// <summary>Some objects and what they read, also through other views and continuous INSERTs.</summary>
+    private static List<Relation> WithAllInputs(IEnumerable<CatalogEntry> objects, Catalog catalog)
+    {
+        var found = new Dictionary<string, Relation>();
+        var open = new Queue<CatalogEntry>(objects);
+        while (open.TryDequeue(out var entry))
+        {
+            if (!found.TryAdd(entry.Name, catalog.RelationOf(entry)) || found[entry.Name].Plan is not { } plan)
+                continue;
+            foreach (var input in plan.Inputs.Select(it => catalog.Entries[it.Name]).Concat(catalog.WritersFor(entry)))
+                open.Enqueue(input);
+        }
+        return [.. found.Values];
     }
 
     private async Task<string?> AwaitAsync(ICaptures captures, string connector, CancellationToken cancellation)

@@ -31,9 +31,12 @@ internal sealed class ViewDefinitions(SessionContext session)
         CatalogChanges.RequireNoLoop(entry, catalog, statement.Name.At);
         var isFirstCall = undo.Count == 0;
         if (old is not null && relation is { Key: not null, AllowsPartial: false })
-            await RequireWholeTablesAsync(plan, old, statement.Name, cancellation);
+            await RequireWholeInputsAsync(plan, old, statement.Name, cancellation);
         if (old is null && relation is { Key: not null, AllowsPartial: false })
-            entry = entry with { IncompleteTopic = await IncompleteTopicAsync(plan, cancellation) };
+        {
+            var tables = plan.Inputs.Where(input => input.Key is not null);
+            entry = entry with { IncompleteTopic = await IncompleteTopicAsync(tables, cancellation) };
+        }
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
         entry = await session.Changes.CreateChangelogAsync(entry with { Previous = old },
@@ -56,18 +59,18 @@ internal sealed class ViewDefinitions(SessionContext session)
 
     /// <summary>A replacement is built from the topics, so it would delete the rows that retention has removed there.
     /// </summary>
-    private async Task RequireWholeTablesAsync(
+    private async Task RequireWholeInputsAsync(
         QueryPlan plan, CatalogEntry old, Name view, CancellationToken cancellation)
     {
-        if (await IncompleteTopicAsync(plan, cancellation) is { } topic)
+        if (await IncompleteTopicAsync(plan.Inputs, cancellation) is { } topic)
             throw Incomplete($"topic {topic} has lost its first records");
         var read = session.Engine.Supervisor.StatusOf(old).Offsets;
-        foreach (var table in plan.Inputs.Where(input => input.Key is not null))
+        foreach (var input in plan.Inputs)
         {
-            var name = session.Engine.Catalog.Current.FirstNameOf(table.Name);
+            var name = session.Engine.Catalog.Current.FirstNameOf(input.Name);
             var wasRead = read.GetValueOrDefault(name)?.Values.Any(offset => offset > 0) == true;
-            if (wasRead && (await session.Router.PartitionsAsync(table.Topic!, cancellation)).Count == 0)
-                throw Incomplete($"topic {table.Topic} has been deleted");
+            if (wasRead && (await session.Router.PartitionsAsync(input.Topic!, cancellation)).Count == 0)
+                throw Incomplete($"topic {input.Topic} has been deleted");
         }
 
         SqlException Incomplete(string problem) =>
@@ -78,12 +81,12 @@ internal sealed class ViewDefinitions(SessionContext session)
             };
     }
 
-    private async Task<string?> IncompleteTopicAsync(QueryPlan plan, CancellationToken cancellation)
+    private async Task<string?> IncompleteTopicAsync(IEnumerable<Relation> inputs, CancellationToken cancellation)
     {
-        foreach (var table in plan.Inputs.Where(input => input.Key is not null))
+        foreach (var input in inputs)
         {
-            if (await session.Health.HasLostRecordsAsync(table, cancellation))
-                return table.Topic;
+            if (await session.Health.HasLostRecordsAsync(input, cancellation))
+                return input.Topic;
         }
         return null;
     }

@@ -5,6 +5,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Values;
 
@@ -14,6 +15,10 @@ namespace Millrace.Web.Sql;
 internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
 {
     private const string DocumentKey = "_id";
+
+    /// <summary>The findings after which a topic can differ from its table although its connector runs.</summary>
+    private static readonly string[] Alarming =
+        ["snapshot_failed", "rows_left_behind", "definition_changed", "foreign_key_cascade"];
 
     public Task<IReadOnlyList<CapturedTable>> TablesAsync(string connector, CancellationToken cancellation) =>
         TranslatedAsync(async () =>
@@ -47,6 +52,27 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
             it.Topic, it.Row ?? Schema.Struct(it.Name, null, new Field(DocumentKey, Schema.String)),
             it.Row is null ? [DocumentKey] : it.Key)),
     ];
+
+    /// <summary>A finding names its table only in its text.</summary>
+    internal static string? FindingOf(ConnectorReport connector, string topic) =>
+        (from finding in connector.Findings
+         where Alarming.Contains(finding.Name)
+         from written in connector.Topics
+         where written.Topic == topic && written.Table is not null
+         where Regex.IsMatch(finding.Problem, $@"(?<!\w){Regex.Escape(written.Table!)}(?!\w)")
+         select finding.Name).FirstOrDefault();
+
+    /// <summary>Warns of the text that a database compares without regard to case.</summary>
+    internal static IEnumerable<string> WarningsOfCase(CapturePlan plan)
+    {
+        const string Difference = "Here text is compared by its bytes, so use lower() in conditions, joins and groups";
+        if (plan.Database is { IsPostgres: false, IsMongo: false })
+            return [$"the database's collations may ignore case, accents and trailing spaces. {Difference}"];
+        return from table in plan.Tables
+               from column in table.Row?.Fields ?? []
+               where DataType.Of(column.Schema).SourceType == "CITEXT"
+               select $"column {table.FullName}.{column.Name} is a citext. {Difference}";
+    }
 
     internal static SqlException ErrorOf(ConnectorRefusal refusal) => new(refusal.Kind switch
     {

@@ -35,7 +35,10 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
             return new PlannedCapture(plan.Connector, $"{plan.Database}", plan.Exists)
             {
                 Tables = SqlCaptures.TablesOf(plan.Tables, plan.Database.IsPostgres),
-                Warnings = [.. plan.Warnings.Select(it => $"{it.Problem}. Fix: {it.Cure}")],
+                Warnings =
+                [
+                    .. plan.Warnings.Select(it => $"{it.Problem}. Fix: {it.Cure}"), .. SqlCaptures.WarningsOfCase(plan),
+                ],
                 Start = () => SqlCaptures.TranslatedAsync(plan.Start),
             };
         });

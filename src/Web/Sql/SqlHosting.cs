@@ -157,6 +157,7 @@ public sealed class SqlHosting(
             LagSeconds = report.LagSeconds ?? 0,
             Snapshot = report.Snapshot,
             LacksPosition = report.Reached is null,
+            FindingOf = topic => SqlCaptures.FindingOf(report, topic),
             IsRemote = report.IsRemote,
             TableTopics = report.Topics.Where(topic => topic.Table is not null).Select(topic => topic.Topic),
         };

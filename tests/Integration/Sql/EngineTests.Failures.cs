@@ -93,6 +93,10 @@ public sealed partial class EngineTests
         Assert.Contains("allow_partial", refusal.Hint);
         Assert.Equal(["2|1"], await _sql.RunAsync(
             "CREATE OR REPLACE MATERIALIZED VIEW v WITH (allow_partial) AS SELECT id, 1 AS one FROM old; TABLE v"));
+
+        const string Count = "MATERIALIZED VIEW n AS SELECT count(*) FROM events";
+        await _sql.RunAsync($"CREATE STREAM events (id int) WITH (topic = 'old'); CREATE {Count}");
+        Assert.Contains("allow_partial", (await _sql.FailsAsync($"CREATE OR REPLACE {Count}")).Hint);
     }
 
     [Fact]
