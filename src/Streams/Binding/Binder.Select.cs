@@ -48,7 +48,7 @@ public sealed partial class Binder
         computation.AddSubqueriesAndModels();
         computation.FilterByLast();
         computation.FilterByClock(byClock);
-        computation.AddWindowFunctions();
+        computation.AddWindowFunctions(ordersTies: !_context.HasReleasedFunctions);
         computation.AddSets();
         var names = computation.Exprs.Select((expr, i) => i < items.Count ? items[i].Name : $"{expr}");
         var node = _rewriter.Project(computation.Node, computation.Exprs, names);

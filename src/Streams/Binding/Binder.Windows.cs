@@ -43,8 +43,9 @@ public sealed partial class Binder
         if (call.Text == "lead")
             order = order.ConvertAll(key => key.Reversed());
         var partition = over.PartitionBy.Select(key => BindTerm(key, scope).AsKey()).ToList();
+        var isReversed = call.Text == "lead" && !_context.HasReleasedFunctions;
         if (!usesFrame || isWhole)
-            return new Frame(partition, order, IsRows: false, Preceding: null);
+            return new Frame(partition, order, IsRows: false, Preceding: null) { IsReversed = isReversed };
         var frame = new Frame(partition, order, clause.Unit == FrameUnit.Rows, Preceding: null);
         if (clause.Unit == FrameUnit.Groups && order.Count == 0)
             throw new SqlException(SqlState.WindowingError, "GROUPS mode requires an ORDER BY clause", clause.At);

@@ -87,16 +87,24 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
     }
 
     /// <summary>Adds a node for each distinct window.</summary>
-    public void AddWindowFunctions()
+    /// <param name="ordersTies">False for the views of release 0.2.0, whose state has each call's own order.</param>
+    public void AddWindowFunctions(bool ordersTies)
     {
         var open = Distinct(CallsOf(ExprKind.Window));
+        if (open.Count == 0)
+            return;
+        var ties = new WindowTies(Node, Exprs.SelectMany(expr => expr.Columns));
+        var sharesTies = ordersTies && open.Select(PendingCall.Of).Count(ties.Affect) > 1;
         while (open is [var first, ..])
         {
             var frame = PendingCall.Of(first).Window!;
             var calls = open.FindAll(call => PendingCall.Of(call).Window!.IsSame(frame));
             open.RemoveAll(calls.Contains);
             var width = Node.Columns.Count;
-            Node = new OverNode(Node, frame, calls.ConvertAll(call => PendingCall.Of(call).Call), onClose);
+            var pending = calls.ConvertAll(PendingCall.Of);
+            Node = sharesTies && pending.Exists(ties.Affect)
+                ? new OverNode(Node, ties.Break(frame), pending.ConvertAll(it => ties.Break(it.Call)), onClose)
+                : new OverNode(Node, frame, pending.ConvertAll(it => it.Call), onClose);
             Replace(expr => calls.FindIndex(expr.IsSame) is >= 0 and var index ? Node.Reference(width + index) : null);
         }
     }

@@ -8,10 +8,13 @@ namespace Millrace.Streams.Expressions;
 /// </summary>
 public static partial class Functions
 {
-    internal static Expr Keyed(Expr value, IReadOnlyList<SortKey> order)
+    internal static Expr Keyed(Expr value, IReadOnlyList<SortKey> order) => Row([SortBytes(order), value]);
+
+    /// <summary>Bytes whose order is that of some sort keys.</summary>
+    internal static Expr SortBytes(IReadOnlyList<SortKey> order)
     {
         var directions = order.Select(DirectionOf);
-        var sortKey = Expr.Call(string.Join('_', directions.Prepend("sort")), SqlType.Bytea,
+        return Expr.Call(string.Join('_', directions.Prepend("sort")), SqlType.Bytea,
             [.. order.Select(key => key.Expr)], all =>
             {
                 var writer = new RowWriter();
@@ -23,7 +26,6 @@ public static partial class Functions
                     return Datum.Of(writer.Span);
                 };
             });
-        return Row([sortKey, value]);
     }
 
     private static string DirectionOf(SortKey key) => key switch
@@ -35,7 +37,7 @@ public static partial class Functions
     };
 
     internal static bool IsKeyed(Expr value) => value.Is("row") && value.Args[0] is { Kind: ExprKind.Call } key
-        && key.Name.StartsWith("sort_", StringComparison.Ordinal);
+        && key.Name.StartsWith("sort", StringComparison.Ordinal);
 
     /// <param name="pairs">A result of <see cref="Keyed"/>, or an array of them.</param>
     internal static Expr Unkeyed(Expr pairs) => pairs.Type.Element is { } pair

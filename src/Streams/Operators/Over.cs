@@ -18,6 +18,7 @@ internal sealed class Over : Operator
     private readonly Push _next;
     private readonly int[] _stored;
     private readonly int[] _emitted;
+    private readonly int _frameKeys;
     private readonly Eval[] _inputs;
     private readonly Datum[] _values;
     private readonly Datum[] _output;
@@ -46,9 +47,9 @@ internal sealed class Over : Operator
         _partitions = context.NewTable(node, DeclarePartitions);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         _emitted = [.. _stored, .. Enumerable.Range(node.Input.Columns.Count, node.Calls.Count)];
-        var partition = node.Frame.PartitionBy;
-        var order = node.Frame.OrderBy.Select(key => key.Expr).ToList();
-        Expr[] inputs = [.. partition, .. order, order.FirstOrDefault(Expr.True), .. Accumulators.Inputs(node.Calls)];
+        var firstKey = node.Frame.OrderBy is [var first, ..] ? first.Expr : Expr.True;
+        Expr[] inputs = [.. node.Frame.Keys, firstKey, .. Accumulators.Inputs(node.Calls)];
+        _frameKeys = node.Frame.Keys.Count();
         _inputs = Compile(inputs);
         Needs = _stored.Concat(inputs.SelectMany(input => input.Columns));
         _values = new Datum[inputs.Length];
@@ -66,7 +67,7 @@ internal sealed class Over : Operator
     public IEnumerable<int> Needs { get; }
 
     /// <summary>The first sort key and the inputs of the calls.</summary>
-    private Span<Datum> Inputs => _values.AsSpan(_node.Frame.PartitionBy.Count + _node.Frame.OrderBy.Count);
+    private Span<Datum> Inputs => _values.AsSpan(_frameKeys);
 
     private bool LooksAhead => _node.Frame.Extent is { LooksAhead: true };
 
@@ -91,7 +92,10 @@ internal sealed class Over : Operator
         for (var i = 0; i < order.Count; i++)
             _key.Sorted(_values[width + i], order[i].IsDescending, order[i].NullsFirst);
         _value.Long(_key.Length);
-        (_changes?.Table ?? _rows).Add(_key.Values(Inputs).Columns(row, _stored).Span, count, _value.Span);
+        _key.Value(Inputs[0]);
+        if (_node.Frame.Ties is not null)
+            _key.Value(_values[_frameKeys - 1]);
+        (_changes?.Table ?? _rows).Add(_key.Values(Inputs[1..]).Columns(row, _stored).Span, count, _value.Span);
     }
 
     public override void Flush()
@@ -116,6 +120,7 @@ internal sealed class Over : Operator
         _node.Bound is null ? "rows of windows" : "rows that wait for the watermark, by time",
         [
             .. PartsOf(_node.Frame.PartitionBy), .. PartsOf(_node.Frame.OrderBy),
+            .. _node.Frame.Ties is { } ties ? PartsOf([ties]) : [],
             .. PartsOf(Accumulators.Inputs(_node.Calls)), .. PartsOf(_node.Columns, _stored),
         ],
         ["copies", "start of the partition", "end of the partition", "end of the sort keys"], Version: 1);
@@ -198,12 +203,23 @@ internal sealed class Over : Operator
         }
     }
 
+    /// <summary>Reads the inputs of the current peer, and returns a reader of its stored columns.</summary>
+    private RowReader ReadInputs()
+    {
+        var reader = new RowReader(_peers.Suffix);
+        Inputs[0] = reader.Value();
+        if (_node.Frame.Ties is not null)
+            reader.Value();
+        reader.Values(Inputs[1..]);
+        return reader;
+    }
+
     private void AddPeers(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
     {
         _frames.BeginPeers(state, partition);
         for (_peers.Seek(peers); !AddsEachRow && _peers.MoveNext();)
         {
-            new RowReader(_peers.Suffix).Values(Inputs);
+            ReadInputs();
             _frames.Add(state, partition, Inputs, _peers.Count);
         }
     }
@@ -214,9 +230,7 @@ internal sealed class Over : Operator
     {
         for (_peers.Seek(peers); _peers.MoveNext();)
         {
-            var reader = new RowReader(_peers.Suffix);
-            reader.Values(Inputs);
-            reader.Columns(_output, _stored);
+            ReadInputs().Columns(_output, _stored);
             for (var copies = _peers.Count; copies > 0; copies--)
             {
                 _context.Check();

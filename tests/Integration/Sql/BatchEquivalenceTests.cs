@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
 using Millrace.Shared;
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Values;
 
@@ -37,8 +38,10 @@ public sealed partial class BatchEquivalenceTests
             try
             {
                 var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
-                using var view = new SimulatedView($"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}",
-                    topics, random, seed % 4 == 0, time);
+                var catalog = SimulatedView.CatalogOf(
+                    $"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}",
+                    rules: seed % 3 == 0 ? 0 : CatalogEntry.JoinOrderRules);
+                using var view = new SimulatedView(catalog, topics, random, seed % 4 == 0, time);
                 var now = "";
                 for (var isDone = false; !isDone;)
                 {

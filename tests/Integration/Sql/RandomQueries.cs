@@ -57,7 +57,7 @@ internal sealed class RandomQueries(Random random)
         if (depth == 0)
             return random.Next(3) == 0 ? Timed() : $"SELECT {Pick("id", "x")} AS x, y FROM {Pick("a", "a", "b", "e")}";
         var (l, r) = ($"({Query(depth - 1)}) l", $"({Query(random.Next(depth))}) r");
-        return random.Next(19) switch
+        return random.Next(26) switch
         {
             0 => $"SELECT {Value()} AS x, {Value()} AS y FROM {l} WHERE {Condition()}",
             1 or 2 => $"SELECT x, {Aggregate()} AS y FROM {l} GROUP BY x {Pick("", "HAVING count(*) > 1")}",
@@ -83,6 +83,18 @@ internal sealed class RandomQueries(Random random)
             16 => $"SELECT x, {Pick("unnest(ARRAY[y, x])", Series, $"unnest(ARRAY[x, y]) + {Series}")} AS y FROM {l}",
             17 => $"SELECT x, y FROM {l} WHERE abs(y) % 7 * 5 {Pick("<", "<=", ">", ">=")} "
                 + "extract(epoch FROM [[now()||{now}]])",
+            18 => $"SELECT x, y FROM {l} {Pick("INTERSECT", "EXCEPT")} {Pick("", "ALL")} SELECT x, y FROM {r}",
+            19 => $"SELECT x, {Aggregate()} + grouping(x, z)::int AS y FROM (SELECT *, y % 2 AS z FROM {l}) g GROUP BY "
+                + Pick("ROLLUP (x, z)", "CUBE (x, z)", "GROUPING SETS ((x), (z), ())"),
+
+            // DuckDB cannot correlate a subquery over every kind of join.
+            20 => $"SELECT x, (SELECT {Aggregate()} FROM b r WHERE r.x {Pick("=", "<")} l.y) AS y FROM {l}",
+            21 => $"SELECT l.x, n.y FROM {l} {Pick("", "LEFT")} JOIN LATERAL (SELECT r.y FROM b r WHERE r.x "
+                + $"{Pick("=", ">=")} l.x ORDER BY r.y NULLS LAST LIMIT 2) n ON true",
+            22 => $"SELECT l.y AS x, r.y FROM {l}, {r}, b WHERE l.x = b.id AND b.x = r.x",
+            23 => $"SELECT a.x, count(l.y)::int AS y FROM a LEFT JOIN {l} ON l.x = a.y GROUP BY a.id [[||, a.x]]",
+            24 => $"SELECT x, {Pick("first_value(y)", "last_value(y)", "nth_value(y, 2)")} "
+                + $"OVER ({AnyFrame("y", "")}) AS y FROM {l}",
             _ => $"SELECT {Aggregate()} AS x, x AS y FROM {l} GROUP BY l.x",
         };
     }

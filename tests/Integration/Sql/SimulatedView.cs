@@ -47,8 +47,9 @@ internal sealed class SimulatedView : IQueryLog, IDisposable
 
     public bool IsCaughtUp => _execution.Feed is { IsFetched: true, Lag: 0 };
 
-    public static Catalog CatalogOf(string sql) => Parser.Parse(sql).Cast<CreateStatement>().Aggregate(Catalog.Empty,
-        (all, it) => all.With(it.Name.Text, new CatalogEntry(it.Name.Text, it.Kind, it.Text, it.Name.Text)));
+    public static Catalog CatalogOf(string sql, int rules = 0) => Parser.Parse(sql).Cast<CreateStatement>()
+        .Select(it => new CatalogEntry(it.Name.Text, it.Kind, it.Text, it.Name.Text) { Rules = rules })
+        .Aggregate(Catalog.Empty, (all, entry) => all.With(entry.Name, entry));
 
     public async Task EpochAsync(bool crashes)
     {
