@@ -52,6 +52,7 @@ public sealed partial class Binder
                 Make(name, Functions.Keyed(value, [new SortKey(value.AsOrdered(), false, false)]))),
             ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
                 Make(name, term.IsDistinct ? value.AsKey() : value),
+            (AggregateCall.LastingCount or AggregateCall.FirstValues, 1) when frame is null => Make(name, value),
             ("nth_value", 2) => Make(name, value, value.Type, Number(Constant(term.Args[1], SqlType.BigInt, 1)!.Value)),
             ("ntile", 1) or ("percent_rank" or "cume_dist", 0) => BindDistribution(term, frame!),
             _ => throw Functions.Undefined(name, args),

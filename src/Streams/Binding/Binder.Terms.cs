@@ -76,6 +76,11 @@ public sealed partial class Binder
         if (table is null && name is "user" or "current_role"
             && _context.Function?.Invoke("current_user", []) is { } user)
             return user;
+        if (table is null && scope.HasTable(name))
+            throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at)
+            {
+                Hint = "A table's whole row is no value here. List its columns in ROW() or jsonb_build_object().",
+            };
         if (Remedies.ForColumn(name) is { } remedy)
             throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at) { Hint = remedy };
         var known = scope.Columns.Where(it => table is null || it.Table == table).Select(it => it.Name);
@@ -84,8 +89,7 @@ public sealed partial class Binder
 
     private Expr BindMember(Term term, Scope scope)
     {
-        if (term.Args[0] is { Kind: TermKind.Name } name
-            && (scope.HasTable(name.Text) || scope.Find(null, name.Text, name.At) is null))
+        if (term.Args[0] is { Kind: TermKind.Name } name && IsTable(name, scope))
             return BindName(name.Text, term.Text, term.At, scope);
         if (term.Args[0] is { Kind: TermKind.Member } table && scope.HasTable(table.Text)
             && IsSchema(table.Args[0], scope))
@@ -95,6 +99,15 @@ public sealed partial class Binder
         var index = FieldNames.IndexOf(fields, term.Text);
         return index < 0 ? throw SqlException.Unknown(SqlState.UndefinedColumn, "field", term.Text, fields, term.At)
             : Functions.FieldOf(value, index);
+    }
+
+    /// <summary>Whether the name before a dot is no column. Only a struct hides a table of an outer query.</summary>
+    private bool IsTable(Term name, Scope scope)
+    {
+        var mayBeStruct = scope.Columns.Any(
+            it => it.Type.Kind == TypeKind.Struct && it.Name.Equals(name.Text, StringComparison.OrdinalIgnoreCase));
+        return scope.HasTable(name.Text) || (_correlation is not null && !mayBeStruct)
+            || scope.Find(null, name.Text, name.At) is null;
     }
 
     /// <summary>Whether what precedes a table's name is its schema, alone or after the database.</summary>
@@ -142,7 +155,8 @@ public sealed partial class Binder
         if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg"))
             throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
         var args = Array.ConvertAll(term.Args, arg => BindTerm(arg, scope));
-        if (term.Over is not null || AggregateCall.Names.Contains(term.Text))
+        if (term.Over is not null || AggregateCall.Names.Contains(term.Text)
+            || term.Text is AggregateCall.LastingCount or AggregateCall.FirstValues)
             return BindAggregate(term, args, scope);
         if (term.IsDistinct || term.Filter is not null)
             throw new SqlException(SqlState.WrongObjectType, $"{term.Text} is not an aggregate function");

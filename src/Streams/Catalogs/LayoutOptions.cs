@@ -12,6 +12,7 @@ internal static class LayoutOptions
     public const string Keys = Prefix + "keys", KeyFormat = Prefix + "key_format";
     public const string ValueFormat = Prefix + "value_format", QuotedNames = Prefix + "quoted_names";
     public const string KeyDelimiter = Prefix + "key_delimiter", ValueDelimiter = Prefix + "value_delimiter";
+    public const string PassesKeyOn = Prefix + "passes_key_on";
 
     /// <summary>The size of the windows, or 0 for sessions.</summary>
     public const string Window = Prefix + "window";
@@ -53,6 +54,7 @@ internal static class LayoutOptions
             ValueFormat = FormatOf(options, ValueFormat),
             KeyDelimiter = options.Text(KeyDelimiter) is [var ofKey] ? ofKey : ',',
             ValueDelimiter = options.Text(ValueDelimiter) is [var ofValue] ? ofValue : ',',
+            PassesKeyOn = options.Flag(PassesKeyOn) ?? false,
             Time = time,
             Window = window,
             QuotedNames = NamesOf(options, QuotedNames),
@@ -85,7 +87,7 @@ internal static class LayoutOptions
 
     private static Options? OptionsOf(CreateStatement statement) => !statement.Options.Any(IsOwn) ? null : new(
         statement.Options.Where(IsOwn),
-        Keys, KeyFormat, ValueFormat, KeyDelimiter, ValueDelimiter, Window, QuotedNames);
+        Keys, KeyFormat, ValueFormat, KeyDelimiter, ValueDelimiter, Window, QuotedNames, PassesKeyOn);
 
     private static string[] NamesOf(Options options, string name) =>
         (options.Text(name) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries);

@@ -10,6 +10,12 @@ namespace Millrace.Streams.Expressions;
 /// <param name="Filter">The condition of FILTER, or the constant true.</param>
 public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Expr Filter, bool IsDistinct)
 {
+    /// <summary>A count whose group stays when its last row is retracted, as in ksqlDB.</summary>
+    internal const string LastingCount = "ksql_count";
+
+    /// <summary>A stream's first distinct values in the order of their arrival, as in ksqlDB's COLLECT_SET.</summary>
+    internal const string FirstValues = "ksql_set";
+
     /// <summary>The names that a query may use. The binder computes some of them from others.</summary>
     public static IReadOnlyList<string> Names { get; } =
     [
@@ -35,14 +41,14 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
     /// <summary>PostgreSQL's result type; null if the function does not accept the argument.</summary>
     public static SqlType? TypeOf(string name, SqlType argument) => name switch
     {
-        "count" => SqlType.BigInt,
+        "count" or LastingCount => SqlType.BigInt,
         "sum" when argument.Kind is TypeKind.SmallInt or TypeKind.Integer => SqlType.BigInt,
         "sum" when argument.IsFloat => argument,
         "avg" when argument.IsFloat => SqlType.Double,
         "sum" or "avg" when argument.IsNumber => SqlType.Numeric,
         "sum" or "avg" when argument.Kind == TypeKind.Interval => argument,
         "min" or "max" when argument.Kind is not (TypeKind.Json or TypeKind.Map) => argument,
-        "array_agg" => SqlType.ArrayOf(argument),
+        "array_agg" or FirstValues => SqlType.ArrayOf(argument),
         "string_agg" when argument.Kind == TypeKind.Text => SqlType.Text,
         _ => null,
     };

@@ -10,7 +10,10 @@ internal sealed class JavaDatePattern
     /// <summary>Stands for the offset in a format of .NET, which has only one form of it.</summary>
     private const string OffsetMark = "\u0001";
 
+    private const int MaxLength = 100;
+
     private readonly string _format;
+    private readonly string[] _parsed;
     private readonly string _offset = "";
     private readonly SqlTimeZone _zone;
 
@@ -39,6 +42,7 @@ internal sealed class JavaDatePattern
             at += isApostrophe ? 2 : length;
         }
         _format = format.ToString();
+        _parsed = Array.ConvertAll(["K", "zz"], it => _format.Replace(OffsetMark, it, StringComparison.Ordinal));
     }
 
     public string Format(long instant)
@@ -54,13 +58,20 @@ internal sealed class JavaDatePattern
     }
 
     /// <exception cref="SqlException">The text does not match.</exception>
-    public long Parse(string text)
+    public long Parse(string text) => TryParse(text)
+        ?? throw new SqlException(SqlState.InvalidDateTime, "the text does not match the pattern of the time");
+
+    /// <summary>Parses the longest start of a text that matches, as SimpleDateFormat does.</summary>
+    public long? TryParseStart(string text) => Enumerable.Range(1, Math.Min(text.Length, MaxLength)).Reverse()
+        .Select(length => TryParse(text[..length])).FirstOrDefault(time => time is not null);
+
+    public long? TryParse(string text)
     {
         const DateTimeStyles Styles = DateTimeStyles.AdjustToUniversal | DateTimeStyles.NoCurrentDateDefault;
-        string[] formats = [.. new[] { "K", "zz" }.Select(
-            offset => _format.Replace(OffsetMark, offset, StringComparison.Ordinal))];
-        if (!DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, Styles, out var time))
-            throw new SqlException(SqlState.InvalidDateTime, "the text does not match the pattern of the time");
+        if (_offset.Length > 0 && text.EndsWith('z'))
+            text = text[..^1] + "Z";
+        if (!DateTime.TryParseExact(text, _parsed, CultureInfo.InvariantCulture, Styles, out var time))
+            return null;
         if (!_format.Contains("yy", StringComparison.Ordinal))
             time = time.AddYears(DateTime.UnixEpoch.Year - time.Year);
         return time.Kind == DateTimeKind.Utc ? Times.Of(time) : _zone.InstantOf(Times.Of(time));

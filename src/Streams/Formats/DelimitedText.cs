@@ -33,20 +33,22 @@ internal sealed class DelimitedText(char delimiter)
             var field = values[i].IsNull ? "" : types[i].Kind switch
             {
                 TypeKind.Bytea => Convert.ToBase64String(values[i].Bytes),
-                TypeKind.Boolean => values[i].IsTrue ? "true" : "false",
-                TypeKind.Double => JavaText.Of(values[i].Double),
-                _ => SqlText.Format(values[i], types[i])!,
+                _ => JavaText.Of(values[i], types[i]),
             };
 
-            // Without quotes, a single empty field would be a tombstone.
-            var needsQuotes = field.AsSpan().ContainsAny([delimiter, '"', '\r', '\n'])
-                || (field.Length == 0 && types.Length == 1);
+            // Without quotes, a single NULL would be a tombstone.
+            var needsQuotes = values[i].IsNull ? types.Length == 1 : NeedsQuotes(field, isFirst: i == 0);
             if (i > 0)
                 _text.Append(delimiter);
             _text.Append(needsQuotes ? SqlType.Quote(field) : field);
         }
         return Encoding.UTF8.GetBytes(_text.ToString());
     }
+
+    /// <summary>ksqlDB quotes more than CSV needs, and equal keys must have equal bytes.</summary>
+    private bool NeedsQuotes(string field, bool isFirst) =>
+        (isFirst && !char.IsAsciiLetterOrDigit(field.FirstOrDefault()))
+        || field is [<= '#', ..] or [.., <= ' '] || field.AsSpan().ContainsAny([delimiter, '"', '\r', '\n']);
 
     private string Take(ref ReadOnlySpan<char> rest)
     {

@@ -19,6 +19,7 @@ internal sealed class LayoutPart : IRowEncoder
     /// <summary>The type of the whole part, with the names that its JSON has.</summary>
     private readonly SqlType _whole;
     private readonly bool _isUnwrapped;
+    private readonly bool _omitsNull;
     private readonly Lazy<TypedEncoder>? _typed;
 
     public LayoutPart(Relation relation, bool isKey)
@@ -35,6 +36,7 @@ internal sealed class LayoutPart : IRowEncoder
         var record = KsqlValues.Renamed(
             SqlType.StructOf(_indexes.Zip(_stored, (i, type) => new SqlField(relation.Columns[i].Name, type))), layout);
         _isUnwrapped = isKey && _indexes.Length == 1;
+        _omitsNull = _isUnwrapped || _format == PartFormat.Kafka || (isKey && layout.PassesKeyOn);
         _whole = _isUnwrapped ? record.Fields[0].Type : record;
         _typed = !isTyped ? null : new(() => new TypedEncoder(
             relation with { Columns = [.. record.Fields.Select(it => new Column(it.Name, it.Type))] }, null));
@@ -48,7 +50,7 @@ internal sealed class LayoutPart : IRowEncoder
             _values[0] = KafkaKeys.Read(bytes, _types[0]);
         else if (_format == PartFormat.Delimited)
             _delimited.Read(bytes, _stored, _values);
-        else if (JsonValues.Read(bytes, _whole) is var read && (_isUnwrapped || read.IsNull))
+        else if (JsonValues.Read(bytes, _whole, isCompact: true) is var read && (_isUnwrapped || read.IsNull))
             Array.Fill(_values, read);
         else
             read.Items.CopyTo(_values, 0);
@@ -56,12 +58,12 @@ internal sealed class LayoutPart : IRowEncoder
             row[_indexes[i]] = _hasTime[i] ? KsqlValues.Load(_values[i], _types[i]) : _values[i];
     }
 
-    /// <summary>Returns no bytes for a single column that is NULL, in a format that has no NULL.</summary>
+    /// <summary>Returns no bytes for a key that is NULL, and for a NULL in a format that has none.</summary>
     public ReadOnlySpan<byte> Encode(Datum[] row, long copy = 0)
     {
         for (var i = 0; i < _indexes.Length; i++)
             _values[i] = _hasTime[i] ? KsqlValues.Store(row[_indexes[i]], _types[i]) : row[_indexes[i]];
-        if (_indexes.Length == 0 || ((_isUnwrapped || _format == PartFormat.Kafka) && _values[0].IsNull))
+        if (_indexes.Length == 0 || (_omitsNull && Array.TrueForAll(_values, value => value.IsNull)))
             return default;
         if (_format != PartFormat.Encoded)
             return _format == PartFormat.Kafka ? KafkaKeys.Write(_values[0], _types[0])

@@ -80,6 +80,8 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
         var limits = tokens.Accept("within") ? Within(kind, first, right, at) : "";
         if (right.IsStream && (limits.Length == 0 || !first.IsStream))
             throw new SqlException(SqlState.InvalidDefinition, "a stream is joined only to a stream, with WITHIN", at);
+        if (kind == "FULL" && !first.IsStream)
+            throw SqlException.Unsupported("FULL JOIN of tables", at, "Join them in CREATE MATERIALIZED VIEW.");
         tokens.Expect("on");
         var isInParentheses = tokens.Accept("(");
         List<string> sides = [_terms.Value()];
@@ -103,7 +105,7 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
         Keys = kind switch
         {
             "FULL" => [[scope.RowKey]],
-            "RIGHT" => [[other, .. known ?? [left], scope.RowKey]],
+            "RIGHT" => [[$"({other})", .. known ?? [left], other, scope.RowKey]], // The left side names the key.
             _ => [[.. known ?? [left], other, scope.RowKey]],
         };
     }
@@ -118,8 +120,11 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
         var hasGrace = tokens.Accept("grace", "period");
         Grace = hasGrace ? tokens.Duration() : Times.Day;
         if (!hasGrace && kind != "INNER")
-            notices.Add("a row without a match appears after the default grace period of 24 hours, and not at once as "
-                + "in ksqlDB; give a GRACE PERIOD");
+            throw SqlException.Unsupported("an outer join of streams without GRACE PERIOD", at,
+                "Give one after WITHIN. A row without a match then appears when it has passed, as in ksqlDB.");
+        if (hasGrace)
+            notices.Add("the grace period ends when both streams have passed it, and not one as in ksqlDB, so fewer "
+                + "records are late");
 
         // Only a window takes a grace period. One of a millisecond starts at its row's time, and passes the period on.
         first.Sql = Windowed("TUMBLE", first, "", Times.Millisecond);
@@ -133,6 +138,8 @@ internal sealed class KsqlFrom(KsqlTokens tokens, KsqlScope scope, BindContext c
         if (_joins.Exists(join => join.Source.IsStream) || !source.IsStream)
             throw SqlException.Unsupported("WINDOW over a table or a join of streams", tokens.At,
                 "Create a stream of the join first.");
+        if (!tokens.Is("(", 1))
+            tokens.Name(); // A window's name has no use.
         var kind = tokens.Advance().Text;
         tokens.Expect(kind == "session" ? ["("] : ["(", "size"]);
         var size = tokens.Duration();

@@ -13,8 +13,7 @@ internal static class KsqlFunctions
         + "+ cos(radians({0})) * cos(radians({2})) * power(sin(radians({3} - {1}) / 2), 2))))"
         + " + 0 * ({0} + {1} + {2} + {3})"; // least() ignores NULL, and the result must not.
 
-    /// <summary>The steps of a JSON path without wildcards, such as $.a[0].b.</summary>
-    private const string Steps = "array_remove(regexp_split_to_array(substr({1}, 2), '[]\"''.[]'), '')";
+    private const string AsTexts = "ksql_cast({0}, CAST(NULL AS text[]))";
 
     private const string Scale = "CAST('1e' || {1} AS numeric)";
 
@@ -23,9 +22,8 @@ internal static class KsqlFunctions
 
     private static readonly string[] Same =
     [
-        "abs/1", "ceil/1", "floor/1", "exp/1", "ln/1", "sqrt/1", "cbrt/1", "sin/1", "cos/1", "tan/1", "asin/1",
-        "acos/1", "atan/1", "atan2/2", "degrees/1", "radians/1", "pi/0", "nullif/2", "replace/3", "md5/1", "min/1",
-        "max/1", "count/1", "stddev_samp/1",
+        "abs/1", "ceil/1", "floor/1", "exp/1", "cbrt/1", "sin/1", "cos/1", "tan/1", "atan/1", "atan2/2", "degrees/1",
+        "radians/1", "pi/0", "nullif/2", "replace/3", "md5/1", "min/1", "max/1", "count/1",
     ];
 
     private static readonly Dictionary<string, string> Templates = new()
@@ -37,6 +35,13 @@ internal static class KsqlFunctions
         ["count_distinct/1"] = "count(DISTINCT {0})",
         ["sum/1"] = "coalesce(sum({0}), 0)",
         ["avg/1"] = "coalesce(avg(CAST({0} AS double)), 0)",
+        ["collect_set/1"] = "ksql_set({0})",
+        ["stddev_sample/1"] = "coalesce(stddev_samp(CAST({0} AS double)), 0)",
+        ["stddev_samp/1"] = "coalesce(var_samp(CAST({0} AS double)), 0)", // ksqlDB's takes no square root.
+        ["ln/1"] = "ksql_ln({0})",
+        ["sqrt/1"] = "ksql_sqrt({0})",
+        ["asin/1"] = "ksql_asin({0})",
+        ["acos/1"] = "ksql_acos({0})",
         ["sign/1"] = "CAST(sign({0}) AS int)",
         ["power/2"] = "power(CAST({0} AS double), {1})",
         ["round/1"] = "floor(CAST({0} AS numeric) + 0.5)",
@@ -60,11 +65,11 @@ internal static class KsqlFunctions
         ["regexp_extract/2"] = "regexp_extract({1}, {0}, 0)",
         ["regexp_extract/3"] = "regexp_extract({1}, {0}, {2})",
         ["regexp_replace/3"] = @"regexp_replace({0}, {1}, regexp_replace({2}, '\$(\d)', '\\\1', 'g'), 'g')",
-        ["extractjsonfield/2"] = $"(TRY_CAST({{0}} AS jsonb) #>> {Steps})",
+        ["extractjsonfield/2"] = "ksql_json_field({0}, {1})",
         ["array_length/1"] = "coalesce(array_length({0}, 1), cardinality({0}))",
         ["array_contains/2"] = "coalesce({1} = ANY({0}), false)",
-        ["array_join/1"] = "array_to_string({0}, ',', 'null')",
-        ["array_join/2"] = "array_to_string({0}, coalesce({1}, ''), 'null')",
+        ["array_join/1"] = $"array_to_string({AsTexts}, ',', 'null')",
+        ["array_join/2"] = $"array_to_string({AsTexts}, coalesce({{1}}, ''), 'null')",
         ["explode/1"] = "unnest({0})",
         ["from_unixtime/1"] = "ksql_time({0})",
         ["unix_timestamp/1"] = "ksql_millis({0})",
@@ -73,18 +78,17 @@ internal static class KsqlFunctions
         ["format_date/2"] = "ksql_format_time(CAST({0} AS timestamp), {1}, 'UTC')",
         ["timestamptostring/2"] = "ksql_format_time(ksql_time({0}), {1}, 'UTC')",
         ["timestamptostring/3"] = "ksql_format_time(ksql_time({0}), {1}, {2})",
-        ["parse_timestamp/2"] = "ksql_parse_time({0}, {1}, 'UTC')",
-        ["parse_timestamp/3"] = "ksql_parse_time({0}, {1}, {2})",
-        ["parse_date/2"] = "CAST(ksql_parse_time({0}, {1}, 'UTC') AS date)",
-        ["stringtotimestamp/2"] = "ksql_millis(ksql_parse_time({0}, {1}, 'UTC'))",
-        ["stringtotimestamp/3"] = "ksql_millis(ksql_parse_time({0}, {1}, {2}))",
+        ["parse_timestamp/2"] = "ksql_try_time({0}, {1}, 'UTC')",
+        ["parse_timestamp/3"] = "ksql_try_time({0}, {1}, {2})",
+        ["parse_date/2"] = "ksql_try_date({0}, {1}, 'UTC')",
+        ["stringtotimestamp/2"] = "ksql_millis(ksql_try_time({0}, {1}, 'UTC'))",
+        ["stringtotimestamp/3"] = "ksql_millis(ksql_try_time({0}, {1}, {2}))",
     };
 
     public static IEnumerable<string> Names =>
         Templates.Keys.Concat(Same).Select(key => key.Split('/')[0]).Concat(Variadic).Concat(OfOffsets).Distinct();
 
-    public static string[] OfOffsets { get; } =
-        ["latest_by_offset", "earliest_by_offset", "collect_list", "collect_set"];
+    public static string[] OfOffsets { get; } = ["latest_by_offset", "earliest_by_offset", "collect_list"];
 
     /// <summary>Returns null for a function that has no translation.</summary>
     public static string? Translate(string name, List<string> args) =>

@@ -47,6 +47,9 @@ internal sealed class KsqlOptions
 
     public int? Partitions => (int?)_given.Value("partitions", SqlType.Integer)?.Long;
 
+    /// <inheritdoc cref="RecordLayout.PassesKeyOn"/>
+    public bool PassesKeyOn { get; set; }
+
     /// <summary>The column with the rows' time.</summary>
     public string? TimeColumn => _given.Text("timestamp") is { } name
         ? name is ['`', .. var quoted, '`'] && quoted.Any(char.IsLower) ? quoted : name.Trim('`').ToLowerInvariant()
@@ -87,6 +90,7 @@ internal sealed class KsqlOptions
             (LayoutOptions.ValueFormat, $"{PartOf(value) ?? layout?.ValueFormat ?? PartFormat.Encoded}"),
             (LayoutOptions.KeyDelimiter, DelimiterOf("key_delimiter", layout?.KeyDelimiter)),
             (LayoutOptions.ValueDelimiter, DelimiterOf("value_delimiter", layout?.ValueDelimiter)),
+            (LayoutOptions.PassesKeyOn, PassesKeyOn && keys.Count > 1 ? "true" : null),
             (LayoutOptions.Window, window),
             (LayoutOptions.QuotedNames, string.Join(',', quotedNames.Union(layout?.QuotedNames ?? []))),
         };

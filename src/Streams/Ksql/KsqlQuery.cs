@@ -1,3 +1,4 @@
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -15,9 +16,9 @@ internal sealed class KsqlQuery
     private readonly KsqlFrom _from;
     private readonly List<string> _conditions = [];
     private readonly List<List<string>> _keys;
-    private readonly string? _having;
+    private readonly List<string> _having = [];
     private readonly bool _isRekeyed;
-    private int _unnamed;
+    private readonly KsqlAliases _aliases;
 
     public KsqlQuery(KsqlTokens tokens, BindContext context, List<string> notices)
     {
@@ -33,6 +34,7 @@ internal sealed class KsqlQuery
             tokens.Advance();
         _from.Read();
         _keys = _from.Keys;
+        _aliases = new KsqlAliases(_scope.Sources.SelectMany(source => source.Columns).Select(column => column.Name));
         if (tokens.Accept("where"))
             _conditions.Add(_terms.Condition());
         if (tokens.Accept("group", "by"))
@@ -41,13 +43,15 @@ internal sealed class KsqlQuery
             throw tokens.Unexpected("GROUP BY, which a WINDOW needs");
         else if (_isRekeyed = tokens.Accept("partition", "by"))
             _keys = [.. KeyTerms().Where(term => term != "null").Select(term => new List<string> { term })];
-        _having = tokens.Accept("having") ? _terms.Condition() : null;
+        if (tokens.Accept("having"))
+            _having.Add(_terms.Condition());
         IsFinal = tokens.Accept("emit", "final");
         if ((IsFinal || tokens.Accept("emit", "changes")) && tokens.Is("limit"))
             throw SqlException.Unsupported("LIMIT after EMIT", tokens.At, Remedies.ForSyntax("changes", "limit"));
         Limit = tokens.Accept("limit") ? $" LIMIT {_terms.Value()}" : "";
         if (_from.WindowSize == 0 && !IsFinal)
-            notices.Add("a session's row appears when the session has closed, as with EMIT FINAL");
+            throw SqlException.Unsupported("WINDOW SESSION with EMIT CHANGES", tokens.At,
+                "Write EMIT FINAL, which publishes each session when it has closed.");
         var end = tokens.Index;
         tokens.Index = list;
         Items = [.. tokens.Separated(Item).SelectMany(items => items)];
@@ -63,6 +67,9 @@ internal sealed class KsqlQuery
 
     public bool IsTable => _scope.GroupBy.Count > 0 || !First.IsStream;
 
+    /// <inheritdoc cref="RecordLayout.PassesKeyOn"/>
+    public bool PassesKeyOn => !IsTable && !_isRekeyed;
+
     /// <summary>The time of a row of a stream.</summary>
     public string Time => _scope.Time;
 
@@ -77,9 +84,8 @@ internal sealed class KsqlQuery
         get
         {
             // Without a GRACE PERIOD, a window of ksqlDB takes records for a day from its start.
-            var closes = IsFinal || _from.WindowSize == 0;
-            var grace = _from.Grace ?? (_from.WindowSize is { } size && !closes ? Math.Max(0, Times.Day - size) : 0);
-            return $" EMIT {(closes ? "FINAL" : "CHANGES")}"
+            var grace = _from.Grace ?? (_from.WindowSize is { } size && !IsFinal ? Math.Max(0, Times.Day - size) : 0);
+            return $" EMIT {(IsFinal ? "FINAL" : "CHANGES")}"
                 + (grace > 0 ? $" GRACE PERIOD {KsqlTokens.Interval(grace)}" : "");
         }
     }
@@ -110,7 +116,7 @@ internal sealed class KsqlQuery
         $"SELECT {string.Join(", ", items.Select(item => $"{item.Sql} AS {SqlType.Quote(item.Name)}"))}"
         + $" FROM {_from.Sql}" + (_conditions.Count > 0 ? $" WHERE {string.Join(" AND ", _conditions)}" : "")
         + (_scope.GroupBy.Count > 0 ? $" GROUP BY {string.Join(", ", _scope.GroupBy)}" : "")
-        + (_having is null ? "" : $" HAVING {_having}") + Limit + (isContinuous ? Emit : "");
+        + (_having.Count > 0 ? $" HAVING {string.Join(" AND ", _having)}" : "") + Limit + (isContinuous ? Emit : "");
 
     /// <summary>The keys may be in one pair of parentheses.</summary>
     private List<string> KeyTerms()
@@ -122,7 +128,8 @@ internal sealed class KsqlQuery
         return _tokens.Separated(() => _terms.Term());
     }
 
-    /// <summary>ksqlDB leaves out the rows that have NULL in a key.</summary>
+    /// <summary>ksqlDB leaves out the rows that have NULL in a key and the windows that start before 1970. It keeps
+    /// the groups of a table that have lost all their rows.</summary>
     private List<List<string>> Group()
     {
         var keys = KeyTerms();
@@ -134,6 +141,10 @@ internal sealed class KsqlQuery
             _from.PartitionSessions(First, keys);
         if (_from.WindowSize is not null)
             _scope.GroupBy.AddRange(First.Of("window_start"), First.Of("window_end"));
+        if (_from.WindowSize > 0)
+            _conditions.Add($"{First.Of("window_start")} >= ksql_time(0)");
+        if (!First.IsStream)
+            _having.Add($"{AggregateCall.LastingCount}(true) >= 0");
         return keys.ConvertAll(key => new List<string> { Grouped(key), key });
 
         static string Grouped(string key) => key[0] == '\'' || char.IsAsciiDigit(key[0]) ? $"coalesce({key})" : key;
@@ -163,28 +174,42 @@ internal sealed class KsqlQuery
     /// <summary>In a join each name begins with its source's alias. A key that is an expression is added.</summary>
     private List<KsqlItem> Star(List<KsqlSource> sources)
     {
-        var items = sources.SelectMany(source => source.Columns, (source, column) => new KsqlItem(
+        if (_isRekeyed && _scope.Sources.Count > 1)
+            throw SqlException.Unsupported("* with both JOIN and PARTITION BY", _tokens.At, "List the columns.");
+        if (_isRekeyed && _keys.Count > 1 && _keys.Exists(key => key[0] == $"ksql_millis({Time})"))
+            throw SqlException.Unsupported("* with ROWTIME among several keys", _tokens.At, "List the columns.");
+        var items = sources.SelectMany(ColumnsOf, (source, column) => new KsqlItem(
             source.Of(column.Name), _scope.Sources.Count > 1 ? source.Prefixed(column.Name) : column.Name)).ToList();
         foreach (var key in _keys.Where(_ => sources == _scope.Sources && _scope.GroupBy.Count == 0))
         {
             if (!items.Exists(item => key.Contains(item.Sql)))
-                items.Add(_isRekeyed ? new(key[0], $"ksql_col_{_unnamed++}") : new(key[^1], "rowkey"));
+                items.Add(_isRekeyed ? new(key[0], _aliases.Next()) : new(key[^1], _aliases.Next("rowkey")));
         }
         return items;
+
+        // The former key follows the value's columns.
+        IEnumerable<Column> ColumnsOf(KsqlSource source) =>
+            _isRekeyed ? source.Columns.OrderBy(column => source.Keys.Contains(column)) : source.Columns;
     }
 
+    /// <summary>Names the term that has just been read.</summary>
     private string DefaultName(int start, string term)
     {
         var written = _tokens.All.Skip(start).Take(_tokens.Index - start).ToList();
-        var isPath = written.Index().All(it => it.Index % 2 == 1 ? it.Item.Text is "." or "->"
-            : it.Item.Kind == TokenKind.QuotedName
-                || (it.Item.Kind == TokenKind.Word && !Parser.IsReserved(it.Item.Text)));
-        if (!isPath)
-            return $"ksql_col_{_unnamed++}";
+        var isField = written is [.., { Kind: TokenKind.Symbol, Text: "->" }, _] && term[^1] == '"';
+        var isColumn = written is [_] or [_, { Text: "." }, _] && (written[0].Kind == TokenKind.QuotedName
+            || (written[0].Kind == TokenKind.Word && !Parser.IsReserved(written[0].Text)));
+        if (!isField && !isColumn)
+            return _aliases.Next();
         _tokens.Index--;
         var name = _tokens.Name();
-        var owners = _scope.Sources.FindAll(source => source.Find(name) is not null);
-        return owners.Count > 1 && owners.Find(source => source.Of(name) == term) is { } owner
-            ? owner.Prefixed(name) : name;
+        if (isField)
+            return _aliases.Next(name);
+
+        // Each source has the pseudo columns, which Find does not know.
+        var isShared = _scope.Sources.Count > 1 && _scope.Sources.Count(source => source.Find(name) is not null) != 1;
+        var owner = written.Count == 1 ? null
+            : _scope.Sources.Find(source => source.Alias.Equals(written[0].Text, StringComparison.OrdinalIgnoreCase));
+        return isShared && owner is not null ? owner.Prefixed(name) : name;
     }
 }

@@ -1,3 +1,4 @@
+using Millrace.Streams.Formats;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -51,7 +52,25 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
 
     private string Predicate(SqlType? expected)
     {
-        var left = Value(expected);
+        var isCondition = _isCondition;
+        _isCondition &= IsAloneInParentheses();
+        var term = Tested(Value(expected), isCondition);
+        _isCondition = isCondition;
+        return term;
+    }
+
+    /// <summary>Whether parentheses follow whose content is no operand, so that it is a condition too.</summary>
+    private bool IsAloneInParentheses()
+    {
+        var length = 0;
+        for (var depth = 0; (length == 0 || depth > 0) && tokens.Index + length < tokens.All.Count - 1; length++)
+            depth += tokens.Is("(", length) ? 1 : tokens.Is(")", length) ? -1 : 0;
+        return tokens.Is("(") && tokens.All[tokens.Index + length] is not ({ Kind: TokenKind.Symbol, Text: not ")" }
+            or { Kind: TokenKind.Word, Text: "is" or "not" or "in" or "between" or "like" });
+    }
+
+    private string Tested(string left, bool isCondition)
+    {
         if (tokens.Accept("is"))
         {
             var not = tokens.Accept("not") ? "NOT " : "";
@@ -61,25 +80,47 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
             return $"({left} IS {not}DISTINCT FROM {Value()})";
         }
         var isNegated = tokens.Accept("not");
-        if (Test() is not { } test)
+        if (Test(left) is not { } test)
             return isNegated ? throw tokens.Unexpected("BETWEEN, IN or LIKE") : left;
         return isNegated ? $"(({left} {test}) IS NOT TRUE)"
-            : _isCondition ? $"({left} {test})" : $"(({left} {test}) IS TRUE)";
+            : isCondition ? $"({left} {test})" : $"(({left} {test}) IS TRUE)";
     }
 
-    private string? Test()
+    private string? Test(string left)
     {
         if (tokens.Current is { Kind: TokenKind.Symbol, Text: "=" or "<>" or "!=" or "<" or "<=" or ">" or ">=" })
-            return $"{tokens.Advance().Text} {Value()}";
+            return $"{tokens.Advance().Text} {ComparedWith(left)}";
         if (tokens.Accept("in"))
-            return $"IN ({string.Join(", ", tokens.InParentheses(() => tokens.Separated(() => Term())))})";
+            return $"IN ({string.Join(", ", tokens.InParentheses(() => tokens.Separated(() => ComparedWith(left))))})";
         if (tokens.Accept("like"))
             return $"LIKE {Value()} ESCAPE {(tokens.Accept("escape") ? Value() : "''")}";
         if (!tokens.Accept("between"))
             return null;
-        var low = Value();
+        var low = ComparedWith(left);
         tokens.Expect("and");
-        return $"BETWEEN {low} AND {Value()}";
+        return $"BETWEEN {low} AND {ComparedWith(left)}";
+    }
+
+    /// <summary>Text that is compared with ROWTIME or a window's bound is a time, or the start of one.</summary>
+    private string ComparedWith(string left)
+    {
+        var at = tokens.At;
+        var right = Value();
+        RequireSameFields([left, right], at);
+        if (!left.StartsWith("ksql_millis(", StringComparison.Ordinal) || right is not ['\'', .. var time, '\''])
+            return right;
+        var omitted = time.Length switch { 4 => "-01-01", 7 => "-01", 13 => ":00", _ => "" };
+        return $"ksql_millis(CAST('{time}{omitted}' AS timestamptz))";
+    }
+
+    /// <summary>ksqlDB matches the fields of structs by name, and this engine by position.</summary>
+    private void RequireSameFields(List<string> terms, Position at)
+    {
+        if (!terms.Exists(term => term.StartsWith("CAST(ROW(", StringComparison.Ordinal)))
+            return;
+        var structs = terms.Select(term => scope.TypeOf(term, at)).Where(type => type.Kind == TypeKind.Struct);
+        if (structs.DistinctBy(type => string.Join(',', type.Fields.Select(field => field.Name))).Count() > 1)
+            throw SqlException.Unsupported("combining structs with different fields", at, "Cast them to one type.");
     }
 
     private string Product(SqlType? expected)
@@ -135,6 +176,7 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
         {
             var items = tokens.Separated(() => Term(expected?.Element));
             tokens.Expect("]");
+            RequireSameFields(items, at);
             return $"ARRAY[{string.Join(", ", items)}]";
         }
         if (token.Kind == TokenKind.Word && tokens.Is("(", 1))
@@ -156,20 +198,26 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
     {
         if (name is "cast" or "struct" or "map")
             return name == "cast" ? Cast(at) : name == "struct" ? Struct(expected, at) : Map(expected, at);
+        if (!KsqlFunctions.Names.Contains(name))
+            throw Untranslated(name, at);
         var args = tokens.Is(")") || (name == "count" && tokens.Accept("*")) ? [] : tokens.Separated(() => Term());
         var call = (KsqlFunctions.OfOffsets.Contains(name) ? ByOffset(name, args) : KsqlFunctions.Translate(name, args))
-            ?? throw new SqlException(SqlState.NotSupported,
-                $"ksqlDB's function {name} is not supported with {args.Count} arguments", at)
-            {
-                Hint = "CREATE MATERIALIZED VIEW has PostgreSQL's functions.",
-            };
-        return name != "round" ? call : scope.TypeOf(args[0], at) switch
+            ?? throw Untranslated($"{name} with these {args.Count} arguments", at);
+        return name switch
         {
-            { Kind: TypeKind.Numeric } => call,
-            { IsFloat: true } when args.Count == 2 => $"CAST({call} AS double)",
-            _ => $"CAST({call} AS {(args.Count == 2 ? "double" : "bigint")})",
+            "round" when !Has(args[0], TypeKind.Numeric) =>
+                $"CAST({call} AS {(args.Count == 2 ? "double" : "bigint")})",
+            "sum" when Has(args[0], TypeKind.BigInt) => $"CAST({call} AS bigint)",
+            "concat" or "concat_ws" or "lpad" or "rpad" when args.Exists(arg => Has(arg, TypeKind.Bytea)) =>
+                throw Untranslated($"{name} of BYTES", at),
+            _ => call,
         };
+
+        bool Has(string term, TypeKind kind) => scope.TypeOf(term, at).Kind == kind;
     });
+
+    private static SqlException Untranslated(string function, Position at) => SqlException.Unsupported(
+        $"ksqlDB's function {function}", at, "CREATE MATERIALIZED VIEW has PostgreSQL's functions.");
 
     /// <summary>Offsets order the records of one key. Those of several keys may be in several partitions.</summary>
     private string? ByOffset(string name, List<string> args)
@@ -182,29 +230,34 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
         var filter = args is [_, "false"] ? "" : $" FILTER (WHERE {args[0]} IS DISTINCT FROM NULL)";
         return name switch
         {
-            "collect_list" => $"array_agg({args[0]} ORDER BY ROW({order}))",
-            "collect_set" => $"array_agg(DISTINCT {args[0]})",
+            "collect_list" => $"coalesce(array_agg({args[0]} ORDER BY ROW({order})), '{{}}')",
             _ => $"({(name == "latest_by_offset" ? "max" : "min")}(ROW({order}, {args[0]})){filter}).f3",
         };
     }
 
-    /// <summary>Java cuts off the fraction of a number, where PostgreSQL rounds.</summary>
     private string Cast(Position at)
     {
         var value = Term();
         tokens.Expect("as");
         var from = scope.TypeOf(value, at);
         var to = tokens.Type();
-        return from.Kind == TypeKind.Double && to.Kind == TypeKind.Text ? $"ksql_text({value})"
-            : to.IsInteger && from is { IsNumber: true, IsInteger: false } ? $"CAST(trunc({value}) AS {to})"
-            : $"CAST({value} AS {to})";
+        if (from.Kind == TypeKind.Text && to.Kind == TypeKind.Bytea)
+            return $"decode({value}, 'base64')";
+        if (from.Kind is TypeKind.Text or TypeKind.Unknown || (to.IsNumber && Casts.IsImplicit(from, to)))
+            return $"CAST({value} AS {to})";
+
+        // The text of a struct has the names that its fields have in records.
+        if (to.Kind == TypeKind.Text && from.Kind >= TypeKind.Array && scope.Sources is [var source, ..]
+            && source.Relation.Layout is { } layout)
+            value = $"CAST({value} AS {KsqlValues.Renamed(from, layout)})";
+        return $"ksql_cast({value}, CAST(NULL AS {to}))";
     }
 
     private string Struct(SqlType? expected, Position at)
     {
         var given = tokens.Separated(() =>
         {
-            var name = tokens.Name();
+            var name = tokens.FieldName();
             tokens.Expect(":=");
             return (Name: name, Value: Term(expected?.Fields.FirstOrDefault(field => field.Name == name)?.Type));
         });
@@ -222,7 +275,7 @@ internal sealed class KsqlTerms(KsqlTokens tokens, KsqlScope scope)
     {
         var entries = tokens.Separated(() =>
         {
-            var key = Term();
+            var key = $"coalesce(CAST({Term()} AS text), 'null')"; // JSON has no other form of a NULL key.
             tokens.Expect(":=");
             return (Key: key, Value: Term(expected?.Element));
         });

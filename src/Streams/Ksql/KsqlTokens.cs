@@ -16,6 +16,7 @@ internal sealed class KsqlTokens
     };
 
     private readonly List<Token> _tokens = [];
+    private readonly Dictionary<string, bool> _fields = [];
     private readonly Statement _statement;
     private int _depth;
 
@@ -81,6 +82,17 @@ internal sealed class KsqlTokens
         return text;
     }
 
+    /// <summary>Reads the name of a struct's field. In ksqlDB a and `a` are two names, and here they are one.
+    /// </summary>
+    public string FieldName()
+    {
+        var at = At;
+        var isLowerCase = Current.Kind == TokenKind.QuotedName && Current.Text.Any(char.IsLower);
+        var name = Name();
+        return _fields.TryAdd(name, isLowerCase) || _fields[name] == isLowerCase ? name
+            : throw SqlException.Unsupported($"a field `{name}` beside a field {name.ToUpperInvariant()}", at);
+    }
+
     /// <summary>Reads a number and its unit, and returns microseconds.</summary>
     public long Duration()
     {
@@ -106,7 +118,7 @@ internal sealed class KsqlTokens
             return Closed(SqlType.MapOf(Type()));
         }
         if (Accept("struct", "<"))
-            return Closed(SqlType.StructOf(Separated(() => new SqlField(Name(), Type()))));
+            return Closed(SqlType.StructOf(Separated(() => new SqlField(FieldName(), Type()))));
         var at = At;
         var name = Name();
         if (name == "decimal")

@@ -160,14 +160,20 @@ internal sealed class KsqlTranslation
         else if (options.TimeColumn is not null)
             Notices.Add("TIMESTAMP has no effect: a table's records have the time at which they are written");
         var window = query.WindowSize is { } size ? $"{size / Times.Millisecond} milliseconds" : null;
+        options.PassesKeyOn = query.PassesKeyOn;
         var with = options.Sql(
             topic, keys.ConvertAll(key => key.Name), window, _tokens.QuotedNames, query.First.Relation);
         return $"{with} AS {query.Sql(items, isContinuous: true)}";
     }
 
-    private string TimeOf(KsqlQuery query, KsqlOptions options) => options.TimeColumn is not { } name ? query.Time
-        : options.TimeOf(query.Items.Find(item => item.Name == name)?.Sql ?? throw SqlException.Unknown(
-            SqlState.UndefinedColumn, "column", name, query.Items.Select(item => item.Name), _at));
+    private string TimeOf(KsqlQuery query, KsqlOptions options)
+    {
+        if (options.TimeColumn is not { } name)
+            return query.Time;
+        var column = query.Items.Find(item => item.Name == name) ?? throw SqlException.Unknown(
+            SqlState.UndefinedColumn, "column", name, query.Items.Select(item => item.Name), _at);
+        return $"ksql_record_time({options.TimeOf(column.Sql)})";
+    }
 
     private string Insert()
     {
@@ -175,6 +181,9 @@ internal sealed class KsqlTranslation
         var name = _tokens.Name();
         var target = new KsqlSource(_context.Find(new Name(name, at))
             ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", name, _context.Names(), at), name);
+        if (target.Relation.Plan is not null)
+            throw SqlException.Unsupported("INSERT INTO a derived stream or table", at,
+                "Declare it with its columns, and write each of its queries as INSERT INTO.");
         var columns = _tokens.Is("(") ? _tokens.InParentheses(() => _tokens.Separated(() => Stored(target)))
             : [.. target.Columns.Where(column => column.Computed is null)];
         var head = $"INSERT INTO {SqlType.Quote(name)} "

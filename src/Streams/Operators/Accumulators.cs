@@ -41,7 +41,9 @@ internal sealed class Accumulators
                 "sum" or "avg" => (call.Argument.Type.Kind == TypeKind.Numeric ? Method.Numeric : Method.Integer, 2),
                 "min" => (Method.Min, 1),
                 "max" => (Method.Max, 1),
-                "count" => (Method.Count, 1),
+                "count" or AggregateCall.LastingCount => (Method.Count, 1),
+                AggregateCall.FirstValues =>
+                    isAppendOnly ? (Method.FirstValues, 1) : throw SqlException.Unsupported("COLLECT_SET over a table"),
                 "array_agg" or "string_agg" => (Method.List, 0),
                 _ => (Method.None, 0),
             };
@@ -66,6 +68,7 @@ internal sealed class Accumulators
         Min,
         Max,
         List,
+        FirstValues,
     }
 
     public int Width { get; private set; }
@@ -93,13 +96,16 @@ internal sealed class Accumulators
         {
             var (call, method, slot) = _calls[i];
             var value = inputs[(2 * i) + 1];
-            var isCounted = inputs[2 * i].IsTrue && (!value.IsNull || call.Name == "array_agg");
+            var isCounted = inputs[2 * i].IsTrue
+                && (!value.IsNull || call.Name is "array_agg" or AggregateCall.FirstValues);
             if (method == Method.None || !isCounted || IsShared(call, method))
                 continue;
             if (method is Method.Min or Method.Max)
                 AddExtreme(ref state[slot], group, i, value, count);
             else if (method == Method.List)
                 Remember(group, i, value, count);
+            else if (method == Method.FirstValues)
+                AddIfNew(ref state[slot], value);
             else if ((call.IsDistinct ? DistinctCount(group, i, value, count) : count) is not 0 and var copies)
                 AddToSum(state.AsSpan(slot), method, value, copies);
         }
@@ -113,7 +119,7 @@ internal sealed class Accumulators
         var (call, method, slot) = _calls[index];
         if (method == Method.List)
             return List(group, index, call);
-        if (method is Method.Min or Method.Max)
+        if (method is Method.Min or Method.Max or Method.FirstValues)
             return state[slot];
         var count = state[slot].Long;
         if (method == Method.Count || count == 0)
@@ -141,6 +147,19 @@ internal sealed class Accumulators
     private static double ExactTotal(ReadOnlySpan<Datum> slots) => slots[SumSlot].Numeric.ToDouble()
         + (slots[PositiveInfinitiesSlot].IsTrue ? double.PositiveInfinity : 0)
         + (slots[NegativeInfinitiesSlot].IsTrue ? double.NegativeInfinity : 0);
+
+    private static void AddIfNew(ref Datum list, Datum value)
+    {
+        const int MaxValues = 1000;
+        var known = list.IsNull ? [] : list.Items;
+        foreach (var other in known)
+        {
+            if (other.IsNull == value.IsNull && (value.IsNull || Datum.Compare(other, value) == 0))
+                return;
+        }
+        if (known.Length < MaxValues)
+            list = Datum.Of([.. known, value]);
+    }
 
     private static void AddToSum(Span<Datum> slots, Method method, Datum value, long count)
     {

@@ -29,6 +29,7 @@ internal sealed class Aggregate : Operator
     private readonly RowWriter _key = new();
     private readonly RowWriter _state = new();
     private readonly TimeBound? _bound;
+    private readonly bool _keepsEmptyGroups;
     private long _closed;
     private int _pending;
 
@@ -50,6 +51,7 @@ internal sealed class Aggregate : Operator
         _accumulators = new Accumulators(calls, node.Input.IsAppendOnly, values, reserved: 1);
         _cursor = new Cursor(_groups);
         context.FailedRows.Declare(node, _keyColumns);
+        _keepsEmptyGroups = node.Groups.Count == 0 || calls.Exists(call => call.Name == AggregateCall.LastingCount);
         _bound = node.Window < 0 ? null : node.Columns[node.Window].Time;
         _closed = context.Now(_bound);
     }
@@ -116,7 +118,7 @@ internal sealed class Aggregate : Operator
     {
         foreach (var (key, (state, before)) in _touched.Dictionary)
         {
-            var exists = state[0].Long > 0 || key.Length == 0;
+            var exists = state[0].Long > 0 || _keepsEmptyGroups;
             if (exists)
                 _groups.Put(key, _state.Reset().Values(state).Span);
             else

@@ -33,6 +33,10 @@ public sealed record RecordLayout(IReadOnlyList<int> Keys, IReadOnlyList<int> Va
     /// <summary>The column that is stored as the record's timestamp.</summary>
     public int? Time { get; init; }
 
+    /// <summary>Whether the key is that of the input's record, so that columns which are all NULL mean no key.
+    /// </summary>
+    public bool PassesKeyOn { get; init; }
+
     public KeyWindow? Window { get; init; }
 
     /// <summary>The columns whose lower-case names were quoted, and so stay as they are in records.</summary>

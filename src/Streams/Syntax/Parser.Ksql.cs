@@ -45,7 +45,8 @@ public sealed partial class Parser
             var isFound = _tokens[_index + i] is { Kind: TokenKind.Word or TokenKind.Symbol } token && token.Text switch
             {
                 "kafka_topic" or "value_format" => isOption && Is("=", i + 1) && !Is(".", i - 1),
-                "window" => (Is("tumbling", i + 1) || Is("hopping", i + 1) || Is("session", i + 1)) && Is("(", i + 2),
+                "window" => IsWindow(i + 1) || (IsWindow(i + 2) && _tokens[_index + i + 1].Kind == TokenKind.Word),
+                "=>" => caller is "transform" or "filter" or "reduce",
                 "within" => caller is null && IsNumber(Is("(", i + 1) ? i + 2 : i + 1),
                 "partition" => caller is null && Is("by", i + 1),
                 ":=" => caller is "struct" or "map",
@@ -60,6 +61,9 @@ public sealed partial class Parser
                 callers.TryPop(out _);
         }
         return false;
+
+        bool IsWindow(int ahead) =>
+            (Is("tumbling", ahead) || Is("hopping", ahead) || Is("session", ahead)) && Is("(", ahead + 1);
 
         bool IsNumber(int ahead) => _tokens[_index + ahead].Kind == TokenKind.Number;
 

@@ -47,14 +47,17 @@ public static class JsonValues
             output.String(SqlText.Format(value, type)!);
     }
 
+    /// <param name="json">The text.</param>
+    /// <param name="type">The type of the result.</param>
+    /// <param name="isCompact">Whether an object that is read as text gets ksqlDB's form, and not jsonb's.</param>
     /// <exception cref="SqlException">The text is no JSON, or no value of the type.</exception>
-    public static Datum Read(ReadOnlySpan<byte> json, SqlType type)
+    public static Datum Read(ReadOnlySpan<byte> json, SqlType type, bool isCompact = false)
     {
         try
         {
             var reader = new Utf8JsonReader(json);
             reader.Read();
-            var value = Read(ref reader, type);
+            var value = Read(ref reader, type, isCompact);
             reader.Read();
             return value;
         }
@@ -69,7 +72,7 @@ public static class JsonValues
         Read(json, SqlType.Json) is { IsNull: false } value ? value : Datum.Of("null"u8);
 
     /// <summary>Reads the value at the reader, and leaves the reader at its last token.</summary>
-    internal static Datum Read(ref Utf8JsonReader reader, SqlType type)
+    internal static Datum Read(ref Utf8JsonReader reader, SqlType type, bool isCompact = false)
     {
         switch (reader.TokenType)
         {
@@ -79,6 +82,9 @@ public static class JsonValues
                 return Casts.Fit(Datum.Of(integer), type);
             case JsonTokenType.String when type.Kind != TypeKind.Json:
                 return ReadString(ref reader, type);
+            case not JsonTokenType.String when type.Kind == TypeKind.Text && isCompact:
+                var raw = BytesOf(ref reader);
+                return Utf8.IsValid(raw) ? JavaText.OfJson(raw) : throw SqlText.Invalid(raw, type);
             case not JsonTokenType.String when type.Kind == TypeKind.Text:
             case var _ when type.Kind == TypeKind.Json:
                 var output = new JsonOutput();
@@ -95,12 +101,12 @@ public static class JsonValues
             case JsonTokenType.StartArray when type.Kind == TypeKind.Array:
                 var items = new List<Datum>();
                 while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
-                    items.Add(Read(ref reader, type.Element!));
+                    items.Add(Read(ref reader, type.Element!, isCompact));
                 return Datum.Of(items.ToArray());
             case JsonTokenType.StartObject when type.Kind == TypeKind.Struct:
-                return ReadStruct(ref reader, type);
+                return ReadStruct(ref reader, type, isCompact);
             case JsonTokenType.StartObject when type.Kind == TypeKind.Map:
-                return ReadMap(ref reader, type);
+                return ReadMap(ref reader, type, isCompact);
             case JsonTokenType.StartObject when type.Kind == TypeKind.Numeric:
                 return ReadVariableScale(ref reader, type);
             default:
@@ -219,19 +225,19 @@ public static class JsonValues
             ? throw SqlText.Invalid(reader.ValueSpan, type) : Casts.Fit(Datum.Of(micros), type);
     }
 
-    private static Datum ReadMap(ref Utf8JsonReader reader, SqlType type)
+    private static Datum ReadMap(ref Utf8JsonReader reader, SqlType type, bool isCompact)
     {
         var entries = new SortedDictionary<string, Datum>(StringComparer.Ordinal);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString()!;
             reader.Read();
-            entries[name] = Read(ref reader, type.Element!);
+            entries[name] = Read(ref reader, type.Element!, isCompact);
         }
         return Datum.Of([.. entries.SelectMany(it => new[] { Datum.Of(it.Key), it.Value })]);
     }
 
-    private static Datum ReadStruct(ref Utf8JsonReader reader, SqlType type)
+    private static Datum ReadStruct(ref Utf8JsonReader reader, SqlType type, bool isCompact)
     {
         var names = NamesOf(reader);
         var declared = type.Fields.Select(field => field.Name);
@@ -241,7 +247,7 @@ public static class JsonValues
         {
             reader.Read();
             if (Array.IndexOf(members, member) is >= 0 and var index)
-                fields[index] = Read(ref reader, type.Fields[index].Type);
+                fields[index] = Read(ref reader, type.Fields[index].Type, isCompact);
             else
                 reader.Skip();
         }

@@ -5,12 +5,12 @@ using System.Text.RegularExpressions;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
+using Millrace.Protocol.Records;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Values;
 using Millrace.Testing;
 using Encoding = System.Text.Encoding;
-using Record = Millrace.Protocol.Records.Record;
 
 namespace Millrace.Integration.Sql;
 
@@ -33,7 +33,14 @@ internal sealed partial class KsqlCase(string file, JsonNode test)
         && all["format"]?.AsArray().Any(format => (string?)format == "JSON") != false
         && !OtherFormat().IsMatch(Statements);
 
-    /// <summary>Returns <see cref="Equal"/>, or a line that begins with <see cref="Differs"/> or "refused".</summary>
+    /// <summary>
+    /// Whether it expects a join to drop a record that is late only by the other stream's time. Topics are read apart
+    /// here, so the record is joined. The manual lists that difference, and the statement gives a notice.
+    /// </summary>
+    private bool IsListed => $"{test["name"]}".EndsWith(
+        "join with out of order and custom grace period", StringComparison.Ordinal);
+
+    /// <summary>Returns <see cref="Equal"/>, or a line that begins with the kind of its result.</summary>
     public async Task<string> RunAsync()
     {
         await using var broker = await MillraceBroker.StartAsync();
@@ -49,7 +56,8 @@ internal sealed partial class KsqlCase(string file, JsonNode test)
 
         try
         {
-            return await DifferenceAsync(broker, sql) is { } text ? $"{Differs} {file}: {test["name"]}: {text}" : Equal;
+            var kind = IsListed ? "listed" : Differs;
+            return await DifferenceAsync(broker, sql) is { } text ? $"{kind} {file}: {test["name"]}: {text}" : Equal;
         }
         catch (Exception e)
             when (e is InvalidOperationException or FormatException or KeyNotFoundException or ArgumentException)
@@ -69,7 +77,8 @@ internal sealed partial class KsqlCase(string file, JsonNode test)
         {
             var relation = _topics[topic.Key];
             var isJson = relation.Layout!.ValueFormat == PartFormat.Encoded;
-            var expected = Shown(topic.Select(it => (KeyOf(it!, relation), ValueOf(it!, relation))));
+            var expected = Shown(topic.Select(it => ByColumns(it!, relation))
+                .Select(it => (KeyOf(it, relation), ValueOf(it, relation))));
             var actual = Shown(
                 (await SqlClient.ReadAsync(broker.BootstrapServers, topic.Key)).Select(it => (it.Key, it.Value)));
             if (!expected.SequenceEqual(actual))
@@ -98,34 +107,44 @@ internal sealed partial class KsqlCase(string file, JsonNode test)
             await Streams.Inputs.Topics.CreateTopicAsync(router, topic, isCompacted: false, cancellation);
 
         // Joins and windows depend on the order of the records.
-        foreach (var batch in inputs.Chunk(IsOrdered().IsMatch(Statements) ? 1 : int.MaxValue))
+        var producer = new PlainProducer(router, TimeProvider.System);
+        foreach (var records in inputs.Chunk(IsOrdered().IsMatch(Statements) ? 1 : int.MaxValue))
         {
-            await Task.Run(() => Produce(router, batch!, cancellation), cancellation);
+            foreach (var input in records)
+            {
+                var relation = _topics[(string)input!["topic"]!];
+                using var batch = new RecordBatchBuilder();
+                batch.AppendNullable(
+                    (long?)input["timestamp"] ?? 0, KeyOf(input, relation), ValueOf(input, relation), null);
+                await producer.AppendAsync(new(relation.Topic!, 0), batch.BuildMemory(), cancellation);
+            }
             await sql.RunAsync("FLUSH");
         }
     }
 
-    private void Produce(RequestRouter router, JsonNode[] inputs, CancellationToken cancellation)
+    /// <summary>
+    /// ksqlDB reads an expected record by its columns. So the files can have a key's fields in any order, names in
+    /// lower case, and decimals in quotes.
+    /// </summary>
+    private static JsonNode ByColumns(JsonNode expected, Relation relation)
     {
-        using var producer = new TransactionalProducer(router, new("trial", TimeSpan.FromMinutes(1)), _ => { });
-        producer.Open(cancellation);
-        foreach (var input in inputs)
+        var layout = relation.Layout!;
+        var columns = relation.Columns.ToDictionary(column => layout.FieldOf(column.Name));
+        var order = columns.Keys.ToList();
+        var record = expected.DeepClone();
+        foreach (var part in layout.Keys.Count > 1 ? (string[])["key", "value"] : ["value"])
         {
-            var relation = _topics[(string)input["topic"]!];
-            var (key, value) = (KeyOf(input, relation), ValueOf(input, relation));
-            producer.Produce(relation.Topic!, new Record
-            {
-                Timestamp = (long?)input["timestamp"] ?? 0,
-                HasKey = key is not null,
-                Key = key,
-                HasValue = value is not null,
-                Value = value,
-            }, null, cancellation);
+            if (record[part] is JsonObject fields)
+                record[part] = new JsonObject(fields.Select(Field).OrderBy(field => order.IndexOf(field.Key)));
         }
-        producer.Commit(cancellation);
+        return record;
 
-        // The next epoch of the producer begins only after the markers are written.
-        producer.Open(cancellation);
+        KeyValuePair<string, JsonNode?> Field(KeyValuePair<string, JsonNode?> field)
+        {
+            var name = columns.ContainsKey(field.Key) ? field.Key : field.Key.ToUpperInvariant();
+            var isDecimal = field.Value is not null && columns.GetValueOrDefault(name)?.Type.Kind == TypeKind.Numeric;
+            return new(name, isDecimal ? JsonNode.Parse($"{field.Value}") : field.Value?.DeepClone());
+        }
     }
 
     private static byte[]? KeyOf(JsonNode record, Relation relation)

@@ -85,7 +85,40 @@ public sealed class KsqlTests : IAsyncLifetime
         Assert.Equal(["7|05:30:06 +0530"], await _sql.RunAsync("SELECT i_id, local FROM paid"));
     }
 
+    [Fact]
+    public async Task AggregatesAndTermsHaveItsMeaning()
+    {
+        await _sql.RunAsync("""
+            CREATE TABLE levels AS SELECT cents, COUNT(*) AS n FROM prices GROUP BY cents;
+            CREATE TABLE sold AS SELECT id, SUM(at) / COUNT(*) AS mean, COLLECT_SET(sku) AS skus FROM sales GROUP BY id;
+            CREATE STREAM terms AS SELECT id, CAST(buyer AS STRING) AS who, LN(id - 7) AS low,
+                EXTRACTJSONFIELD('{"a": {"z": " ", "b": 2}}', '$.a') AS part, PARSE_DATE(sku, 'yyyy') AS day
+                FROM sales WHERE (buyer->age > 1) = false;
+            INSERT INTO prices (sku, cents) VALUES ('tea', 250);
+            INSERT INTO sales VALUES (7, 'ale', 1001, STRUCT(name := 'bob'));
+            FLUSH
+            """);
+        Assert.Equal(["100|0", "250|1"], await _sql.RunAsync("SELECT cents, n FROM levels ORDER BY 1"));
+        Assert.Equal(["1000|{tea,ale}"], await _sql.RunAsync("SELECT mean, skus FROM sold"));
+        Assert.Equal(["""Struct{NAME=bob}|-Infinity|{"z":" ","b":2}|"""],
+            await _sql.RunAsync("SELECT who, low, part, day FROM terms"));
+    }
+
+    [Fact]
+    public async Task AReleasedFormWithAnotherMeaningGetsANotice()
+    {
+        await _sql.RunAsync("""
+            CREATE STREAM s (id int); CREATE TABLE t (id int PRIMARY KEY);
+            CREATE STREAM joined AS SELECT id FROM s JOIN t USING (id)
+            """);
+        Assert.Contains("\"joined\" is no stream", _sql.TakeLog(), StringComparison.Ordinal);
+        await _sql.RunAsync("CREATE STREAM copy (id int); INSERT INTO copy SELECT id FROM s");
+        Assert.Contains("EMIT CHANGES", _sql.TakeLog(), StringComparison.Ordinal);
+    }
+
     [Theory]
+    [InlineData("SELECT COUNT(*) FROM sales WINDOW SESSION (1 SECOND) GROUP BY id EMIT CHANGES", "Write EMIT FINAL")]
+    [InlineData("SELECT * FROM sales a LEFT JOIN sales b WITHIN 1 HOUR ON a.id = b.id", "without GRACE PERIOD")]
     [InlineData("CREATE STREAM x AS SELECT sku FROM sales", "the key is missing from the select list")]
     [InlineData("CREATE STREAM x AS SELECT sku, COUNT(*) FROM sales GROUP BY sku", "it needs CREATE TABLE")]
     [InlineData("SELECT 1;\nCREATE STREAM x AS SELECT id,\n skew FROM sales", "line 3, column 2: column \"skew\"")]

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Shared;
+using Millrace.Streams.Sessions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -24,6 +25,7 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
         await using var server = await MillraceServer.Start();
         var (all, failed) = (0, 0);
         await using var sql = new SqlClient(server.Bootstrap, registry: $"http://{server.Http}");
+        using var session = sql.Engine.OpenSession(new SqlCaller(null));
         foreach (var file in Directory.GetFiles(folder, "*.sql").Order(StringComparer.Ordinal))
         {
             var created = new Stack<string>();
@@ -33,8 +35,10 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
                 try
                 {
                     all++;
-                    await sql.RunAsync(statement);
-                    if (Parser.Parse(statement)[0] is CreateStatement it)
+                    var parsed = Parser.Parse(statement)[0];
+                    var result = await session.ExecuteAsync(parsed, [], Token);
+                    await result.Batches.Take(result.IsEndless ? 1 : int.MaxValue).ToListAsync(Token);
+                    if (parsed is CreateStatement it)
                         created.Push($"DROP {it.Kind.Keywords()} IF EXISTS {it.Name} CASCADE");
                 }
                 catch (SqlException e)
@@ -61,9 +65,13 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
             file => Read(file)["tests"]!.AsArray(), (file, test) => new KsqlCase(Path.GetFileName(file), test!));
         var results = new ConcurrentBag<string>();
         await Parallel.ForEachAsync(cases.Where(it => it.Applies).Where((_, i) => i % every == 0),
-            new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (it, _) => results.Add(await it.RunAsync()));
-        foreach (var line in results.Where(result => result != KsqlCase.Equal).Order(StringComparer.Ordinal))
-            output.WriteLine(line);
+            new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (it, _) =>
+            {
+                var result = await it.RunAsync();
+                results.Add(result);
+                if (result != KsqlCase.Equal)
+                    output.WriteLine(result);
+            });
         output.WriteLine(string.Join(", ", results.CountBy(result => result.Split(' ')[0])));
         Assert.DoesNotContain(results, result => result.StartsWith(KsqlCase.Differs, StringComparison.Ordinal));
     }

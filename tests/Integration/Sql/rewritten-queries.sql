@@ -124,3 +124,11 @@ SELECT array_agg(s), string_agg(id::text, ',') FROM (SELECT id, s FROM a ORDER B
 SELECT * FROM (SELECT x, s FROM (SELECT * FROM a ORDER BY y DESC, id LIMIT 5) p WHERE id > 1) q LIMIT 2
 SELECT (WITH w AS (SELECT s FROM a ORDER BY id DESC) SELECT array_agg(s) FROM w) AS c
 SELECT q.*, b.id FROM (SELECT x FROM a ORDER BY y, id LIMIT 3) q JOIN b USING (x)
+
+-- A column does not hide an outer table of its name.
+SELECT id, (SELECT count(*) FROM b WHERE b.x = x.id) FROM a x
+
+-- All calls see ties in one order. These results are the same for any such order.
+SELECT id, after IS NOT DISTINCT FROM lead(id) OVER (ORDER BY place) AS follows, before IS NOT DISTINCT FROM lag(id) OVER (ORDER BY place) FROM (SELECT id, lag(id) OVER w AS before, lead(id) OVER w AS after, row_number() OVER w AS place FROM a WINDOW w AS (ORDER BY x)) t
+SELECT id, (lag(id) OVER w = lead(id) OVER w) IS TRUE FROM a WINDOW w AS (PARTITION BY x)
+SELECT id, first_value(id) OVER w + first_value(-id) OVER w AS firsts, last_value(id) OVER w + (array_agg(-id) OVER w)[count(*) OVER w] AS lasts, nth_value(-id, 1) OVER w + first_value(id) OVER w FROM a WINDOW w AS (ORDER BY x)
