@@ -22,7 +22,7 @@ public static partial class Functions
     {
         ("string_to_array", { Length: 2 or 3 }) => Expr.Call(name, SqlType.ArrayOf(SqlType.Text),
             Array.ConvertAll(args, arg => TextArgument(arg, name)), all => Lax(all, StringToArray)),
-        ("array_fill", [var value, var sizes]) => Fill(value.Typed(), sizes),
+        ("array_fill", [var value, var sizes, .. { Length: <= 1 } starts]) => Fill(value.Typed(), sizes, starts),
         ("array_append", [var array, var item]) => Concatenation(array, Call("array", ElementOf(array, item))),
         ("array_prepend", [var item, var array]) => Concatenation(Call("array", ElementOf(array, item)), array),
         ("array_position" or "array_positions", [{ Type.Kind: TypeKind.Unknown } array, var item, ..]) =>
@@ -80,7 +80,7 @@ public static partial class Functions
                 Enumerable.Range(1, Dimensions(type)).Select(at => $"[1:{LengthOf(a[0], type, at).Long}]")))),
             ("trim_array", 2) => Make(type, a => a[1].Long >= 0 && a[1].Long <= a[0].Items.Length
                 ? Datum.Of(a[0].Items[..^(int)a[1].Long])
-                : throw Invalid($"number of elements to trim must be between 0 and {a[0].Items.Length}")),
+                : throw BadSubscript($"number of elements to trim must be between 0 and {a[0].Items.Length}")),
             ("[:]", _) => Make(type, a => Slice(a[0], type, a.AsSpan(1))),
             _ => null,
         };
@@ -153,7 +153,7 @@ public static partial class Functions
     }
 
     private static Datum Bucket(Datum[] bounds, Datum value) => bounds.Any(bound => bound.IsNull)
-        ? throw Invalid("thresholds array must not contain NULLs")
+        ? throw NullArgument("thresholds array must not contain NULLs")
         : Datum.Of(bounds.Count(bound => Datum.Compare(bound, value) <= 0));
 
     private static Datum LengthOf(Datum array, SqlType type, long dimension)
@@ -177,18 +177,33 @@ public static partial class Functions
         return Datum.Of(items.All(item => !item.IsNull && item.Items.Length == 0) ? [] : items);
     }
 
-    /// <summary>The number of dimensions is part of the result's type, so it must be known in advance.</summary>
-    private static Expr Fill(Expr value, Expr sizes)
+    private static void RequireFirstSubscripts(Datum starts, int dimensions)
     {
+        if (starts.IsNull || starts.Items.Any(start => start.IsNull))
+            throw NullArgument("the lower bounds must not be null");
+        if (starts.Items.Length != dimensions)
+            throw BadSubscript("each dimension needs one lower bound");
+        if (starts.Items.Any(start => start.Long != 1))
+            throw SqlException.Unsupported("a first subscript other than 1");
+    }
+
+    /// <summary>The number of dimensions is part of the result's type, so it must be known in advance.</summary>
+    private static Expr Fill(Expr value, Expr sizes, Expr[] lowerBounds)
+    {
+        var bounds = lowerBounds.Select(it => it.Expect(SqlType.ArrayOf(SqlType.Integer), "the lower bounds"));
         sizes = sizes.Expect(SqlType.ArrayOf(SqlType.Integer), "the dimensions");
         var count = Math.Max(1, sizes.Is("array") ? sizes.Args.Length
             : sizes is { Kind: ExprKind.Literal, Value.IsNull: false } ? sizes.Value.Items.Length : 1);
         var type = Enumerable.Range(0, Math.Min(count, MaxDimensions))
             .Aggregate(value.Type, (inner, _) => SqlType.ArrayOf(inner));
-        return Expr.Call("array_fill", type, [value, sizes], all => Lax(all, a =>
+        return Expr.Call("array_fill", type, [value, sizes, .. bounds], all => Lax(all, a =>
         {
-            if (a[1].IsNull || a[1].Items.Any(size => size.IsNull || size.Long < 0))
-                throw Invalid("the dimensions must not be null or negative");
+            if (a[1].IsNull || a[1].Items.Any(size => size.IsNull))
+                throw NullArgument("the dimensions must not be null");
+            if (a[1].Items.Any(size => size.Long < 0))
+                throw Invalid("the dimensions must not be negative");
+            if (a is [_, _, var starts])
+                RequireFirstSubscripts(starts, a[1].Items.Length);
             if (a[1].Items.Length > Math.Min(count, MaxDimensions))
                 throw SqlException.Unsupported("array_fill with too many dimensions, or a varying number,");
             if (a[1].Items.Length == 0 || a[1].Items.Any(size => size.Long == 0))

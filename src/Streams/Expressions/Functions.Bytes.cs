@@ -51,7 +51,7 @@ public static partial class Functions
 
         static int IndexIn(Datum value, long index, int perByte) => index >= 0 && index / perByte < value.Bytes.Length
             ? (int)(index / perByte)
-            : throw Invalid($"index {index} out of valid range, 0..{((long)value.Bytes.Length * perByte) - 1}");
+            : throw BadSubscript($"index {index} out of valid range, 0..{((long)value.Bytes.Length * perByte) - 1}");
 
         static Datum With(Datum value, int index, long bits, int mask)
         {

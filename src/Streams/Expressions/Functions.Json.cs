@@ -70,7 +70,7 @@ public static partial class Functions
             "use_json_null" => Edited(a, edit),
             "delete_key" => Edited(a, Edit.Delete),
             "return_target" => a[0],
-            "raise_exception" => throw Invalid("JSON value must not be null"),
+            "raise_exception" => throw NullArgument("JSON value must not be null"),
             _ => throw Invalid("the treatment must be delete_key, return_target, use_json_null or raise_exception"),
         };
     }
@@ -101,7 +101,9 @@ public static partial class Functions
             : isPaired ? Array.ConvertAll(a[0].Items, pair => pair.IsNull ? [] : pair.Items) : [.. a[0].Items.Chunk(2)];
         if (a[0].Items.Length != a[^1].Items.Length
             || pairs.Any(pair => pair.Length != 2 || pair.Any(it => it.Kind == DatumKind.List)))
-            throw Invalid("jsonb_object needs one value for each key");
+            throw BadSubscript("jsonb_object needs one value for each key");
+        if (pairs.Any(pair => pair[0].IsNull))
+            throw NullArgument("a key must not be null");
         return Jsonb.ObjectOf(pairs.Select(it => (it[0], it[1].IsNull ? default : ToJsonb(it[1], SqlType.Text))));
     }
 

@@ -147,7 +147,8 @@ public static partial class Functions
         Of("acosh", type, type, a => a.Double < 1 ? throw OutOfDomain() : Datum.Of(Math.Acosh(a.Double))),
         Of("atanh", type, type, a => Math.Abs(a.Double) > 1 ? throw OutOfDomain() : Datum.Of(Math.Atanh(a.Double))),
         Of("width_bucket", [type, type, type, SqlType.Integer], SqlType.Integer,
-            a => double.IsNaN(a[0].Double) || !double.IsFinite(a[2].Double - a[1].Double) ? throw OutOfDomain()
+            a => double.IsNaN(a[0].Double) || !double.IsFinite(a[2].Double - a[1].Double)
+                ? throw new SqlException(SqlState.InvalidBucket, "the value must be a number, and the bounds finite")
                 : WidthBucket(a, () => (long)(a[3].Long * (a[0].Double - a[1].Double) / (a[2].Double - a[1].Double)))),
     ];
 
@@ -186,7 +187,7 @@ public static partial class Functions
     {
         var direction = Math.Sign(Datum.Compare(a[2], a[1]));
         if (a[3].Long <= 0 || direction == 0)
-            throw Invalid("the count must be greater than zero, and the bounds must differ");
+            throw new SqlException(SqlState.InvalidBucket, "the count must be positive, and the bounds must differ");
         return Casts.Fit(Datum.Of(direction * Datum.Compare(a[0], a[1]) < 0 ? 0
             : direction * Datum.Compare(a[0], a[2]) >= 0 ? a[3].Long + 1 : before() + 1), SqlType.Integer);
     }

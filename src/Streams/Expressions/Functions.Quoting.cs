@@ -77,7 +77,7 @@ public static partial class Functions
             {
                 "s" => value.IsNull ? "" : value.Text,
                 "L" => QuotedValue(value),
-                _ => value.IsNull ? throw Invalid("NULL cannot be formatted as a name") : QuotedName(value.Text),
+                _ => value.IsNull ? throw NullArgument("NULL cannot be formatted as a name") : QuotedName(value.Text),
             };
             Limited(Encoding.UTF8.GetByteCount(text));
             var padding = new string(' ', Limited(Math.Max(0, Math.Abs((long)width) - text.EnumerateRunes().Count())));

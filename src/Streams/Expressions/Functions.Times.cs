@@ -115,7 +115,7 @@ public static partial class Functions
         // Unlike in AT TIME ZONE, a bare offset is positive east of UTC.
         static SqlTimeZone Zone(string name) => name is [>= '0' and <= '9', ..]
             ? throw Invalid($"the time zone \"{name}\" must begin with + or -")
-            : DateTimeText.ParseOffset(name) ?? SqlTimeZone.Parse(name);
+            : DateTimeText.ParseOffset(name, SqlState.InvalidParameter) ?? SqlTimeZone.Parse(name);
     }
 
     /// <summary>Binds the calls on times that an overload cannot describe; null for any other.</summary>

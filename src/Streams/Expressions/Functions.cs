@@ -222,6 +222,10 @@ public static partial class Functions
 
     private static SqlException Invalid(string message) => new(SqlState.InvalidParameter, message);
 
+    private static SqlException NullArgument(string message) => new(SqlState.NullNotAllowed, message);
+
+    private static SqlException BadSubscript(string message) => new(SqlState.SubscriptError, message);
+
     /// <param name="Names">The name and its synonyms, separated by spaces.</param>
     /// <param name="Subject">The text or time to work on, if the other arguments only say how.</param>
     private sealed record Overload(

@@ -64,7 +64,7 @@ internal static class JsonEdits
     private static Datum Edited(Datum json, ReadOnlySpan<Datum> path, Edit edit, Datum value)
     {
         if (path[0].IsNull)
-            throw Invalid("a path element must not be null");
+            throw new SqlException(SqlState.NullNotAllowed, "a path element must not be null");
         return Jsonb.IsScalar(json) ? json
             : Jsonb.IsArray(json) ? EditedArray(json, path, edit, value) : EditedObject(json, path, edit, value);
     }

@@ -73,7 +73,7 @@ internal static partial class PosixPattern
             [var all] => $"^(?:{all})$",
             [var before, var group] => $"^(?:{before})({group})$",
             [var before, var group, var after] => $"^(?:{before})({group})(?:{after})$",
-            _ => throw new SqlException(SqlState.InvalidParameter, "the pattern has more than two separators"),
+            _ => throw new SqlException(SqlState.InvalidUseOfEscape, "the pattern has more than two separators"),
         };
     }
 

@@ -59,7 +59,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     /// <exception cref="IOException">The connection is lost.</exception>
     public async Task RunAsync(IEnumerable<KeyValuePair<string, string>> parameters)
     {
-        session.Notice = _notices.Enqueue;
+        session.Notice = _settings.Warn = _notices.Enqueue;
         foreach (var (name, value) in parameters)
         {
             try

@@ -58,6 +58,8 @@ internal sealed class PgSettings(string user)
     /// <summary>What SET has changed. A savepoint keeps it, and a rollback puts it back.</summary>
     public Changes Changed { get; set; } = new([], []);
 
+    public Action<string> Warn { get; set; } = _ => { };
+
     public static string LongVersion => $"PostgreSQL {Version} (Millrace {Release})";
 
     public IEnumerable<(string Name, string Value)> All => Known.Keys.Order().Select(name => (name, this[name]));
@@ -172,6 +174,10 @@ internal sealed class PgSettings(string user)
         if (value.Length > MaxValueLength)
             throw new SqlException(SqlState.LimitExceeded, $"a parameter may have {MaxValueLength} characters");
         var known = Require(name);
+
+        // Release 0.2.0 accepted the other orders, so they are not refused.
+        if (known.Name == "DateStyle" && value.ToLowerInvariant() is "iso, ymd" or "iso, dmy")
+            Warn("the order of DateStyle has no effect: '01/02/2024' is always January 2");
         return known.Check(value) ?? throw SqlException.Unsupported(
             $"{known.Name} = '{value}'", hint: $"The default is '{known.Default}'.");
     }

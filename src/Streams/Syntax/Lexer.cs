@@ -199,6 +199,8 @@ internal sealed class Lexer(string text)
     {
         if (Peek() is 'u' or 'U' && (Peek() == 'u' ? 4 : 8) is var digits)
         {
+            if (UnicodeEscapes.CodeOf(text.AsSpan(_at + 1), digits) is null)
+                throw new SqlException(SqlState.InvalidEscape, $"the escape needs {digits} hexadecimal digits", at);
             var character = UnicodeEscapes.Character(text.AsSpan(_at + 1), digits) ?? throw BadEscape(at);
             _at += digits + 1;
             return character;

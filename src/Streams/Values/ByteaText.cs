@@ -6,8 +6,14 @@ namespace Millrace.Streams.Values;
 /// <summary>The text forms of bytes. The parsers return NULL for invalid text.</summary>
 internal static class ByteaText
 {
-    public static Datum Parse(ReadOnlySpan<byte> text) => text.StartsWith(@"\x"u8) ? FromHex(text[2..])
-        : text.Contains((byte)'\\') ? FromEscapes(text) : Datum.Of(text);
+    /// <exception cref="SqlException">Hexadecimal digits are invalid, which has its own SQLSTATE.</exception>
+    public static Datum Parse(ReadOnlySpan<byte> text)
+    {
+        if (!text.StartsWith(@"\x"u8))
+            return text.Contains((byte)'\\') ? FromEscapes(text) : Datum.Of(text);
+        return FromHex(text[2..]) is { IsNull: false } bytes ? bytes
+            : throw new SqlException(SqlState.InvalidParameter, @"bytea needs pairs of hexadecimal digits after \x");
+    }
 
     /// <summary>There can be spaces between the pairs of digits.</summary>
     public static Datum FromHex(ReadOnlySpan<byte> text)

@@ -75,6 +75,19 @@ public static class Casts
 
     internal static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type} out of range");
 
+    private static Datum FromJson(Datum json, SqlType to)
+    {
+        try
+        {
+            return JsonValues.Read(json.Bytes, to);
+        }
+        catch (SqlException e) when (e.State == SqlState.InvalidText && (to.IsNumber || to.Kind == TypeKind.Boolean))
+        {
+            throw new SqlException(
+                SqlState.InvalidParameter, $"cannot cast jsonb {Jsonb.TypeOf(json)} to type {to}", cause: e);
+        }
+    }
+
     private static Func<Datum, Datum>? Unfitted(SqlType from, SqlType to) => (from.Kind, to.Kind) switch
     {
         (TypeKind.Array, TypeKind.Array) => Find(from.Element!, to.Element!) is { } each
@@ -104,8 +117,8 @@ public static class Casts
         (_, TypeKind.Date) when from.IsTimestamp => value => Datum.Of(Times.Floor(value.Long, Times.Day) / Times.Day),
         (_, TypeKind.Time) when from.IsTimestamp => value => Datum.Of(value.Long - Times.Floor(value.Long, Times.Day)),
         (TypeKind.Json, _) when to.IsInteger && Find(SqlType.Numeric, to) is { } round => value =>
-            Numeric.TryParse(value.Text, out var number) ? round(Datum.Of(number)) : JsonValues.Read(value.Bytes, to),
-        (TypeKind.Json, _) => value => JsonValues.Read(value.Bytes, to),
+            Numeric.TryParse(value.Text, out var number) ? round(Datum.Of(number)) : FromJson(value, to),
+        (TypeKind.Json, _) => value => FromJson(value, to),
         _ => null,
     };
 }

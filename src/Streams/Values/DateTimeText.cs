@@ -52,7 +52,7 @@ internal sealed partial class DateTimeText
     }
 
     /// <summary>Parses an offset such as +2, -0530 or +05:30, which is positive east of UTC.</summary>
-    public static SqlTimeZone? ParseOffset(string text)
+    public static SqlTimeZone? ParseOffset(string text, string errorState = SqlState.InvalidZoneOffset)
     {
         if (Field().Match(text).Groups["offset"].Length != text.Length || text.Length == 0)
             return null;
@@ -60,7 +60,7 @@ internal sealed partial class DateTimeText
         string[] parts = digits.Length > 2 && !digits.Contains(':') ? [digits[..^2], digits[^2..]] : digits.Split(':');
         var numbers = Array.ConvertAll([.. parts, "0", "0"], Number);
         if (numbers[0] > 15 || numbers[1] > 59 || numbers[2] > 59)
-            throw new SqlException(SqlState.InvalidZoneOffset, $"time zone displacement out of range: \"{text}\"");
+            throw new SqlException(errorState, $"time zone displacement out of range: \"{text}\"");
         var east = (numbers[0] * Times.Hour) + (numbers[1] * Times.Minute) + (numbers[2] * Times.Second);
         return SqlTimeZone.Fixed(text[0] == '-' ? -east : east);
     }

@@ -28,7 +28,9 @@ internal static class UnicodeEscapes
                 _ => (0, 4),
             };
             if (Character(text.AsSpan(at + skipped), digits) is not { } character)
-                return null;
+                return hasLetters && CodeOf(text.AsSpan(at + skipped), digits) is { } code
+                    ? throw new SqlException(SqlState.InvalidParameter, $"invalid Unicode code point: {code:X4}")
+                    : null;
             result.Append(character);
             at += skipped + digits;
         }
@@ -37,9 +39,15 @@ internal static class UnicodeEscapes
 
     /// <summary>The character, or the half of a surrogate pair, that the first digits name; null if there is none.
     /// </summary>
-    public static string? Character(ReadOnlySpan<char> text, int digits) => text.Length >= digits
-        && int.TryParse(text[..digits], NumberStyles.AllowHexSpecifier, null, out var code)
-        && code is > 0 and <= 0x10FFFF ? code <= char.MaxValue ? $"{(char)code}" : char.ConvertFromUtf32(code) : null;
+    public static string? Character(ReadOnlySpan<char> text, int digits) => CodeOf(text, digits) switch
+    {
+        null or <= 0 or > 0x10FFFF => null,
+        int code => code <= char.MaxValue ? $"{(char)code}" : char.ConvertFromUtf32(code),
+    };
+
+    /// <summary>Returns null if the text begins with fewer hexadecimal digits.</summary>
+    public static int? CodeOf(ReadOnlySpan<char> text, int digits) => text.Length >= digits
+        && int.TryParse(text[..digits], NumberStyles.AllowHexSpecifier, null, out var code) ? code : null;
 
     /// <summary>Whether each half of a surrogate pair has its other.</summary>
     public static bool IsWellFormed(string text) => Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text;

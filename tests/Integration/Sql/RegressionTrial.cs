@@ -27,11 +27,11 @@ internal sealed partial class RegressionTrial
 
     public IEnumerable<string> Report(int examples)
     {
-        var errors = _cases.FindAll(it => it.IsEqual && it.Theirs.State is not null);
         yield return $"{_cases.Count} expressions: {_cases.Count(it => it.IsEqual)} equal ({EqualShare:P1}), "
             + $"{_cases.Count(it => it.IsRefused)} refused, {_cases.Count(it => it.Differs)} differ";
-        yield return $"Among the equal, {errors.Count} are errors of data in both, "
-            + $"{errors.Count(it => it.Ours.State == it.Theirs.State)} of them with the same SQLSTATE";
+        yield return $"{_cases.Count(it => it.IsEqual && it.Theirs.State is not null)} of the equal ones are errors, "
+            + $"and {_cases.Count(it => it.IsRefused && it.Theirs.State is not null)} of the refused ones have "
+            + "another error in PostgreSQL";
         var groups = _cases.Where(it => !it.IsEqual).GroupBy(it => it.IsRefused
             ? $"refused: {Particulars().Replace(it.Ours.Message!, "")}"
             : $"differ: {KnownDifferences.Of(it.Expression) ?? "UNLISTED"}");
@@ -49,8 +49,8 @@ internal sealed partial class RegressionTrial
 
     private sealed record Case(string Expression, Outcome Ours, Outcome Theirs)
     {
-        /// <summary>Both have the same text and type, or both find fault with the data.</summary>
-        public bool IsEqual => Theirs.State is null ? Ours == Theirs : Ours.State is ['2', '2', ..];
+        /// <summary>Both have the same text and type, or the same SQLSTATE.</summary>
+        public bool IsEqual => Theirs.State is null ? Ours == Theirs : Ours.State == Theirs.State;
 
         public bool IsRefused => !IsEqual && Ours.State is not null;
 

@@ -24,6 +24,14 @@ SELECT has_table_privilege('shop.items', 'select'), has_schema_privilege(current
 SELECT pg_size_pretty(10239::bigint), pg_size_pretty(10240::bigint), pg_size_pretty(-123456789012);
 \d shop.cheap
 
+-- Metabase reads the columns of materialized views from pg_class, and must not get them twice.
+SET application_name = 'Metabase';
+SELECT DISTINCT table_name FROM information_schema.columns WHERE table_schema = 'shop' ORDER BY 1;
+SELECT c.relname, has_any_column_privilege(current_user, 'shop.' || c.relname, 'select') FROM pg_class c
+  LEFT JOIN pg_stat_user_tables s ON s.relname = c.relname AND s.n_live_tup > 100 WHERE c.oid = 'shop.lines'::regclass;
+SELECT (information_schema._pg_expandarray(indkey)).n FROM pg_index WHERE indrelid = 'shop.lines'::regclass ORDER BY 1;
+RESET application_name;
+
 WITH RECURSIVE powers (n) AS (SELECT 1 UNION ALL SELECT n * 2 FROM powers WHERE n < 8) SELECT * FROM powers ORDER BY 1;
 WITH RECURSIVE ring (n) AS (SELECT 0 UNION SELECT (n + 1) % 3 FROM ring) SELECT count(*) FROM ring;
 SELECT typname, (WITH RECURSIVE chain (oid) AS (
