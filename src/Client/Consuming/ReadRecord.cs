@@ -5,6 +5,20 @@ public sealed record ReadRecord(
     int Partition, long Offset, DateTimeOffset Timestamp, byte[]? Key, byte[]? Value,
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
+    public RecordBytes KeyBytes { get; init; } = new(Key);
+
+    public RecordBytes ValueBytes { get; init; } = new(Value);
+
+    public byte[]? Key { get => KeyBytes.Whole(); init => KeyBytes = new(value); }
+
+    public byte[]? Value { get => ValueBytes.Whole(); init => ValueBytes = new(value); }
+
+    /// <summary>The size of the key and value.</summary>
+    public int Length => KeyBytes.Length + ValueBytes.Length;
+
+    /// <summary>That size without the bytes that other records share.</summary>
+    public int OwnLength => KeyBytes.OwnLength + ValueBytes.OwnLength;
+
     /// <summary>The key as JSON, if it was written with a schema of a registry.</summary>
     public byte[]? KeyJson { get; init; }
 

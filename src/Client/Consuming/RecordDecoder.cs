@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
@@ -24,15 +23,16 @@ public static class RecordDecoder
 
     /// <summary>Returns the records of each batch.</summary>
     /// <exception cref="ClusterException">The broker can't read a batch, or it is damaged.</exception>
-    public static IEnumerable<List<ReadRecord>> Decode(string topic, FetchedData data)
+    public static IEnumerable<List<ReadRecord>> Decode(string topic, FetchedData data, RecordCopier? copier = null)
     {
         ClusterException.Check(data.Error, $"{topic}-{data.Partition}, offset {data.Range.Next}",
             needs: NeededPermission.OnTopic("Read", topic));
         var aborted = new AbortedProducers(data.Aborted);
+        copier ??= new RecordCopier();
         for (var rest = data.Batches; rest.Length > 0;)
         {
             var records = new List<ReadRecord>();
-            var batch = Read(topic, data, rest.Span, aborted, records);
+            var batch = Read(topic, data, rest.Span, aborted, new Copies(copier, records));
             if (batch is null)
                 yield break;
             if (batch.Problem is { } problem)
@@ -59,7 +59,7 @@ public static class RecordDecoder
 
     /// <summary>Reads one batch; returns null if the remaining bytes are an incomplete batch.</summary>
     private static CheckedBatch? Read(
-        string topic, FetchedData data, ReadOnlySpan<byte> bytes, AbortedProducers? aborted, List<ReadRecord>? records)
+        string topic, FetchedData data, ReadOnlySpan<byte> bytes, AbortedProducers? aborted, Copies? records)
     {
         var id = new TopicPartition(topic, data.Partition);
         var error = RecordBatch.TryRead(bytes, out var batch);
@@ -79,7 +79,7 @@ public static class RecordDecoder
         };
     }
 
-    private static string? ReadRecords(in RecordBatch batch, FetchedData data, List<ReadRecord>? into)
+    private static string? ReadRecords(in RecordBatch batch, FetchedData data, Copies? into)
     {
         if (batch.Compression == CompressionType.None)
             return ReadRecords(batch, batch.RecordBytes, data, into);
@@ -96,30 +96,20 @@ public static class RecordDecoder
     }
 
     private static string? ReadRecords(
-        in RecordBatch batch, ReadOnlySpan<byte> content, FetchedData data, List<ReadRecord>? into)
+        in RecordBatch batch, ReadOnlySpan<byte> content, FetchedData data, Copies? into)
     {
         var records = batch.Records(content);
         while (records.MoveNext())
         {
             ref readonly var record = ref records.Current;
             if (into is not null && record.Offset >= data.Range.Next && !(record.Offset >= data.Range.End))
-                into.Add(new ReadRecord(data.Partition, record.Offset, Timestamps.Of(record.Timestamp),
-                    record.HasKey ? record.Key.ToArray() : null, record.HasValue ? record.Value.ToArray() : null,
-                    Headers(record)));
+                into.Records.Add(into.Copier.Copy(data.Partition, record));
         }
 
         return records.Error;
     }
 
-    private static IReadOnlyList<KeyValuePair<string, byte[]?>> Headers(in Record record)
-    {
-        if (record.HeaderCount == 0)
-            return [];
-        var headers = new List<KeyValuePair<string, byte[]?>>(record.HeaderCount);
-        foreach (var header in record.Headers)
-            headers.Add(new(Encoding.UTF8.GetString(header.Key), header.HasValue ? header.Value.ToArray() : null));
-        return headers;
-    }
+    private sealed record Copies(RecordCopier Copier, List<ReadRecord> Records);
 }
 
 /// <summary>

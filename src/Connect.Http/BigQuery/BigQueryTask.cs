@@ -168,7 +168,7 @@ internal sealed class BigQueryTask : ISinkTask
             throw new FormatException($"the row has {row.Length} bytes as JSON, and the limit is {MaxBytes}");
 
         // A keyed row keeps its record in memory, so the record's size counts too.
-        var size = key is null ? row.Length : Math.Max(row.Length, (record.Raw.Value?.Length ?? 0) / 4);
+        var size = key is null ? row.Length : Math.Max(row.Length, record.Raw.ValueBytes.Length / 4);
         if (_bytes + size > MaxBytes || _partitions.Count >= MaxPartitions)
             await CommitAsync(cancellation);
         if (!_pending.TryGetValue(name, out var pending))

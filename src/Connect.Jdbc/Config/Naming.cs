@@ -39,7 +39,11 @@ internal sealed partial class Naming
             || names.Exists(name => !name.StartsWith(Source, StringComparison.Ordinal)))
             throw new ConfigException(property, _format,
                 "must be table or schema.table, with no other placeholders than ${topic} and ${source.FIELD}");
+        SourceFields = names.ConvertAll(name => name[Source.Length..]);
     }
+
+    /// <summary>The fields of an event's source that the format has.</summary>
+    public IReadOnlyList<string> SourceFields { get; }
 
     /// <summary>Whether the topic alone does not decide the table.</summary>
     public bool UsesSource { get; }

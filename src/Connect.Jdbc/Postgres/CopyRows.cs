@@ -1,9 +1,7 @@
 using System.Buffers;
 using System.Text;
-using System.Text.Unicode;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Types;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Postgres;
@@ -32,16 +30,13 @@ internal static class CopyRows
 
     private static void Write(Row row, ArrayBufferWriter<byte> output)
     {
-        var (fields, columns) = (row.Layout.Fields, row.Layout.Columns);
+        var columns = row.Layout.Columns;
         for (var i = 0; i < columns.Length; i++)
         {
-            // Plain strings and integers are most values, and need no string of their own.
-            var value = fields[i].Type.Kind == columns[i].Kind ? row.ValueAt(i) : default;
-            if (value.Kind == DataKind.String && columns[i].Kind == LogicalKind.String
-                && !(value.Utf8.Length > columns[i].Logical.Length) && Utf8.IsValid(value.Utf8.Span))
+            var value = row.PlainAt(i);
+            if (value.Kind == DataKind.String)
                 Escape(value.Utf8.Span, row, i, output);
-            else if (value.Kind == DataKind.Integer && columns[i].Kind == LogicalKind.Integer
-                && value.AsInt64.TryFormat(output.GetSpan(20), out var digits))
+            else if (value.Kind == DataKind.Integer && value.AsInt64.TryFormat(output.GetSpan(20), out var digits))
                 output.Advance(digits);
             else if (row.TextAt(i) is { } text)
                 Escape(Encoding.UTF8.GetBytes(text), row, i, output);

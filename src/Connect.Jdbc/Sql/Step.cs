@@ -1,6 +1,8 @@
+using System.Text.Unicode;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Sql;
 
@@ -96,6 +98,23 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
         var value = field.Read(Record);
         return field.IsKey && value.IsNull ? throw Refused(index, "the field is part of the primary key, and is null")
             : value;
+    }
+
+    /// <summary>
+    /// A string or integer that its column takes as it is, and that so needs no text of its own. These are most values.
+    /// Null for all others, which need <see cref="TextAt"/>.
+    /// </summary>
+    public Value PlainAt(int index)
+    {
+        var field = Layout.Fields[index];
+        var to = Layout.Columns[index].Logical;
+        if (to is not { Kind: LogicalKind.String or LogicalKind.Integer, Subtype: null })
+            return default;
+        var from = field.SchemaIn(Record).Logical;
+        var value = field.Read(Record);
+        var isPlain = to.Kind == LogicalKind.Integer ? value.Kind == DataKind.Integer
+            : value.Kind == DataKind.String && Utf8.IsValid(value.Utf8.Span);
+        return isPlain && from.Kind == to.Kind && Fit.Check(from, value, to) == Loss.None ? value : default;
     }
 
     /// <summary>The text for a column; null for NULL.</summary>

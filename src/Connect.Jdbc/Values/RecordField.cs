@@ -90,8 +90,15 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
     public Schema SchemaIn(SinkRecord record) => RowIndex is { } at ? record.Row!.Schema.Fields![at].Schema : Schema;
 
     /// <summary>One value that is equal for records of the same key.</summary>
-    public static Value KeyOf(IReadOnlyList<RecordField> keys, SinkRecord record) =>
-        keys is [var only] ? only.Read(record) : Value.OfItems([.. keys.Select(key => key.Read(record))]);
+    public static Value KeyOf(IReadOnlyList<RecordField> keys, SinkRecord record)
+    {
+        if (keys is [var only])
+            return only.Read(record);
+        var parts = new Value[keys.Count];
+        for (var i = 0; i < parts.Length; i++)
+            parts[i] = keys[i].Read(record);
+        return Value.OfItems(parts);
+    }
 
     private static bool IsEpoch(Value value) => value.Kind == DataKind.Integer ? value.AsInt64 == 0
         : value.Kind == DataKind.String && Temporal.TryParse(value.Utf8.Span, out var time)

@@ -20,7 +20,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly JdbcSettings _settings = database.Settings;
     private readonly Dictionary<TableName, Table> _tables = [];
     private readonly Dictionary<Shape, Layout> _layouts = [];
-    private readonly Dictionary<string, TableName> _names = [];
+    private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
@@ -29,12 +29,15 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
 
     public TableName NameOf(string topic, Struct? source)
     {
-        if (_settings.Names.UsesSource)
-            return Qualified(_settings.Names.Table(topic, source));
+        var names = _settings.Names;
+        source = names.UsesSource ? source : null;
+        if (_names.TryGetValue(topic, out var known) && known.From.IsOf(source))
+            return known.Name;
         if (_names.Count > MaxCached)
             _names.Clear();
-        return _names.TryGetValue(topic, out var name) ? name
-            : _names[topic] = Qualified(_settings.Names.Table(topic, null));
+        var name = Qualified(names.Table(topic, source));
+        _names[topic] = (new SourceTable(source, names.SourceFields), name);
+        return name;
     }
 
     /// <summary>The layout of a record for an operation; null if its table is missing and so has nothing to delete.

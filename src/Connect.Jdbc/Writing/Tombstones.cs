@@ -11,10 +11,9 @@ namespace Millrace.Connect.Jdbc.Writing;
 internal sealed class Tombstones(Action<Notice> log)
 {
     private const int MaxTopics = 10_000;
-    private static readonly string[] TableParts = ["table", "schema", "db"];
 
     /// <summary>The source of each topic's events; null for a topic that has several tables.</summary>
-    private readonly Dictionary<string, Struct?> _sources = [];
+    private readonly Dictionary<string, SourceTable?> _sources = [];
     private SinkRecord? _previous;
     private bool _hasReported;
 
@@ -28,7 +27,7 @@ internal sealed class Tombstones(Action<Notice> log)
         if (!record.IsTombstone || (previous is { Operation: "d" } && previous.Key == record.Key))
             return record;
         if (_sources.GetValueOrDefault(record.Topic) is { } known)
-            return record with { Source = known };
+            return record with { Source = known.Source };
         if (previous is not null && previous.Offset < record.Offset && !_hasReported)
         {
             _hasReported = true;
@@ -43,13 +42,10 @@ internal sealed class Tombstones(Action<Notice> log)
         if (!_sources.TryGetValue(topic, out var known))
         {
             if (_sources.Count < MaxTopics)
-                _sources[topic] = source;
+                _sources[topic] = new SourceTable(source, SourceTable.NameFields);
             return;
         }
-        foreach (var part in TableParts)
-        {
-            if (known is not null && known[part] != source[part])
-                _sources[topic] = null;
-        }
+        if (known?.IsOf(source) == false)
+            _sources[topic] = null;
     }
 }

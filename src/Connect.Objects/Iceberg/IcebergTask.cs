@@ -75,7 +75,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             {
                 await batch.RejectAsync(record, (e as FieldException)?.Field, e.Message);
             }
-            _bytes += (record.Raw.Value?.Length ?? 0) + (record.Raw.Key?.Length ?? 0) + 64;
+            _bytes += record.Raw.Length + 64;
             _written[record.Partition] = record.Offset + 1;
         }
         foreach (var range in batch.Ranges)

@@ -71,7 +71,7 @@ internal sealed class PartitionWriter(IObjectStore store, ObjectFormat format, P
         var schema = format.HasColumns && record.ValueSchema is { IsInferred: false } declared
             ? SchemaTexts.GetValue(declared, static first => first.ToString()) : null;
         var place = (record.Topic, Directory: partitioner.DirectoryOf(record, Clock), record.IsTombstone, schema);
-        long bytes = (record.Raw.Value?.Length ?? 0) + (record.Raw.Key?.Length ?? 0) + 64;
+        long bytes = record.Raw.Length + 64;
         if (!_open.TryGetValue(place, out var open) || !Takes(open, record))
         {
             var mark = stateKey is null ? "replay" : _state.Resets > 0 ? $"r{_state.Resets}" : null;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -198,9 +197,15 @@ internal sealed class WalSourceBlock : ISourceBlock
             output.Raw(",\"transaction\":null"u8);
             return;
         }
-        output.Raw(string.Create(CultureInfo.InvariantCulture,
-            $",\"transaction\":{{\"id\":\"{_at.TransactionId}:{_at.Lsn}\"," +
-            $"\"total_order\":{position.TotalOrder},\"data_collection_order\":{position.CollectionOrder}}}"));
+        output.Raw(",\"transaction\":{\"id\":\""u8);
+        output.Long(_at.TransactionId);
+        output.Raw((byte)':');
+        output.Long((long)_at.Lsn);
+        output.Raw("\",\"total_order\":"u8);
+        output.Long(position.TotalOrder);
+        output.Raw(",\"data_collection_order\":"u8);
+        output.Long(position.CollectionOrder);
+        output.Raw((byte)'}');
     }
 
     private static long Milliseconds(long micros) => micros >= 0 ? micros / 1000 : (micros - 999) / 1000;

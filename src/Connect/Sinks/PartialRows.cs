@@ -26,7 +26,7 @@ internal sealed class PartialRows(bool keepsAbsentFields, bool appends = false)
     /// <summary>The fields of each topic's rows so far, which include those of the rows that are not yet written.
     /// </summary>
     private readonly Dictionary<string, OrderedDictionary<string, Field>> _known = [];
-    private (string Topic, Schema Schema)? _last;
+    private readonly Dictionary<string, Schema> _last = [];
 
     /// <exception cref="FieldException">The target cannot apply the record.</exception>
     public SinkRecord Complete(SinkRecord record)
@@ -61,9 +61,9 @@ internal sealed class PartialRows(bool keepsAbsentFields, bool appends = false)
 
     private void Remember(string topic, Schema schema)
     {
-        if (_last is var (lastTopic, last) && ReferenceEquals(last, schema) && lastTopic == topic)
+        if (_last.TryGetValue(topic, out var last) && ReferenceEquals(last, schema))
             return;
-        _last = (topic, schema);
+        _last[topic] = schema;
         if (!_known.TryGetValue(topic, out var fields))
             _known[topic] = fields = [];
         foreach (var field in schema.Fields!.Where(field => fields.Count < MaxFields || fields.ContainsKey(field.Name)))

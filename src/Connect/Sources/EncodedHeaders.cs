@@ -9,16 +9,16 @@ internal sealed class EncodedHeaders
 
     public int Count { get; private set; }
 
-    public byte[] Bytes { get; private set; } = [];
+    public byte[] Bytes { get => Count == 0 ? [] : field; private set; } = [];
 
     /// <summary>Switches to the next record's headers, encoding them only if they are a different object.</summary>
     public void Set(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
-        if (ReferenceEquals(headers, _from))
+        Count = headers?.Count ?? 0;
+        if (Count == 0 || ReferenceEquals(headers, _from))
             return;
         _from = headers;
-        Count = headers?.Count ?? 0;
-        using var encoded = RecordBatchBuilder.Encode(headers ?? []);
+        using var encoded = RecordBatchBuilder.Encode(headers!);
         Bytes = encoded.Span.ToArray();
     }
 }

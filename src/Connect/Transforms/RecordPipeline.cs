@@ -176,6 +176,8 @@ internal sealed class RecordPipeline
     /// <summary>Converts headers, caching the last result because consecutive records usually share them.</summary>
     private KeyValuePair<string, byte[]?>[] Written(IReadOnlyList<RecordHeader> headers)
     {
+        if (headers.Count == 0)
+            return [];
         if (ReferenceEquals(headers, _last.From))
             return _last.Written;
         var written = new KeyValuePair<string, byte[]?>[headers.Count];

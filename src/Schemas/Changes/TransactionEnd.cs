@@ -1,3 +1,4 @@
+using System.Buffers;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Schemas.Changes;
@@ -11,13 +12,11 @@ public readonly record struct TableEvents(string Collection, long Count);
 /// <param name="TimeMs">The time of the commit, if the record has it.</param>
 public sealed record TransactionEnd(string Id, IReadOnlyList<TableEvents> Tables, long? TimeMs)
 {
-    /// <summary>False for most other records of the topic, in any converter's format, so they need no decoding.
-    /// </summary>
-    public static bool MayBeIn(ReadOnlySpan<byte> value) => value.IndexOf("END"u8) >= 0;
+    private static readonly SearchValues<char> OfNumberPair = SearchValues.Create("0123456789:");
 
     /// <summary>Returns null for any other record.</summary>
     /// <exception cref="FormatException">A part of the record is missing.</exception>
-    public static TransactionEnd? Read(Value value)
+    internal static TransactionEnd? Read(Value value)
     {
         if (value.Struct is not { } end || !end["status"].Is("END"u8))
             return null;
@@ -37,11 +36,7 @@ public sealed record TransactionEnd(string Id, IReadOnlyList<TableEvents> Tables
     {
         var colon = id.IndexOf(':');
         var isPairOfNumbers = colon > 0 && colon == id.LastIndexOf(':')
-            && !id.AsSpan().ContainsAnyExcept("0123456789:");
+            && !id.AsSpan().ContainsAnyExcept(OfNumberPair);
         return isPairOfNumbers ? id[..colon] : id;
     }
-
-    /// <summary>How the name of a table's topic ends by default, after the connector's prefix.</summary>
-    public static string TopicSuffixOf(string collection) =>
-        "." + string.Concat(collection.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' ? c : '_'));
 }

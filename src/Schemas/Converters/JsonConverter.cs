@@ -12,10 +12,11 @@ public sealed class JsonConverter(bool withSchemas, bool replaceNull) : IRecordC
 {
     private readonly ConditionalWeakTable<Schema, byte[]> _prefixes = [];
     private readonly JsonOutput _output = new();
-    private JsonRecords? _reader;
 
     /// <summary>Whether decimals are JSON numbers instead of Base64 text.</summary>
     public bool IsNumeric { get; init; }
+
+    internal JsonRecords Reader => field ??= new JsonRecords(withSchemas, replaceNull);
 
     /// <summary>The bytes of a value. As in Kafka, null is written as JSON unless it has no schema.
     /// </summary>
@@ -32,9 +33,9 @@ public sealed class JsonConverter(bool withSchemas, bool replaceNull) : IRecordC
         return _output.ToArray();
     }
 
-    /// <inheritdoc cref="JsonRecords.Read"/>
+    /// <inheritdoc cref="JsonRecords.Read(byte[])"/>
     public (Schema? Schema, Value Value) Read(string topic, byte[]? bytes) =>
-        bytes is null ? default : (_reader ??= new JsonRecords(withSchemas, replaceNull)).Read(bytes);
+        bytes is null ? default : Reader.Read(bytes);
 
     public static void WriteValue(
         Schema? schema, Value value, bool replaceNull, JsonOutput output, bool isNumeric = false)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Unicode;
 using Millrace.Schemas.Data;
@@ -10,16 +11,42 @@ namespace Millrace.Schemas.Converters;
 /// </summary>
 internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
 {
-    private const int MaxCachedBytes = 8 << 20;
+    private const int MaxCachedBytes = 16 << 20;
     private readonly Dictionary<byte[], Schema> _schemas = new(new BytesComparer());
+
+    /// <summary>The frames by the content of their prefixes, and by the arrays that were handed out.</summary>
+    private readonly Dictionary<byte[], Frame> _frames = new(new BytesComparer());
+    private readonly Dictionary<byte[], Frame> _byArray = new(ReferenceEqualityComparer.Instance);
     private readonly InferredSchemas _inferred = new();
-    private (byte[] Prefix, Schema Schema)? _last;
+    private readonly ConditionalWeakTable<Schema, CompactJson> _ofInferred = [];
+    private Frame? _last;
+    private Schema? _lastInferred;
+
+    /// <summary>Reads JSON without a schema while the records keep one shape.</summary>
+    private CompactJson? _usual;
     private int _cachedBytes;
+
+    private static ReadOnlySpan<byte> EndOfPrefix => "},\"payload\":"u8;
+
+    /// <summary>Returns the bytes before the payload if an earlier record had the same; otherwise null.</summary>
+    public byte[]? PrefixOf(ReadOnlySpan<byte> json) => FrameOf(json)?.Prefix;
+
+    /// <summary>Reads a key or value that is split after the result of <see cref="PrefixOf"/>.</summary>
+    /// <exception cref="FormatException">The bytes are not JSON, or do not match their schema.</exception>
+    public (Schema? Schema, Value Value) Read(byte[] prefix, byte[] rest)
+    {
+        if (_last?.Prefix != prefix)
+            _last = _byArray.GetValueOrDefault(prefix);
+        return _last?.Read(rest) is { } read ? (read.Schema, Value.Of(read)) : Read([.. prefix, .. rest]);
+    }
 
     /// <summary>Reads a key or value. JSON without a schema gets an inferred one, and may nest 64 levels.</summary>
     /// <exception cref="FormatException">The bytes are not JSON, or do not match their schema.</exception>
     public (Schema? Schema, Value Value) Read(byte[] bytes)
     {
+        var frame = FrameOf(bytes);
+        if (frame?.Read(new ArraySegment<byte>(bytes)[frame.Prefix.Length..]) is { } read)
+            return (read.Schema, Value.Of(read));
         var json = bytes.AsMemory(bytes is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0);
         if (json.IsEmpty)
             return default;
@@ -27,9 +54,10 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         {
             if (!Utf8.IsValid(json.Span))
                 throw new JsonException("it is not UTF-8");
-            return !withSchemas ? Payload(null, json)
-                : _last is var (prefix, schema) && json.Span.StartsWith(prefix) && json.Span[^1] == '}'
-                    ? Payload(schema, json[prefix.Length..^1]) : WithSchema(json);
+            if (!withSchemas)
+                return WithoutSchema(bytes, json);
+            return frame is not null && json.Span[^1] == '}'
+                ? Payload(frame.Schema, json[frame.Prefix.Length..^1]) : WithSchema(json);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -38,6 +66,27 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
                     + "value.converter to avro, protobuf or json-schema"
                 : $"it is not valid JSON: {e.Message}", e);
         }
+    }
+
+    private Frame? FrameOf(ReadOnlySpan<byte> json)
+    {
+        if (_last is not null && json.StartsWith(_last.Prefix))
+            return _last;
+        if (_frames.Count == 0 || json.IndexOf(EndOfPrefix) is not (var end and >= 0))
+            return null;
+        var frames = _frames.GetAlternateLookup<ReadOnlySpan<byte>>();
+        return frames.TryGetValue(json[..(end + EndOfPrefix.Length)], out var frame) ? _last = frame : null;
+    }
+
+    private (Schema? Schema, Value Value) WithoutSchema(byte[] bytes, ReadOnlyMemory<byte> json)
+    {
+        if (_usual?.Read(bytes) is { } usual)
+            return (usual.Schema, Value.Of(usual));
+        var read = Payload(null, json);
+        var isRepeated = read.Schema?.Fields is not null && ReferenceEquals(read.Schema, _lastInferred);
+        _usual = isRepeated ? _ofInferred.GetValue(read.Schema!, static it => new(it, replaceNull: false)) : null;
+        _lastInferred = read.Schema;
+        return read;
     }
 
     private (Schema? Schema, Value Value) WithSchema(ReadOnlyMemory<byte> json)
@@ -62,8 +111,27 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         reader.Read(); // Throws if anything follows.
         var known = json.Span[described].SequenceEqual("null"u8) ? null : SchemaOf(json[described]);
         if (known is not null && content.Start.Value > described.Start.Value)
-            _last = (json[..content.Start].ToArray(), known);
+            _last = Remember(json[..content.Start].ToArray(), known);
         return Payload(known, json[content]);
+    }
+
+    private Frame Remember(byte[] prefix, Schema schema)
+    {
+        if (_frames.TryGetValue(prefix, out var known))
+            return known;
+        Reserve(prefix.Length);
+        var reader = schema.Fields is null ? null : new CompactJson(schema, replaceNull);
+        return _byArray[prefix] = _frames[prefix] = new Frame(prefix, schema, reader);
+    }
+
+    private void Reserve(int bytes)
+    {
+        if ((_cachedBytes += bytes) <= MaxCachedBytes)
+            return;
+        _schemas.Clear();
+        _frames.Clear();
+        _byArray.Clear();
+        _cachedBytes = bytes;
     }
 
     private Schema SchemaOf(ReadOnlyMemory<byte> json)
@@ -71,11 +139,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         var text = json.ToArray();
         if (_schemas.TryGetValue(text, out var schema))
             return schema;
-        if ((_cachedBytes += text.Length) > MaxCachedBytes)
-        {
-            _schemas.Clear();
-            _cachedBytes = text.Length;
-        }
+        Reserve(text.Length);
         using var document = JsonDocument.Parse(json);
         return _schemas[text] = JsonSchemas.Parse(document.RootElement);
     }
@@ -91,10 +155,30 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         return (schema, value);
     }
 
-    private sealed class BytesComparer : IEqualityComparer<byte[]>
+    /// <summary>The bytes before a payload, and the schema that they hold.</summary>
+    private sealed record Frame(byte[] Prefix, Schema Schema, CompactJson? Reader)
+    {
+        /// <summary>Reads what follows the prefix; null if that needs the general reader.</summary>
+        public Struct? Read(ArraySegment<byte> rest) =>
+            rest is [.., (byte)'}'] && Utf8.IsValid(rest) ? Reader?.Read(rest[..^1]) : null;
+    }
+
+    private sealed class BytesComparer
+        : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
 
-        public int GetHashCode(byte[] obj) => Value.OfBytes(obj).GetHashCode();
+        public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
+
+        public int GetHashCode(byte[] obj) => GetHashCode(obj.AsSpan());
+
+        public int GetHashCode(ReadOnlySpan<byte> alternate)
+        {
+            var hash = default(HashCode);
+            hash.AddBytes(alternate);
+            return hash.ToHashCode();
+        }
+
+        public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
     }
 }

@@ -1,11 +1,17 @@
+using System.Runtime.CompilerServices;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Schemas.Data;
 
 /// <summary>The values of a struct in the order of its schema's fields. Immutable.</summary>
-public sealed class Struct(Schema schema, IReadOnlyList<Value> values)
+public sealed class Struct(Schema schema, Value[] values)
 {
-    private readonly Value[] _values = values as Value[] ?? [.. values];
+    private readonly Value[] _values = values;
+
+    [OverloadResolutionPriority(-1)]
+    public Struct(Schema schema, IReadOnlyList<Value> values) : this(schema, values as Value[] ?? [.. values])
+    {
+    }
 
     public Schema Schema { get; } = schema;
 

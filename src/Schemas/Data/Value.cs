@@ -122,6 +122,9 @@ public readonly struct Value : IEquatable<Value>
 
     public static Value OfUtf8(ReadOnlyMemory<byte> text) => OfSlice(DataKind.String, text);
 
+    internal static Value OfUtf8(byte[] buffer, int start, int length) =>
+        new(DataKind.String, buffer, ((long)start << 32) | (uint)length);
+
     public static Value OfVerbatim(ReadOnlyMemory<byte> text) => OfSlice(DataKind.Verbatim, text);
 
     public static Value OfBytes(ReadOnlyMemory<byte> bytes) => OfSlice(DataKind.Bytes, bytes);

@@ -24,12 +24,10 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
 
     private readonly Dictionary<string, SourceTransaction> _open = [];
     private readonly Queue<SourceTransaction> _ended = [];
+    private readonly TransactionTopic _commits = new(topic);
     private readonly JsonFrame _frame = new();
     private readonly JsonConverter _json = new(withSchemas: false, replaceNull: false);
     private RegistryRecords? _registry;
-
-    /// <summary>The id of the previous record if that was an END, which Debezium repeats for MongoDB.</summary>
-    private string? _lastEnded;
     private long _next = start;
     private long _end = long.MaxValue;
 
@@ -92,10 +90,9 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     {
         try
         {
-            if (EndIn(record.Value) is { } end)
+            var payload = IsOfRegistry(record.Value) ? record.Value : _frame.Payload(record.Value);
+            if (_commits.Next(payload, payload, Decode) is { } end)
                 End(end, record.Offset);
-            else
-                _lastEnded = null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
@@ -133,11 +130,11 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     }
 
     /// <summary>END records count events by table, so each table must be recognised by its topic.</summary>
-    private static void RequireNamedTopic(Relation relation, string? table)
+    private void RequireNamedTopic(Relation relation, string? table)
     {
         if (relation.Collection is not null || string.IsNullOrEmpty(table))
             return;
-        if (relation.Topic!.EndsWith(table, StringComparison.Ordinal) || IsTopicOf(relation.Topic, table))
+        if (relation.Topic!.EndsWith(table, StringComparison.Ordinal) || _commits.IsNamedAfter(relation.Topic, table))
             return;
         throw new SqlException(SqlState.NotInPrerequisiteState,
             $"topic {relation.Topic} is not named after its table {table}, so its transactions cannot be followed")
@@ -146,31 +143,22 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         };
     }
 
-    /// <summary>Returns null for a record other than an END.</summary>
-    private TransactionEnd? EndIn(ReadOnlySpan<byte> value)
+    private static bool IsOfRegistry(ReadOnlySpan<byte> value) => value is [0, ..];
+
+    private Value Decode(ReadOnlySpan<byte> payload)
     {
-        Value content = default;
-        if (value is [0, ..])
-        {
-            _registry ??= new RegistryRecords(Members.First().Relation, topic, isKey: false);
-            content = _registry.Read(value).Value;
-        }
-        else
-        {
-            var json = _frame.Payload(value);
-            if (TransactionEnd.MayBeIn(json))
-                content = _json.Read(topic, json.ToArray()).Value;
-        }
-        return TransactionEnd.Read(content);
+        if (!IsOfRegistry(payload))
+            return _json.Read(topic, payload.ToArray()).Value;
+        _registry ??= new RegistryRecords(Members.First().Relation, topic, isKey: false);
+        return _registry.Read(payload).Value;
     }
 
     private void End(TransactionEnd end, long offset)
     {
         var id = end.Id;
         var transaction = _open.GetValueOrDefault(id) ?? new SourceTransaction(id);
-        if (transaction.HasEnded || id == _lastEnded)
+        if (transaction.HasEnded)
             return;
-        _lastEnded = id;
         var expected = 0L;
         foreach (var (name, count) in end.Tables)
         {
@@ -193,7 +181,8 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         var relation = input.Relation;
         if (!relation.IsDebezium || !FollowsThisTopic(input))
             return false;
-        return relation.Collection is { } declared ? declared == collection : IsTopicOf(relation.Topic!, collection);
+        return relation.Collection is { } declared ? declared == collection
+            : _commits.IsNamedAfter(relation.Topic!, collection);
     }
 
     /// <summary>By default a table's topic and the topic of the metadata begin with the connector's prefix.</summary>
@@ -201,12 +190,8 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     {
         if (input.Relation.TransactionTopic is { } declared)
             return declared == topic;
-        var prefix = topic[..(topic.LastIndexOf('.') + 1)];
-        return Members.Contains(input) || input.Relation.Topic!.StartsWith(prefix, StringComparison.Ordinal);
+        return Members.Contains(input) || _commits.SharesPrefixWith(input.Relation.Topic!);
     }
-
-    private static bool IsTopicOf(string topic, string table) =>
-        topic.EndsWith(TransactionEnd.TopicSuffixOf(table), StringComparison.Ordinal);
 
     private static void ReleaseEvents(SourceTransaction transaction)
     {

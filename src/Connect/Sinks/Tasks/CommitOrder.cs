@@ -15,7 +15,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// <param name="selects">Whether the sink reads a topic, which may not exist yet.</param>
 internal sealed class CommitOrder(string topic, Func<string, bool> selects, SinkPipeline pipeline)
 {
-    private readonly string _prefix = topic[..topic.LastIndexOf('.')];
+    private readonly TransactionTopic _commits = new(topic);
     private readonly Dictionary<string, List<TransactionLane>> _tables = [];
 
     /// <summary>The topic of each table that an END record has named; null if the sink does not read it.</summary>
@@ -51,9 +51,9 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
         _starting.Add(lane);
     }
 
-    public void Receive(TransactionLane lane, IEnumerable<ReadRecord> records, long end)
+    public void Receive(TransactionLane lane, FetchedData? data, long end)
     {
-        lane.Add(records, end);
+        lane.Add(data is null ? [] : pipeline.Decode(data), data?.Batches.Length ?? 0, end);
         if (lane != _ends)
             _unseen.Push(lane);
     }
@@ -88,7 +88,8 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
             if (lane.First is not { } record)
                 return lane.Take();
             var item = pipeline.Convert(lane.Id, record, out var read);
-            if (EventPlace.Of(read) is not { } place || IsHistory?.Invoke(lane, place) == true)
+            var block = read is not null && ChangeReader.IsEnvelope(read) ? read.Child("transaction") : null;
+            if (EventPlace.Of(block) is not { } place || IsHistory?.Invoke(lane, place) == true)
                 return lane.Take(item);
             lane.Event = (item, place);
         }
@@ -100,7 +101,7 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
     {
         while (_ends is { IsEmpty: false })
         {
-            if (_ends.First is { } record && pipeline.EndIn(_ends.Id, record) is { } end)
+            if (_ends.First is { } record && pipeline.EndIn(_commits, _ends.Id, record) is { } end)
             {
                 _open = end;
                 foreach (var (collection, count) in end.Tables)
@@ -194,7 +195,7 @@ internal sealed class CommitOrder(string topic, Func<string, bool> selects, Sink
     {
         if (_topics.TryGetValue(collection, out var known))
             return known;
-        var name = _prefix + TransactionEnd.TopicSuffixOf(collection);
+        var name = _commits.TopicOf(collection);
         return _topics[collection] = selects(name) ? name : null;
     }
 

@@ -19,7 +19,6 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
 
     /// <summary>A topic that begins with so many records without a row counts as one that writes none.</summary>
     private const int MaxSampled = 100;
-    private static readonly string[] TableParts = ["table", "schema", "db"];
     private readonly Dictionary<Origin, SinkTargetName?> _targets = [];
     private readonly Dictionary<string, List<Origin>> _writers = [];
     private readonly HashSet<string> _sampled = [];
@@ -28,7 +27,6 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     private readonly TableWriters _cluster = new(context, router);
     private readonly bool _isKeyed = sink.IsKeyed(context.Config);
     private IReadOnlyList<SubscribedTopic>? _sampledFor;
-    private (Schema? Source, int[] Indexes) _tableParts = (null, []);
     private bool _hasBegun;
 
     /// <summary>
@@ -59,12 +57,14 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     public async Task CheckAsync(
         ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
     {
-        SinkRecord? last = null;
+        var seen = new Dictionary<string, (string Routed, SourceTable Table)>();
         foreach (var record in batch.Records)
         {
-            if (!HasOrigin(record) || (last is not null && HaveSameOrigin(last, record)))
+            var isSeen = seen.TryGetValue(record.Partition.Topic, out var last)
+                && last.Routed == record.Topic && last.Table.IsOf(record.Source);
+            if (isSeen || !HasOrigin(record))
                 continue;
-            last = record;
+            seen[record.Partition.Topic] = (record.Topic, new SourceTable(record.Source, SourceTable.NameFields));
             var origin = Origin.Of(record);
             if (Learn(task, origin, record.Source) is not { } target)
                 continue;
@@ -136,25 +136,6 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
         };
 
     private static bool HasOrigin(SinkRecord record) => record.Kind != ChangeKind.Skip && !record.IsTombstone;
-
-    /// <summary>Runs for each record, so the places of the table's name are looked up once for a schema. Records with
-    /// other schemas count as different, which only costs a lookup.</summary>
-    private bool HaveSameOrigin(SinkRecord one, SinkRecord other)
-    {
-        if (one.Partition.Topic != other.Partition.Topic || one.Topic != other.Topic
-            || !ReferenceEquals(one.Source?.Schema, other.Source?.Schema))
-            return false;
-        if (one.Source is not { Schema: var schema })
-            return true;
-        if (!ReferenceEquals(schema, _tableParts.Source))
-            _tableParts = (schema, [.. TableParts.Select(schema.IndexOf).Where(index => index >= 0)]);
-        foreach (var index in _tableParts.Indexes)
-        {
-            if (one.Source.Values[index] != other.Source!.Values[index])
-                return false;
-        }
-        return true;
-    }
 
     private void Compare(Origin origin, SinkTargetName target, Origin other, SinkRecord? truncate)
     {
@@ -242,7 +223,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     {
         public static Origin Of(SinkRecord record) => new(record.Partition.Topic, record.Topic,
             record.Source is not { } source ? null
-                : string.Join('.', Enumerable.Reverse(TableParts).Select(part => source[part].Text).OfType<string>()));
+                : string.Join('.', SourceTable.NameFields.Select(part => source[part].Text).OfType<string>()));
 
         public override string ToString() => $"topic {Topic}" + (Table is { Length: > 0 } ? $" (table {Table})" : "");
     }

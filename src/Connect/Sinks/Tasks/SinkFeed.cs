@@ -97,8 +97,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
         return [.. items];
     }
 
-    private static int SizeOf(ReadRecord? record) =>
-        RecordOverhead + (record?.Key?.Length ?? 0) + (record?.Value?.Length ?? 0);
+    private static int SizeOf(ReadRecord? record) => RecordOverhead + (record?.OwnLength ?? 0);
 
     private async Task ReadAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long>? limits,
         CancellationToken cancellation)
@@ -136,7 +135,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     private async Task QueueAsync(TopicPartition id, FetchedData data, long end, CancellationToken cancellation)
     {
         var (chunk, bytes) = (new List<SinkItem>(), 0L);
-        foreach (var record in data.Records)
+        foreach (var record in pipeline.Decode(data).SelectMany(batch => batch))
         {
             if (chunk.Count == batchSize || bytes >= ChunkBytes)
             {

@@ -82,17 +82,22 @@ internal sealed class SinkPipeline(
     private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config.All) : [];
     private readonly long _epoch = (long)config[SinkProperties.VersionEpoch] << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
+    private RecordCopier? _copier;
 
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
     public SinkItem Convert(TopicPartition partition, ReadRecord raw) => Convert(partition, raw, out _);
 
-    /// <summary>Reads a record of the source's transaction topic; null unless it ends a transaction.</summary>
-    public TransactionEnd? EndIn(TopicPartition partition, ReadRecord raw)
+    /// <summary>Decodes batch after batch. The records share the schemas that the converters have seen.</summary>
+    public IEnumerable<List<ReadRecord>> Decode(FetchedData data) =>
+        RecordDecoder.Decode(data.Topic, data, _copier ??= new(PrefixesOf(_keys), PrefixesOf(_values)));
+
+    /// <summary>Reads the next record of the source's transaction topic; null unless it ends a transaction.</summary>
+    public TransactionEnd? EndIn(TransactionTopic commits, TopicPartition partition, ReadRecord raw)
     {
         try
         {
-            return TransactionEnd.MayBeIn(raw.Value)
-                ? TransactionEnd.Read(_values.Read(partition.Topic, raw.Value, raw.Headers).Value) : null;
+            return commits.Next(raw.ValueBytes.Own, (Converter: _values, partition.Topic, Raw: raw),
+                static it => Read(it.Converter, it.Topic, it.Raw.ValueBytes, it.Raw).Value);
         }
         catch (Exception e) when (RecordFailure.IsOfRecord(e))
         {
@@ -109,9 +114,9 @@ internal sealed class SinkPipeline(
         var (stage, topic, timestamp) = ("KEY_CONVERTER", partition.Topic, raw.Timestamp.ToUnixTimeMilliseconds());
         try
         {
-            var key = _keys?.Read(topic, raw.Key, raw.Headers) ?? default;
+            var key = _keys is null ? default : Read(_keys, topic, raw.KeyBytes, raw);
             stage = "VALUE_CONVERTER";
-            var value = _values.Read(topic, raw.Value, raw.Headers);
+            var value = Read(_values, topic, raw.ValueBytes, raw);
             read = value.Value.Struct;
             value.Value = WithNotes(value.Value, raw.Headers);
             var isMarked = value.Value.Struct != read;
@@ -167,6 +172,14 @@ internal sealed class SinkPipeline(
         }
     }
 
+    private static PrefixFinder? PrefixesOf(IRecordConverter? converter) =>
+        converter is JsonConverter json ? json.Reader.PrefixOf : null;
+
+    private static (Schema? Schema, Value Value) Read(
+        IRecordConverter converter, string topic, RecordBytes bytes, ReadRecord raw) =>
+        bytes.Prefix is { } prefix && converter is JsonConverter json ? json.Reader.Read(prefix, bytes.Own!)
+            : converter.Read(topic, bytes.Whole(), raw.Headers);
+
     private static bool FlattensDocuments(ConnectorConfig config) => config.Family("transforms.")
         .Any(property => property.Value.Trim().EndsWith(nameof(ExtractNewDocumentState), StringComparison.Ordinal));
 
@@ -204,6 +217,8 @@ internal sealed class SinkPipeline(
     /// <summary>Consecutive records usually have the same headers, which are then read once.</summary>
     private RecordHeader[] HeadersOf(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> raw)
     {
+        if (ReferenceEquals(raw, _last.Raw))
+            return _last.Read;
         var isSame = raw.Count == _last.Raw.Count;
         for (var i = 0; isSame && i < raw.Count; i++)
         {
@@ -212,7 +227,7 @@ internal sealed class SinkPipeline(
                 && one.Value.AsSpan().SequenceEqual(other.Value);
         }
         if (isSame)
-            return _last.Read;
+            return (_last = (raw, _last.Read)).Read;
         var read = new RecordHeader[raw.Count];
         for (var i = 0; i < read.Length; i++)
         {

@@ -1,6 +1,7 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -38,9 +39,10 @@ internal sealed record TransactionHistory(long Start, Dictionary<TopicPartition,
             await Task.Delay(StablePause, cancellation);
         var last = (await router.AllOffsetsAsync([ends], OffsetSpec.Latest, cancellation))[ends];
         var followed = new HashSet<string>();
+        var commits = new TransactionTopic(ends.Topic);
         await foreach (var (_, record) in router.ScanAsync([(ends, followedFrom, last)], cancellation))
         {
-            if (pipeline.EndIn(ends, record) is { } end)
+            if (pipeline.EndIn(commits, ends, record) is { } end)
                 followed.Add(end.Id);
         }
         return new TransactionHistory(followedFrom, limits, followed);

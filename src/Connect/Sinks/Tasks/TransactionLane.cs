@@ -1,24 +1,13 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
-/// <summary>Where a change event stands in its source transaction. Both orders count from 1.</summary>
-internal readonly record struct EventPlace(string Transaction, long Order, long OrderInTable)
-{
-    /// <summary>Returns null for a record outside any transaction, such as a snapshot's row or a tombstone.</summary>
-    public static EventPlace? Of(Struct? value)
-    {
-        var isEvent = value is not null && ChangeReader.IsEnvelope(value);
-        if (!isEvent || value!.Child("transaction") is not { } block || block["id"].Text is not { } id)
-            return null;
-        return new(TransactionEnd.IdOf(id), block["total_order"].AsInt64, block["data_collection_order"].AsInt64);
-    }
-}
-
-/// <summary>The fetched records of one partition that wait for their turn. Only the first one is converted.</summary>
+/// <summary>
+/// The fetched records of one partition that wait for their turn. They stay in their batches, which may be compressed,
+/// until those before them have left, and only the first record is converted.
+/// </summary>
 /// <param name="start">Where reading starts.</param>
 /// <param name="firstEnd">Where the partition ended at that time.</param>
 internal sealed class TransactionLane(TopicPartition id, long start, long firstEnd)
@@ -26,6 +15,10 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
     /// <summary>What a waiting record occupies besides its bytes, roughly.</summary>
     private const int RecordOverhead = 200;
     private readonly Queue<Waiting> _records = [];
+    private readonly Queue<Fetch> _fetches = [];
+
+    /// <summary>The last decoded record. Only the next batch shows whether it also covers markers.</summary>
+    private ReadRecord? _last;
 
     public TopicPartition Id => id;
 
@@ -47,18 +40,15 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
     /// <summary>The first record; null if only transaction markers and aborted records were fetched.</summary>
     public ReadRecord? First => _records.Peek().Record;
 
+    /// <param name="batches">Decodes the fetched batches one by one.</param>
+    /// <param name="bytes">Their size as they were fetched.</param>
     /// <param name="end">The offset after the records and the markers that follow them.</param>
-    public void Add(IEnumerable<ReadRecord> records, long end)
+    public void Add(IEnumerable<List<ReadRecord>> batches, int bytes, long end)
     {
-        ReadRecord? last = null;
-        foreach (var record in records)
-        {
-            if (last is not null)
-                Enqueue(last, last.Offset + 1);
-            last = record;
-        }
-        Enqueue(last, end);
+        _fetches.Enqueue(new Fetch(batches.GetEnumerator(), bytes, end));
+        Bytes += bytes;
         Fetched = end;
+        Decode();
     }
 
     /// <summary>Removes the first record, and returns the item that covers it.</summary>
@@ -69,11 +59,31 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
         Bytes -= SizeOf(record);
         Position = to;
         Event = null;
+        Decode();
         return converted with { Partition = id, To = to };
     }
 
-    private static int SizeOf(ReadRecord? record) =>
-        RecordOverhead + (record?.Key?.Length ?? 0) + (record?.Value?.Length ?? 0);
+    private static int SizeOf(ReadRecord? record) => RecordOverhead + (record?.OwnLength ?? 0);
+
+    private void Decode()
+    {
+        while (IsEmpty && _fetches.TryPeek(out var fetch))
+        {
+            if (!fetch.Batches.MoveNext())
+            {
+                Enqueue(_last, fetch.End);
+                _last = null;
+                Bytes -= _fetches.Dequeue().Bytes;
+                return;
+            }
+            foreach (var record in fetch.Batches.Current)
+            {
+                if (_last is not null)
+                    Enqueue(_last, _last.Offset + 1);
+                _last = record;
+            }
+        }
+    }
 
     private void Enqueue(ReadRecord? record, long to)
     {
@@ -82,4 +92,6 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
     }
 
     private readonly record struct Waiting(ReadRecord? Record, long To);
+
+    private sealed record Fetch(IEnumerator<List<ReadRecord>> Batches, int Bytes, long End);
 }

@@ -59,7 +59,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
                 var lane = _lanes[new TopicPartition(data.Topic, data.Partition)];
                 if (data.Range.Next != lane.Fetched)
                     throw new SinkUnavailableException($"records of {lane.Id} were deleted before they were read");
-                order.Receive(lane, data.Records, fetches.PositionOf(lane.Id));
+                order.Receive(lane, data, fetches.PositionOf(lane.Id));
             }
         }
     }
@@ -84,7 +84,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
 
         // The offset of the transaction topic is stored after the initial copy, which tells a restart that it is over.
         if (history is not null)
-            order.Receive(_lanes[_ends], [], history.Start);
+            order.Receive(_lanes[_ends], null, history.Start);
         return order;
     }
 

@@ -1,0 +1,183 @@
+using System.Buffers;
+using System.Text.Json;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Json;
+
+namespace Millrace.Schemas.Converters;
+
+/// <summary>
+/// Reads the objects of one struct's schema as converters write them: all members, in order and without white space.
+/// It compares the bytes between the values instead of parsing them. It returns what <see cref="TypedJson"/> or
+/// <see cref="InferredSchemas"/> would, or null to leave the record to them. Owned by one task.
+/// </summary>
+internal sealed class CompactJson(Schema schema, bool replaceNull)
+{
+    private const int MaxDigits = 19;
+
+    /// <summary>A remembered object keeps its whole record in memory.</summary>
+    private const int MaxRememberedBytes = 8192;
+
+    private static readonly SearchValues<byte> EndOfPlainText =
+        SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, ' ').Select(control => (byte)control)]);
+
+    private readonly Member[] _members =
+        [.. schema.Fields!.Select((field, index) => new Member(field, isFirst: index == 0, replaceNull))];
+
+    private ArraySegment<byte> _lastBytes;
+    private Struct? _last;
+
+    /// <param name="json">Valid UTF-8, which the values refer to.</param>
+    public Struct? Read(ArraySegment<byte> json)
+    {
+        try
+        {
+            var at = json.Offset;
+            var read = ReadObject(json.Array!, ref at);
+            return at == json.Offset + json.Count ? read : null;
+        }
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
+        {
+            return null; // the general reader names the place
+        }
+    }
+
+    /// <summary>Returns the length of the whole number at the start; 0 if there is none, or it is unusual.</summary>
+    private static int ReadInteger(ReadOnlySpan<byte> json, out long number)
+    {
+        var first = json[0] == '-' ? 1 : 0;
+        var end = first;
+        var magnitude = 0UL;
+        for (; end < json.Length && (uint)(json[end] - '0') is var digit and <= 9; end++)
+            magnitude = (magnitude * 10) + digit;
+        number = first == 0 ? (long)magnitude : -(long)magnitude;
+        if (end - first is 0 or > MaxDigits || magnitude > long.MaxValue)
+            return 0;
+        var hasLeadingZero = json[first] == '0' && end > 1;
+        return hasLeadingZero ? 0 : end;
+    }
+
+    private Struct? ReadObject(byte[] json, ref int position)
+    {
+        var at = position;
+        if (json.AsSpan(at) is not [(byte)'{', ..])
+            return null;
+        at++;
+        var members = _members;
+        var values = new Value[members.Length];
+        for (var i = 0; i < members.Length; i++)
+        {
+            var member = members[i];
+            if (!json.AsSpan(at).StartsWith(member.Label))
+                return null;
+            at += member.Label.Length;
+            var length = at < json.Length ? ReadValue(member, json, at, ref values[i]) : 0;
+            if (length == 0)
+                return null;
+            at += length;
+        }
+        position = at + 1;
+        return json.AsSpan(at) is [(byte)'}', ..] ? new Struct(schema, values) : null;
+    }
+
+    /// <summary>Returns the length of the value; 0 if it cannot be read here.</summary>
+    private int ReadValue(Member member, byte[] json, int at, ref Value value)
+    {
+        ReadOnlySpan<byte> rest = json.AsSpan(at);
+        if (rest.StartsWith("null"u8) && member.KeepsNull)
+            return "null"u8.Length;
+        switch (member.Kind)
+        {
+            case DataKind.String when rest[0] == '"' && rest[1..].IndexOfAny(EndOfPlainText) is var length and >= 0
+                && rest[length + 1] == '"':
+                value = Value.OfUtf8(json, at + 1, length);
+                return length + 2;
+            case DataKind.Integer when ReadInteger(rest, out var number) is var length and > 0
+                && number >> (member.Bits - 1) is 0 or -1:
+                value = Value.Of(number);
+                return length;
+            case DataKind.Struct when rest[0] == '{':
+                return member.Inner!.ReadNested(json, at, ref value);
+            default:
+                return ReadOther(member, json.AsMemory(at), ref value);
+        }
+    }
+
+    /// <summary>An object with the bytes of the previous one, as a snapshot's source block, is not read again.
+    /// </summary>
+    private int ReadNested(byte[] json, int start, ref Value value)
+    {
+        if (_last is not null && json.AsSpan(start).StartsWith(_lastBytes.AsSpan()))
+        {
+            value = Value.Of(_last);
+            return _lastBytes.Count;
+        }
+        var end = start;
+        if (ReadObject(json, ref end) is not { } read)
+            return 0;
+        if (json.Length <= MaxRememberedBytes)
+        {
+            _last = read;
+            _lastBytes = new(json, start, end - start);
+        }
+        value = Value.Of(read);
+        return end - start;
+    }
+
+    private int ReadOther(Member member, ReadOnlyMemory<byte> json, ref Value value)
+    {
+        var reader = new Utf8JsonReader(json.Span);
+        reader.Read();
+        if (!schema.IsInferred)
+        {
+            value = new TypedJson(json, replaceNull).Read(member.Field.Schema, member.Field.Name, ref reader);
+            return (int)reader.BytesConsumed;
+        }
+
+        // A value of another kind has another inferred schema, and an array's depends on its items.
+        if (reader.TokenType is JsonTokenType.StartArray or JsonTokenType.StartObject)
+            return 0;
+        value = Value.Read(json, ref reader);
+        return value.Kind == member.Kind ? (int)reader.BytesConsumed : 0;
+    }
+
+    private sealed class Member
+    {
+        public Member(Field field, bool isFirst, bool replaceNull)
+        {
+            var type = field.Schema;
+            var label = new JsonOutput();
+            label.Raw(isFirst ? ""u8 : ","u8);
+            label.String(field.Name);
+            label.Raw((byte)':');
+            Label = label.ToArray();
+            Field = field;
+            Bits = type.Type switch { "int8" => 8, "int16" => 16, "int32" => 32, "int64" => 64, _ => 0 };
+            Kind = type.Type switch
+            {
+                "string" => DataKind.String,
+                "boolean" => DataKind.Boolean,
+                "double" => DataKind.Number,
+                "struct" => DataKind.Struct,
+                _ => Bits > 0 ? DataKind.Integer : null,
+            };
+            Inner = Kind == DataKind.Struct ? new CompactJson(type, replaceNull) : null;
+            KeepsNull = type.IsInferred ? Kind == DataKind.String
+                : type.Optional && (!replaceNull || type.Default is null);
+        }
+
+        public Field Field { get; }
+
+        /// <summary>The bytes before the value: a comma, the name and a colon.</summary>
+        public byte[] Label { get; }
+
+        /// <summary>Null for a type that only the general reader knows.</summary>
+        public DataKind? Kind { get; }
+
+        public int Bits { get; }
+
+        public CompactJson? Inner { get; }
+
+        /// <summary>Whether JSON's null is a null value of this schema.</summary>
+        public bool KeepsNull { get; }
+    }
+}
