@@ -4,6 +4,7 @@ using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
 using MongoDB.Driver;
+using MongoDB.Driver.Core.Servers;
 
 namespace Millrace.Connect.Mongo;
 
@@ -18,6 +19,9 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 {
     private const int DeletesPerTransaction = 5000;
 
+    /// <summary>How many batches of new rows look for their documents after one was refused without that.</summary>
+    private const int InsertBackoff = 50;
+
     /// <summary>BSONObjectTooLarge, Overflow (of the nesting) and TransactionTooLargeForCache.</summary>
     private static readonly int[] TooLarge = [10334, 15, 388];
 
@@ -30,6 +34,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     private readonly TimeSeries _series = new(mongo);
     private readonly IMongoCollection<BsonDocument> _offsets =
         mongo.Collection(context.Config[MongoProperties.OffsetsCollection]);
+    private int _insertPause;
 
     public IOriginStore? Origins => mongo.HasTransactions ? new MongoOrigins(_offsets, context.Name) : null;
 
@@ -67,6 +72,34 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
+        if (MayInsertAtOnce(batch) && _insertPause-- <= 0)
+        {
+            try
+            {
+                await WriteAsync(batch, expectsNew: true, cancellation);
+                _insertPause = 0;
+                return;
+            }
+            catch (SinkRecordException)
+            {
+                _insertPause = InsertBackoff;
+            }
+        }
+        await WriteAsync(batch, expectsNew: false, cancellation);
+    }
+
+    /// <summary>
+    /// New rows, as a snapshot's, need no search for their documents if a duplicate _id undoes just this batch. Shards
+    /// do not keep an _id unique between them.
+    /// </summary>
+    private bool MayInsertAtOnce(SinkBatch batch) =>
+        mongo.HasTransactions && !batch.IsPartial && !session.IsInTransaction
+        && _settings is { IsKeyed: true, Events: MongoEvents.None }
+        && mongo.Client.Cluster.Description.Servers.Any(server => server.Type == ServerType.ReplicaSetPrimary)
+        && batch.Records.All(record => record.Operation is "c" or "r");
+
+    private async Task WriteAsync(SinkBatch batch, bool expectsNew, CancellationToken cancellation)
+    {
         var records = batch.Records.Where(record => !_settings.Skips(record));
         if (_settings.IsKeyed && batch.Records is [{ Kind: ChangeKind.Truncate } truncate])
         {
@@ -85,7 +118,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
                 var collection = mongo.Collection(name);
                 foreach (var run in isPart ? WithoutRepeatedKeys(topic) : [topic])
                     await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, run, cancellation)
-                        : _settings.Events == MongoEvents.None ? WriteAsync(collection, run, cancellation)
+                        : _settings.Events == MongoEvents.None ? WriteAsync(collection, run, expectsNew, cancellation)
                         : CopyAsync(collection, run, cancellation));
             }
         }, cancellation);
@@ -181,8 +214,8 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         _ => null,
     };
 
-    private async Task WriteAsync(
-        IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    private async Task WriteAsync(IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records,
+        bool expectsNew, CancellationToken cancellation)
     {
         var latest = new Dictionary<BsonValue, SinkRecord>();
         foreach (var record in records)
@@ -196,7 +229,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
         // An insert is several times faster than an upsert, and the transaction keeps what was read true.
         var existing = await MongoConnection.FindAsync(collection, session,
-            mongo.HasTransactions ? upserts.Select(change => change.Key) : [], onlyIds: true, cancellation);
+            mongo.HasTransactions && !expectsNew ? upserts.Select(it => it.Key) : [], onlyIds: true, cancellation);
         var stored = await MongoConnection.FindAsync(collection, session,
             upserts.Where(change => Documents.IsPartial(change.Value)).Select(c => c.Key), onlyIds: false,
             cancellation);

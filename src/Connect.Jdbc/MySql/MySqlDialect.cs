@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
@@ -17,8 +18,12 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     /// <summary>The error of a subquery with several rows, since an expression has no other way to fail.</summary>
     public const int OtherKey = 1242;
 
-    /// <summary>Far below the least default of max_allowed_packet, 4 MiB, even at three bytes a character.</summary>
-    private const int StatementChars = 512 * 1024;
+    /// <summary>
+    /// Far below the least default of max_allowed_packet, 4 MiB. A batch has several such statements, so that the
+    /// server runs one while the next is written.
+    /// </summary>
+    private const int StatementChars = 128 * 1024;
+    private const int MaxPlainBytes = 256;
     private const int DeletesAtOnce = 500;
 
     public override string Product => isMariaDb ? "MariaDB" : "MySQL";
@@ -197,8 +202,20 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
 
     private StringBuilder Values(StringBuilder sql, Row row)
     {
+        Span<char> text = stackalloc char[MaxPlainBytes];
         for (var i = 0; i < row.Layout.Columns.Length; i++)
-            (i == 0 ? sql : sql.Append(',')).Append(row.ConstantAt(i, this));
+        {
+            if (i > 0)
+                sql.Append(',');
+            var value = row.PlainAt(i);
+            if (value.Kind == DataKind.Integer)
+                sql.Append(CultureInfo.InvariantCulture, $"{value.AsInt64}");
+            else if (value is { Kind: DataKind.String, Utf8.Span: { Length: <= MaxPlainBytes } utf8 }
+                && !utf8.ContainsAny("\\'\0"u8))
+                sql.Append('\'').Append(text[..Encoding.UTF8.GetChars(utf8, text)]).Append('\'');
+            else
+                sql.Append(row.ConstantAt(i, this));
+        }
         return sql;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
@@ -153,10 +154,11 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
                 continue;
             }
             var row = _unchanged.Complete(change.Row);
-            if (row.Kept is null && writes.TryGetValue(key, out var last))
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(writes, key, out var isRepeated);
+            if (row.Kept is null && isRepeated)
                 row = new Row(row.Record.After(last.Row.Record), layout) { Kept = last.Row.Kept };
-            writes[key] = change with { Row = row };
-            all?.Add(writes[key]);
+            last = change with { Row = row };
+            all?.Add(last);
         }
         var partial = writes.Where(
             write => write.Value.Operation == Operation.Upsert && write.Value.Row.FirstUnknown >= 0).ToList();

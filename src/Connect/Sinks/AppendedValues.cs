@@ -1,4 +1,5 @@
 using Millrace.Schemas.Data;
+using static Millrace.Connect.Sinks.SinkRecord;
 
 namespace Millrace.Connect.Sinks;
 
@@ -6,7 +7,7 @@ namespace Millrace.Connect.Sinks;
 /// </summary>
 public static class AppendedValues
 {
-    private static readonly Field Names = new(SinkRecord.UnchangedColumn, Schema.String.AsOptional());
+    private static readonly Field Names = new(UnchangedColumn, Schema.String.AsOptional());
 
     /// <summary>Unchanged fields are null, and one more field, at the top level, names them.</summary>
     public static Value ForColumns(SinkRecord record)
@@ -28,16 +29,6 @@ public static class AppendedValues
         : Value.Of(WithRows(record, static row => new Struct(
             row.Schema with { Fields = [.. row.Schema.Fields!.Where((_, i) => !row.Values[i].IsUnchanged)] },
             [.. row.Values.Where(field => !field.IsUnchanged)])));
-
-    private static bool HasUnchanged(Struct? row)
-    {
-        foreach (var field in row is null ? [] : row.Values.AsSpan())
-        {
-            if (field.IsUnchanged)
-                return true;
-        }
-        return false;
-    }
 
     /// <summary>Replaces a flat row, or the rows of an envelope.</summary>
     private static Struct WithRows(SinkRecord record, Func<Struct, Struct> replace)

@@ -41,6 +41,11 @@ internal sealed class PartialRows(bool keepsAbsentFields, bool appends = false)
             throw new FieldException(null, "it is a partial update of a MongoDB document, which this target cannot "
                 + "apply. Set capture.mode=change_streams_update_full in the source. Its updates are then partial only "
                 + "if a later event deletes the document, and errors.tolerance=all can skip those");
+        return WithAbsentFields(record, row);
+    }
+
+    private SinkRecord WithAbsentFields(SinkRecord record, Struct row)
+    {
         var absent = _known[record.Topic].Values.Where(field => row.Schema.IndexOf(field.Name) < 0).ToList();
         return record with
         {
@@ -66,7 +71,10 @@ internal sealed class PartialRows(bool keepsAbsentFields, bool appends = false)
         _last[topic] = schema;
         if (!_known.TryGetValue(topic, out var fields))
             _known[topic] = fields = [];
-        foreach (var field in schema.Fields!.Where(field => fields.Count < MaxFields || fields.ContainsKey(field.Name)))
-            fields[field.Name] = field;
+        foreach (var field in schema.Fields!)
+        {
+            if (fields.Count < MaxFields || fields.ContainsKey(field.Name))
+                fields[field.Name] = field;
+        }
     }
 }

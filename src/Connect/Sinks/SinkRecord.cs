@@ -107,7 +107,15 @@ public sealed record SinkRecord
     public string? Operation { get; }
 
     /// <summary>The envelope's after, or else the value; null if that is not a struct.</summary>
-    public Struct? Row { get; init; }
+    public Struct? Row
+    {
+        get;
+        init
+        {
+            field = value;
+            HasUnchangedFields = HasUnchanged(value ?? Before);
+        }
+    }
 
     /// <summary>The envelope's before. It may be null, or have only the key's columns.</summary>
     public Struct? Before { get; }
@@ -120,18 +128,7 @@ public sealed record SinkRecord
 
     public bool IsTombstone => Value.IsNull;
 
-    public bool HasUnchangedFields
-    {
-        get
-        {
-            foreach (var value in (Row ?? Before) is { } row ? row.Values.AsSpan() : [])
-            {
-                if (value.IsUnchanged)
-                    return true;
-            }
-            return false;
-        }
-    }
+    public bool HasUnchangedFields { get; private init; }
 
     /// <summary>The value of <see cref="UnchangedColumn"/>: a JSON array of names as text, or null if there are none.
     /// </summary>
@@ -172,4 +169,14 @@ public sealed record SinkRecord
 
     /// <summary>Names the record without its content, which may be secret.</summary>
     public override string ToString() => Id;
+
+    internal static bool HasUnchanged(Struct? row)
+    {
+        foreach (var value in row is null ? [] : row.Values.AsSpan())
+        {
+            if (value.IsUnchanged)
+                return true;
+        }
+        return false;
+    }
 }

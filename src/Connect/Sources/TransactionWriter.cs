@@ -20,6 +20,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
 
     /// <summary>The topics that may not exist yet, and whether their first record has a key.</summary>
     private readonly Dictionary<string, bool> _newTopics = new(StringComparer.Ordinal);
+    private readonly RecordSpace _space = new(bufferBytes: 512 << 10);
     private TransactionPart _part = new();
     private long _queued;
 
@@ -121,7 +122,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         Interlocked.Add(ref _queued, _part.Size);
         Pending.Written(_part);
         _parts.Add(_part, cancellation);
-        _part = new TransactionPart();
+        _part = new TransactionPart(_space);
         while (Volatile.Read(ref _queued) > capacity)
             await _spaceFreed.WaitAsync(cancellation);
     }

@@ -14,6 +14,8 @@ public sealed class JsonOutput
     private const string Hex = "0123456789ABCDEF";
     private static readonly SearchValues<byte> Special = SearchValues.Create(SpecialBytes(0xF0));
     private static readonly SearchValues<byte> SpecialOrNonAscii = SearchValues.Create(SpecialBytes(0x80));
+    private static readonly SearchValues<char> Plain = SearchValues.Create(
+        [.. Enumerable.Range(0, 0x80).Where(code => !Special.Contains((byte)code)).Select(code => (char)code)]);
 
     private byte[] _buffer = new byte[1024];
     private int _length;
@@ -94,6 +96,20 @@ public sealed class JsonOutput
     }
 
     public void String(string text)
+    {
+        if (text.AsSpan().ContainsAnyExcept(Plain))
+        {
+            Escaped(text);
+            return;
+        }
+        Reserve(text.Length + 2);
+        _buffer[_length++] = (byte)'"';
+        Ascii.FromUtf16(text, _buffer.AsSpan(_length), out var written);
+        _length += written;
+        _buffer[_length++] = (byte)'"';
+    }
+
+    private void Escaped(string text)
     {
         Span<byte> utf8 = text.Length <= 128 ? stackalloc byte[384] : new byte[text.Length * 3];
         String(utf8[..Encoding.UTF8.GetBytes(text, utf8)]);

@@ -117,6 +117,6 @@ internal sealed class RangeReader : IRecordWriter, IDisposable
 
     /// <summary>Without transforms, the records of a large table are encoded as batches of its topic here.</summary>
     private TransactionPart NewLargePart() => _config[CaptureProperties.Transforms].Count > 0
-        ? new TransactionPart(1 << 20)
+        ? new TransactionPart()
         : new TransactionPart { Batch = new TopicBatch(_config.Compression()) };
 }

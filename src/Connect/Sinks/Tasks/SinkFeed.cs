@@ -24,6 +24,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     private static readonly TimeSpan MarkerWait = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<List<SinkItem>> _chunks = Channel.CreateBounded<List<SinkItem>>(MaxChunks);
+    private readonly List<SinkItem> _taken = [];
     private Task<bool>? _waiting;
     private volatile bool _isAtEnd;
 
@@ -90,11 +91,12 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     /// <summary>Returns the items that have arrived; none if there are none when the wait is over.</summary>
     public async Task<SinkItem[]> NextAsync(TimeSpan wait, CancellationToken cancellation)
     {
-        var items = new List<SinkItem>();
-        await TakeAsync(items, wait, cancellation);
-        if (items is [{ Record: null, Failure: null }])
-            await TakeAsync(items, MarkerWait, cancellation);
-        return [.. items];
+        await TakeAsync(_taken, wait, cancellation);
+        if (_taken is [{ Record: null, Failure: null }])
+            await TakeAsync(_taken, MarkerWait, cancellation);
+        var items = _taken.ToArray();
+        _taken.Clear();
+        return items;
     }
 
     private static int SizeOf(ReadRecord? record) => RecordOverhead + (record?.OwnLength ?? 0);
@@ -140,7 +142,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
             if (chunk.Count == batchSize || bytes >= ChunkBytes)
             {
                 await AddAsync(chunk, bytes, cancellation);
-                (chunk, bytes) = ([], 0);
+                (chunk, bytes) = (new List<SinkItem>(chunk.Count), 0);
             }
             chunk.Add(pipeline.Convert(id, record));
             bytes += SizeOf(record);

@@ -1,18 +1,19 @@
 using System.Buffers.Binary;
 using K4os.Compression.LZ4;
-using K4os.Compression.LZ4.Streams;
 using K4os.Hash.xxHash;
 
 namespace Millrace.Protocol.Records.Compression;
 
 /// <summary>
-/// LZ4 frames, written as Java does: independent blocks of 64 KiB without checksums. Like Kafka's reader, this one
-/// reads one frame and ignores what follows. The frame is parsed here (lz4_Frame_format.md) because the library's
-/// reader allocates for each frame.
+/// LZ4 frames, written as independent blocks without checksums. Like Kafka's reader, this one reads one frame and
+/// ignores what follows. The frame is handled here (lz4_Frame_format.md) because the library allocates for each frame,
+/// and copies each block.
 /// </summary>
 internal static class Lz4Codec
 {
-    private const int BlockSize = 64 * 1024;
+    /// <summary>The codes for blocks of 64 KiB, as Java writes them, and of 256 KiB.</summary>
+    private const byte SmallBlocks = 0x40, LargeBlocks = 0x50;
+    private const int UsualBatchBytes = 1 << 20;
     private const uint Magic = 0x184D2204;
     private const int VersionAndDictionaryBits = 0xC3;
     private const int FirstVersion = 0x40;
@@ -30,13 +31,15 @@ internal static class Lz4Codec
         uint hash = XXH32.DigestOf(Take(ref source, (flags & ContentSizeFlag) == 0 ? 2 : 2 + sizeof(long)));
         if ((flags & VersionAndDictionaryBits) != FirstVersion || Take(ref source, 1)[0] != (byte)(hash >> 8))
             return DecompressResult.Corrupt;
-        int blockSize = 256 << (2 * (sizeCode >> 4));
+        int blockSize = BlockSizeOf(sizeCode);
         while (TakeNumber(ref source) is var size and not 0)
         {
             ReadOnlySpan<byte> block = Take(ref source, (int)(size & int.MaxValue));
             if (block.IsEmpty || block.Length > blockSize
                 || ((flags & BlockChecksumFlag) != 0 && TakeNumber(ref source) != XXH32.DigestOf(block)))
                 return DecompressResult.Corrupt;
+            if (target.Length == 0 && source.Length > 2 * sizeof(uint))
+                ReserveForBlocks(2 + (source.Length / block.Length), blockSize, target);
             if (size > int.MaxValue)
                 target.Write(block); // the highest bit says that it is not compressed
             else if (!TryDecode(block, blockSize, isChained: (flags & IndependentBlocksFlag) == 0, target))
@@ -48,14 +51,48 @@ internal static class Lz4Codec
             : DecompressResult.Corrupt;
     }
 
-    public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target) =>
-        LZ4Frame.Encode(source, target, new LZ4EncoderSettings
+    public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)
+    {
+        LZ4Level effort = level is > 9 and <= 12 ? (LZ4Level)level
+            : level is >= 3 and <= 9 or > 12 ? LZ4Level.L09_HC : LZ4Level.L00_FAST;
+
+        // Each block spells out once more what the records repeat, such as a schema, so a large batch gets fewer.
+        byte sizeCode = source.Length > BlockSizeOf(LargeBlocks) ? LargeBlocks : SmallBlocks;
+        ReadOnlySpan<byte> descriptor = [FirstVersion | IndependentBlocksFlag, sizeCode];
+        WriteNumber(Magic, target);
+        target.Write(descriptor);
+        target.Write([(byte)(XXH32.DigestOf(descriptor) >> 8)]);
+        while (!source.IsEmpty)
+            WriteBlock(Take(ref source, Math.Min(source.Length, BlockSizeOf(sizeCode))), effort, target);
+        WriteNumber(0, target);
+    }
+
+    private static int BlockSizeOf(byte code) => 256 << (2 * (code >> 4));
+
+    /// <summary>Spares a frame of several blocks the copies of a buffer that doubles.</summary>
+    private static void ReserveForBlocks(long estimatedCount, int blockSize, PooledBuffer target) =>
+        target.GetSpan((int)Math.Min(estimatedCount * blockSize, Math.Min(UsualBatchBytes, target.Limit)));
+
+    private static void WriteBlock(ReadOnlySpan<byte> block, LZ4Level effort, PooledBuffer target)
+    {
+        Span<byte> space = target.GetSpan(sizeof(uint) + LZ4Codec.MaximumOutputSize(block.Length));
+        int length = LZ4Codec.Encode(block, space[sizeof(uint)..], effort);
+        if (length > 0 && length < block.Length)
         {
-            BlockSize = BlockSize,
-            ChainBlocks = false,
-            CompressionLevel = level is > 9 and <= 12 ? (LZ4Level)level
-                : level is >= 3 and <= 9 or > 12 ? LZ4Level.L09_HC : LZ4Level.L00_FAST,
-        });
+            WriteNumber((uint)length, target);
+            target.Advance(length);
+            return;
+        }
+
+        WriteNumber((uint)block.Length | (1u << 31), target);
+        target.Write(block);
+    }
+
+    private static void WriteNumber(uint number, PooledBuffer target)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(target.GetSpan(sizeof(uint)), number);
+        target.Advance(sizeof(uint));
+    }
 
     private static bool TryDecode(ReadOnlySpan<byte> block, int maxLength, bool isChained, PooledBuffer target)
     {
@@ -94,6 +131,8 @@ internal static class Lz4Codec
     {
         if (bits < 0xF)
             return bits;
+        if (block is [< byte.MaxValue, ..])
+            return bits + Take(ref block, 1)[0];
         int full = block.IndexOfAnyExcept(byte.MaxValue);
         return bits + (Take(ref block, full).Length * byte.MaxValue) + Take(ref block, 1)[0];
     }

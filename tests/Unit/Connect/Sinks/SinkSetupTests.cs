@@ -24,7 +24,7 @@ namespace Millrace.Unit.Connect.Sinks;
 /// <summary>Sinks with configurations as people post them. Nothing here opens a connection.</summary>
 public sealed class SinkSetupTests
 {
-    private const string Jdbc = "connection.url=jdbc:postgresql://127.0.0.1/shop";
+    internal const string Jdbc = "connection.url=jdbc:postgresql://127.0.0.1/shop";
     private const string S3 = "s3.bucket.name=b store.url=http://127.0.0.1:1";
     private const string Mongo = "connection.uri=mongodb://127.0.0.1 database=d";
     private const string Unwrap = "transforms=u transforms.u.type=io.debezium.transforms.ExtractNewRecordState";
@@ -142,7 +142,7 @@ public sealed class SinkSetupTests
             () => Validate(sink, $"{Mongo} {MongoProperties.Handler}=x")).Remedy, Ordinal);
     }
 
-    private static ConnectorConfig Validate(ISink sink, string properties) =>
+    internal static ConnectorConfig Validate(ISink sink, string properties) =>
         new SinkPlugin(sink).Validate(Parse($"name=s connector.class=c topics=t {properties}"));
 
     private static Dictionary<string, string> Parse(string properties) => properties

@@ -135,6 +135,20 @@ public sealed class Codecs
         }
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(200_000)]
+    [InlineData(900_000)]
+    public void The_library_reads_our_lz4_frames(int length)
+    {
+        byte[] source = Text(length);
+        new Random(1).NextBytes(source.AsSpan(0, length / 2));
+        using PooledBuffer frame = new(), content = new();
+        Codec.Compress(CompressionType.Lz4, Codec.DefaultLevel, source, frame);
+        LZ4Frame.Decode(frame.Memory.Span, content);
+        Assert.True(content.Span.SequenceEqual(source));
+    }
+
     /// <summary>A match at distance 0 would show what the buffer held; an empty block is the end for Java.</summary>
     [Theory]
     [InlineData("11000000" + "10410100" + "C0424242424242424242424242", DecompressResult.Ok)]

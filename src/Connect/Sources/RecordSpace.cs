@@ -1,0 +1,49 @@
+using System.Buffers;
+
+namespace Millrace.Connect.Sources;
+
+/// <summary>
+/// Pooled memory that the keys and values of consecutive parts fill one after another, so that a small transaction
+/// needs no buffer of its own. The part that finds a buffer full releases it, so parts must be disposed in the order in
+/// which they were filled. Owned by the task that fills them.
+/// </summary>
+internal sealed class RecordSpace(int bufferBytes)
+{
+    private byte[] _buffer = [];
+    private int _used;
+
+    /// <param name="full">Receives the buffers to return to the pool once the copy is no longer used.</param>
+    public ArraySegment<byte> Copy(ArraySegment<byte> bytes, ref List<byte[]>? full)
+    {
+        if (bytes.Array is null)
+            return default;
+        var copy = Reserve(bytes.Count, ref full);
+        bytes.AsSpan().CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Returns the current buffer to the pool. No part may use it any more.</summary>
+    public void Release()
+    {
+        ArrayPool<byte>.Shared.Return(_buffer);
+        _buffer = [];
+        _used = 0;
+    }
+
+    private ArraySegment<byte> Reserve(int count, ref List<byte[]>? full)
+    {
+        if (count > bufferBytes)
+        {
+            (full ??= []).Add(ArrayPool<byte>.Shared.Rent(count));
+            return new(full[^1], 0, count);
+        }
+        if (count > _buffer.Length - _used)
+        {
+            (full ??= []).Add(_buffer);
+            _buffer = ArrayPool<byte>.Shared.Rent(bufferBytes);
+            _used = 0;
+        }
+        _used += count;
+        return new(_buffer, _used - count, count);
+    }
+}
