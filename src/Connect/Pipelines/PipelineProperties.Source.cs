@@ -30,6 +30,7 @@ internal static partial class PipelineProperties
             ["event.profile"] = "exact",
             [KafkaProperties.DefaultPartitions] = "1", // A truncate is ordered only within its partition.
             [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
+            [CaptureProperties.MaxQueueSizeInBytes] = $"{8 << 20}", // The sink, not this queue, limits the rate.
             [url.IsMongo ? TableSelection.CollectionsProperty : TableSelection.TablesProperty] =
                 TableSelection.TablesOf(request),
             [TableSelection.MaskProperty] = TableSelection.MasksOf(request),

@@ -8,7 +8,7 @@ namespace Millrace.Connect.Sources;
 /// </summary>
 internal sealed class TopicBatch(CompressionType compression) : IDisposable
 {
-    private const int Capacity = 1 << 20;
+    public const int Capacity = 1 << 20;
     private readonly EncodedHeaders _headers = new();
     private readonly long _timestamp = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 

@@ -20,7 +20,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
 
     /// <summary>The topics that may not exist yet, and whether their first record has a key.</summary>
     private readonly Dictionary<string, bool> _newTopics = new(StringComparer.Ordinal);
-    private readonly RecordSpace _space = new(bufferBytes: 512 << 10);
+    private readonly RecordSpace _space = new(TopicBatch.Capacity); // which reuses the buffers of a snapshot
     private TransactionPart _part = new();
     private long _queued;
 

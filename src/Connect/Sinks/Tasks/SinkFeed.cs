@@ -20,6 +20,9 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     /// <summary>What a parsed record occupies besides its bytes, roughly.</summary>
     private const int RecordOverhead = 400;
 
+    /// <summary>The same for a change event with its source and transaction blocks.</summary>
+    private const int EventOverhead = 1600;
+
     /// <summary>A transaction's marker that arrives alone waits this long to share a write with records.</summary>
     private static readonly TimeSpan MarkerWait = TimeSpan.FromMilliseconds(20);
 
@@ -64,7 +67,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
                 if (next is { } item)
                 {
                     chunk.Add(item);
-                    bytes += SizeOf(item.Record?.Raw);
+                    bytes += SizeOf(item);
                 }
 
                 // A chunk ends between transactions if it can, which spares the target an open transaction.
@@ -77,7 +80,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
                 {
                     await AddAsync(chunk[..count], bytes, cancellation);
                     chunk.RemoveRange(0, count);
-                    bytes = chunk.Sum(it => (long)SizeOf(it.Record?.Raw));
+                    bytes = chunk.Sum(it => (long)SizeOf(it));
                 }
                 _isAtEnd = reader.IsAtEnd;
             }
@@ -99,7 +102,8 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
         return items;
     }
 
-    private static int SizeOf(ReadRecord? record) => RecordOverhead + (record?.OwnLength ?? 0);
+    private static int SizeOf(in SinkItem item) => item.Record is { } record
+        ? EventOverhead + record.Raw.OwnLength : RecordOverhead;
 
     private async Task ReadAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long>? limits,
         CancellationToken cancellation)
@@ -145,7 +149,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
                 (chunk, bytes) = (new List<SinkItem>(chunk.Count), 0);
             }
             chunk.Add(pipeline.Convert(id, record));
-            bytes += SizeOf(record);
+            bytes += RecordOverhead + record.OwnLength;
         }
 
         // The last item also covers the transaction markers and aborted records after it.

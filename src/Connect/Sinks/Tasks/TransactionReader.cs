@@ -14,7 +14,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed class TransactionReader(RequestRouter router, ConnectorConfig config, SinkPipeline pipeline)
 {
     private const int FetchBytes = 2 << 20;
-    private const int LaneBytes = 512 << 10;
+    private const int LaneBytes = 256 << 10;
 
     /// <summary>Beyond this, only the partitions that are needed next are fetched.</summary>
     private const int TotalBytes = 32 << 20;

@@ -22,6 +22,23 @@ public sealed class MongoTests
     public void ANumberThatWouldBeRoundedIsRefused() =>
         Assert.ThrowsAny<FormatException>(() => BsonValues.Of(null, Value.OfJson("0." + new string('1', 35))));
 
+    [Fact]
+    public async Task ASnapshotsRowReplacesTheDocumentThatExists()
+    {
+        await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
+        await using var rig = new StoreRig(new MongoSink(MongoFlavor.MongoDb), mongo.Properties);
+        var task = await rig.OpenAsync();
+
+        await WriteAsync(task, Row(1, "old"));
+        await WriteAsync(task, Row(2, "other"), Row(1, "new"));
+
+        var documents = await mongo.Collection(rig.Topic).Find(new BsonDocument()).ToListAsync(Cancellation);
+        Assert.Equal(["new", "other"], documents.Select(document => document["name"].AsString).Order());
+
+        SinkRecord Row(int id, string name) => rig.Record($$"""{"id":{{id}}}""",
+            $$"""{"after":{"id":{{id}},"name":"{{name}}"},"source":{"table":"t"},"op":"r"}""");
+    }
+
     [Theory(Explicit = true)]
     [InlineData(true)]
     [InlineData(false)]
