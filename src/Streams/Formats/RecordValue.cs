@@ -117,11 +117,9 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
         var source = change.Source;
         if (source?["ts_ms"] is { Kind: DataKind.Integer } time)
             SourceTime = time.AsInt64;
-        if (change.Transaction is not { } place)
+        if (EventPlace.Of(change.Transaction) is not { } place)
             return;
-        var order = place["total_order"];
         Transaction = new TransactionPlace(source?["name"].Text ?? "",
-            source?["table"].Text ?? source?["collection"].Text, TransactionEnd.IdOf(place["id"].Text ?? ""),
-            order.IsNull ? 0 : order.AsInt64);
+            source?["table"].Text ?? source?["collection"].Text, place.Transaction, place.Order);
     }
 }
