@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Millrace.Broker.Partitions;
+using Millrace.Broker.Tiering;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
@@ -45,6 +46,9 @@ internal sealed class MetadataPublisher(
     /// <summary>Null on a single node.</summary>
     public IReplication? Replication { get; init; }
 
+    /// <summary>Null on a node without remote storage.</summary>
+    public TieredStorage? Tiering { get; init; }
+
     public required Action<Notice> Log { get; init; }
 
     private RepeatedWork Work => field ??= new RepeatedWork(Log);
@@ -70,6 +74,7 @@ internal sealed class MetadataPublisher(
             changed = null;
         _isCaughtUp = false;
         topics.Image = image;
+        Tiering?.Publish(image);
         var isWhole = true;
         foreach (var hosted in changed?.Select(topics.Find).OfType<HostedTopic>() ?? topics.Topics)
         {
@@ -188,6 +193,9 @@ internal sealed class MetadataPublisher(
 
     private void Announce(Partition replica, PartitionImage before)
     {
+        Tiering?.OnAssigned(replica);
+        if (Tiering is null && replica.Settings.IsTiered)
+            Log.Report(TieringProblems.NoStore);
         Replication?.OnAssigned(replica, before);
         if (replica.Image.Leader == settings.NodeId)
             CoordinatorsOf(replica.Id.Topic)?.OnElected(replica, replica.LeaderEpoch);
@@ -254,6 +262,13 @@ internal sealed class MetadataPublisher(
             checkpoints.Forget([id]);
         var opening = OpeningOf(partition);
         var log = PartitionLog.Open(disk, id, logSettings, clock.Now, opening);
+        if (!logSettings.IsTiered && log.LogStartOffset < log.LocalStartOffset)
+        {
+            Log.Error($"The records of {id.As("partition")} before offset {log.LocalStartOffset.As("offset")} were "
+                + $"moved to remote storage, and the topic is not tiered. Set remote.storage.enable=true to read them, "
+                + $"or remote.log.delete.on.disable=true to give them up.");
+        }
+
         checkpoints.NoteGaps(log, log.GapsBelow);
         if (opening.GapsBelow is { } before && before != new Offset(long.MaxValue) && log.GapsBelow < before)
             checkpoints.Write(); // Records missing there are lost, and must not look as if they were compacted.
@@ -283,6 +298,7 @@ internal sealed class MetadataPublisher(
     private void Drop(HostedTopic topic)
     {
         topics.Remove(topic);
+        Tiering?.OnDeleted(topic);
         foreach (var replica in topic.Partitions)
             Remove(replica);
     }
@@ -291,6 +307,7 @@ internal sealed class MetadataPublisher(
     {
         CoordinatorsOf(replica.Id.Topic)?.OnResigned(replica.Id.Partition);
         Replication?.OnRemoved(replica);
+        Tiering?.OnRemoved(replica);
         replica.Close();
         if (directories.Release(replica.Id) is { } former)
             _deleted.Add((former, replica.Id));

@@ -39,6 +39,11 @@ internal static class TopicLogSettings
             CompressionLevel = Level(compression, configs),
             RetentionMs = configs[TopicConfigs.RetentionMs],
             RetentionBytes = configs[TopicConfigs.RetentionBytes],
+            IsTiered = configs[TopicConfigs.RemoteStorageEnable],
+            IsCopyDisabled = configs[TopicConfigs.RemoteLogCopyDisable],
+            DeletesOnDisable = settings[TieringConfigs.SystemEnable] && configs[TopicConfigs.RemoteLogDeleteOnDisable],
+            LocalRetentionMs = Local(TopicConfigs.LocalRetentionMs, TopicConfigs.RetentionMs),
+            LocalRetentionBytes = Local(TopicConfigs.LocalRetentionBytes, TopicConfigs.RetentionBytes),
             MaxDecompressedBytes = Math.Min(
                 configs[TopicConfigs.MaxDecompressedMessageBytes],
                 DecompressedBytes(configs[TopicConfigs.MaxMessageBytes])),
@@ -59,6 +64,11 @@ internal static class TopicLogSettings
             DeleteRetentionMs = configs[TopicConfigs.DeleteRetentionMs],
             ProducerIdExpirationMs = settings[BrokerConfigs.ProducerIdExpirationMs],
         };
+
+        long Local(LongSetting local, LongSetting total) =>
+            configs[local] != TieringRules.LikeTotal ? configs[local]
+            : policies.Contains("delete") ? configs[total]
+            : -1;
     }
 
     /// <summary>

@@ -58,7 +58,7 @@ internal static class DigestFetch
         var log = replica.Log;
         var highWatermark = replica.HighWatermark;
         var end = Offset.Min(wantedEnd, highWatermark);
-        var at = Offset.Max(from, log.LogStartOffset);
+        var at = Offset.Max(from, log.LocalStartOffset);
         long? digest = at == from ? 0 : null;
         for (var bytes = 0L; at < end && bytes < MaxBytes;)
         {

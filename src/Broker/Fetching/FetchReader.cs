@@ -49,8 +49,8 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
             return found with { PreferredReplica = other };
         var isCommitted = request.IsolationLevel == ReadCommitted;
         found = isCommitted
-            ? Records(partition.Log, wanted, found with { Aborted = NoneAborted }, found.LastStableOffset)
-            : Records(partition.Log, wanted, found, found.HighWatermark);
+            ? Records(partition, wanted, found with { Aborted = NoneAborted }, found.LastStableOffset)
+            : Records(partition, wanted, found, found.HighWatermark);
 
         // Consumers fail on CORRUPT_MESSAGE, so they get an error that they retry while another replica can help.
         return found.Error != ErrorCode.CorruptMessage || replicaId == DebuggingReplicaId ? found
@@ -77,6 +77,8 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
             return found;
         if (wanted.FetchOffset < found.LogStartOffset.Value || wanted.FetchOffset > leader.Log.LogEndOffset.Value)
             return found with { Error = ErrorCode.OffsetOutOfRange }; // The offsets tell it where to continue.
+        if (MaySkipUploaded(leader, wanted))
+            return FetchedPartition.Failed(ErrorCode.OffsetMovedToTieredStorage);
         if (!follower.IsInIsr && leader.ReplicaSettings.ThrottledAsLeader.Contains(leader.Id.Partition))
         {
             var throttle = setup.Topics.LeaderThrottle;
@@ -87,14 +89,15 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
 
         if (wanted.WasCorrupt)
             leader.Distrust(new Offset(wanted.FetchOffset));
-        return RecordsToCopy(leader.Log, wanted, found);
+        return RecordsToCopy(leader, wanted, found);
     }
 
     /// <summary>Adds what a follower needs to know of compaction and damage.</summary>
-    private FetchedPartition RecordsToCopy(PartitionLog log, in WantedRecords wanted, in FetchedPartition offsets)
+    private FetchedPartition RecordsToCopy(Partition leader, in WantedRecords wanted, in FetchedPartition offsets)
     {
+        var log = leader.Log;
         var removals = log.Removals;
-        var found = Records(log, wanted, offsets, log.LogEndOffset);
+        var found = Records(leader, wanted, offsets, log.LogEndOffset);
         if (found.Error == ErrorCode.CorruptMessage && log.UnreadableFrom(new Offset(wanted.FetchOffset)) is { } end)
             return offsets with { Error = found.Error, Unreadable = end };
         if (found.Slice.Length == 0 || log.GapsBelow == Offset.Zero)
@@ -109,7 +112,7 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
     /// </summary>
     private readonly bool MayReadFromFollower(Partition follower, in WantedRecords wanted, int replicaId) =>
         (request.RackId.Length > 0 || replicaId == DebuggingReplicaId) && follower.IsReadableFollower
-        && wanted.FetchOffset >= follower.Log.LogStartOffset.Value
+        && wanted.FetchOffset >= follower.Log.LocalStartOffset.Value
         && wanted.FetchOffset <= follower.Log.LogEndOffset.Value;
 
     /// <summary>The in-sync follower in the consumer's rack that is furthest ahead, if the leader is not.</summary>
@@ -117,6 +120,8 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
     {
         var brokers = setup.Topics.Image.Brokers;
         if (request.RackId.Length == 0 || brokers.Find(setup.Node.NodeId)?.Registration.Rack == request.RackId)
+            return null;
+        if (leader.Settings.IsTiered && !IsKeptByAll(leader, from))
             return null;
         FollowerProgress? best = null;
         foreach (var id in leader.Image.Isr)
@@ -129,6 +134,15 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
 
         return best?.Id;
     }
+
+    /// <summary>A follower may have deleted any record that is uploaded, and only the leader reads the store.</summary>
+    private static bool IsKeptByAll(Partition leader, Offset from) =>
+        leader.Remote?.Status is { } status && status.EndOffset != Offset.None && from >= status.EndOffset;
+
+    /// <summary>Whether an empty follower should begin at the end of the store (KIP-1023).</summary>
+    private static bool MaySkipUploaded(Partition leader, in WantedRecords wanted) =>
+        leader.Remote is { FollowersSkipUploaded: true, Status: { Failure: null } status }
+        && wanted.LastFetchedEpoch < 0 && wanted.FetchOffset < status.EndOffset.Value;
 
     /// <summary>The partition's offsets, and where the client's log diverges from it.</summary>
     private static FetchedPartition Offsets(Partition partition, in WantedRecords wanted)
@@ -150,15 +164,18 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
     }
 
     private FetchedPartition Records(
-        PartitionLog log, in WantedRecords wanted, in FetchedPartition found, Offset visible)
+        Partition partition, in WantedRecords wanted, in FetchedPartition found, Offset visible)
     {
-        var from = new Offset(wanted.FetchOffset);
+        var (log, from) = (partition.Log, new Offset(wanted.FetchOffset));
         if (from < log.LogStartOffset || from > log.LogEndOffset)
             return FetchedPartition.Failed(ErrorCode.OffsetOutOfRange);
         if (from < log.LogEndOffset && (wanted.PartitionMaxBytes < 0 || request.MaxBytes < 0))
             return FetchedPartition.Failed(ErrorCode.UnknownServerError);
         var left = Math.Max(Math.Min(request.MaxBytes, maxBytes) - Read, 0);
-        var slice = log.Read(from, (int)Math.Clamp(wanted.PartitionMaxBytes, 0, left), visible, Read == 0);
+        var limit = (int)Math.Clamp(wanted.PartitionMaxBytes, 0, left);
+        var slice = ReplicaIdOf(request) is >= 0 or DebuggingReplicaId
+            ? log.Read(from, limit, visible, Read == 0)
+            : partition.Read(from, limit, visible, Read == 0);
         if (slice.Error != ErrorCode.None)
             return FetchedPartition.Failed(slice.Error);
         Read += slice.Length;
@@ -167,7 +184,8 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
         try
         {
             // The client discards the records of aborted transactions.
-            return found with { Slice = slice, Aborted = log.AbortedTransactions(from, slice.EndOffset) };
+            var aborted = slice.Aborted ?? log.AbortedTransactions(from, slice.EndOffset);
+            return found with { Slice = slice, Aborted = aborted };
         }
         catch (IOException)
         {

@@ -1,4 +1,5 @@
 using Millrace.Broker.Network;
+using Millrace.Broker.Partitions;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol.Wire;
@@ -22,7 +23,7 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
 
     private readonly Action _read;
     private readonly Action _resume;
-    private List<(PartitionLog Log, Offset From, int Bytes)> _wanted = [];
+    private List<(Partition Replica, Offset From, int Bytes)> _wanted = [];
     private volatile Fetch? _fetch;
     private ILoop? _loop;
     private int _bytesLeft;
@@ -38,10 +39,10 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
             var from = new Offset(partition.Wanted.FetchOffset);
             var bytes = Math.Min(partition.Wanted.PartitionMaxBytes, maxBytes);
             if (partition.Replica is not { IsOpen: true } replica || from >= replica.HighWatermark
-                || replica.Log.IsCached(from, bytes))
+                || replica.IsCached(from, bytes))
                 continue;
             prefetch ??= pending.Use<Prefetch>();
-            prefetch._wanted.Add((replica.Log, from, Math.Max(bytes, 0)));
+            prefetch._wanted.Add((replica, from, Math.Max(bytes, 0)));
             prefetch._bytesLeft = maxBytes;
         }
 
@@ -69,9 +70,9 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
         var slices = s_slices ??= new();
         try
         {
-            foreach (var (log, from, bytes) in _wanted)
+            foreach (var (replica, from, bytes) in _wanted)
             {
-                var slice = log.Read(from, bytes, log.LogEndOffset, atLeastOneBatch: true);
+                var slice = replica.Read(from, bytes, replica.Log.LogEndOffset, atLeastOneBatch: true);
                 slice.Prefetch();
                 slices.Enqueue(slice);
                 if (_fetch is null || (_bytesLeft -= slice.Length) <= 0)

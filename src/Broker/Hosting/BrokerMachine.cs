@@ -1,6 +1,7 @@
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Partitions;
+using Millrace.Broker.Tiering;
 using Millrace.Core.Audit;
 using Millrace.Core.Groups;
 using Millrace.Core.Log;
@@ -37,6 +38,9 @@ internal sealed record BrokerMachine
 
     /// <summary>Null on a single node.</summary>
     public ClusterMachine? Cluster { get; init; }
+
+    /// <summary>Null on a node without remote storage.</summary>
+    public TieringMachine? Tiering { get; init; }
 
     /// <summary>Created when a topic first validates a record; null without a schema registry.</summary>
     public Lazy<IRecordValidator>? Validator { get; init; }

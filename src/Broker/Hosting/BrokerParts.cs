@@ -9,6 +9,7 @@ using Millrace.Broker.Requests;
 using Millrace.Broker.Requests.Cluster;
 using Millrace.Broker.Share;
 using Millrace.Broker.Telemetry;
+using Millrace.Broker.Tiering;
 using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
@@ -58,6 +59,8 @@ internal sealed class BrokerParts
             machine.MemberIds, Topics, new BrokerChannels(Metadata, machine.Peers, background),
             new InternalTopics(Channel, log));
         _tasks = new LogDirTasks(Directories.Online, Topics, () => _control.FlushedOffset, settings, log);
+        if (machine.Tiering is { } tiering)
+            Tiering = new TieredStorage(new TieringSetup(tiering, settings, machine.Randomness, log), first, Topics);
         _publisher = new MetadataPublisher(Directories, Topics, Coordinators.All, settings, background)
         {
             Cipher = settings.MasterKeys is { } master
@@ -66,6 +69,7 @@ internal sealed class BrokerParts
                     [.. Directories.Opened.Skip(1).Select(dir => dir.Disk)])
                 : null,
             Replication = ReplicationParts.Create(machine, settings, Topics, _control, _tasks),
+            Tiering = Tiering,
             Quotas = _quotas,
             Log = log,
         };
@@ -76,6 +80,9 @@ internal sealed class BrokerParts
     public LocalReplicas Topics { get; } = new();
 
     public LogDirs Directories { get; }
+
+    /// <summary>Null on a node without remote storage.</summary>
+    public TieredStorage? Tiering { get; }
 
     public NodeMetadata Metadata => _control.Metadata;
 
@@ -148,6 +155,7 @@ internal sealed class BrokerParts
     /// </summary>
     public bool Close()
     {
+        Tiering?.Dispose();
         if (_single is null && _publishing.PublishedEnd == Offset.Zero)
         {
             _control.Dispose();

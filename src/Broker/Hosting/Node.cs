@@ -17,6 +17,7 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
+using Millrace.Core.Tiering;
 using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
@@ -33,6 +34,7 @@ public sealed class Node : IDisposable
     private readonly DataDirectories _directories;
     private readonly List<NodeDisk> _disks; // that of the metadata first
     private readonly Loop _background;
+    private readonly Loop? _tiering;
     private readonly NetworkLoops _network;
     private readonly BrokerParts _parts;
     private readonly Acceptor _acceptor;
@@ -49,7 +51,7 @@ public sealed class Node : IDisposable
     private Node(
         DataDirectories directories, Acceptor acceptor, MemberProcess? process, AuditLog? audit, NodeTls tls,
         LoginParts logins, BrokerSettings settings, Action<Notice> log, Action<Notice>? trace,
-        Lazy<IRecordValidator>? validator, NodeProblems problems)
+        Lazy<IRecordValidator>? validator, NodeProblems problems, IRemoteStore? remoteStore)
     {
         (_directories, _acceptor, _process, _audit, _tls, _log) = (directories, acceptor, process, audit, tls, log);
         tls.Audit = _counted = new CountedAudit(audit ?? IAuditLog.None);
@@ -70,6 +72,7 @@ public sealed class Node : IDisposable
                 Peers = dialers.ToBrokers(),
                 ControllerPeers = dialers.ToControllers(),
                 Cluster = process?.Machine,
+                Tiering = remoteStore is null ? null : new(remoteStore, _tiering = new Loop("tiering", log)),
                 Randomness = Randomness.Machine,
                 MemberIds = new MemberIds(),
                 LogDirectory = new LogDirectory(directory.Path),
@@ -226,7 +229,7 @@ public sealed class Node : IDisposable
     internal static Node Start(
         string path, IReadOnlyList<BrokerListener> listeners, BrokerSettings settings,
         Func<NodeTls, Action<Notice>, MemberProcess>? startMember, Action<Notice> log, Action<Notice>? trace,
-        LoginParts? logins = null, Lazy<IRecordValidator>? validator = null)
+        LoginParts? logins = null, Lazy<IRecordValidator>? validator = null, IRemoteStore? remoteStore = null)
     {
         var problems = new NodeProblems();
         log = problems.Watch(log);
@@ -258,7 +261,8 @@ public sealed class Node : IDisposable
             acceptor = new Acceptor(listeners, log);
             process = startMember?.Invoke(tls, log);
             return new Node(
-                directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems);
+                directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems,
+                remoteStore);
         }
         catch
         {
@@ -280,6 +284,7 @@ public sealed class Node : IDisposable
         _network.Dispose();
         _process?.Dispose();
         _background.Dispose();
+        _tiering?.Dispose();
         _tls.Dispose();
         _disks.ForEach(disk => disk.StopLoops());
         _parts.StopCleaner();

@@ -24,7 +24,7 @@ internal static class DiscardedRecords
     private static void Keep(Partition replica, Offset from, Action<Notice> log)
     {
         var (directory, source) = (replica.Directory!, replica.Log);
-        var (first, last) = (Offset.Max(from, source.LogStartOffset), source.LogEndOffset + -1);
+        var (first, last) = (Offset.Max(from, source.LocalStartOffset), source.LogEndOffset + -1);
         var parent = $"{Folder}/{replica.Id}";
         var copy = $"{parent}/{first}-{last}.epoch-{source.LatestEpoch}";
         var disk = directory.Disk;

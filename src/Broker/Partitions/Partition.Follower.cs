@@ -64,20 +64,15 @@ internal sealed partial class Partition
     }
 
     /// <summary>See <see cref="PartitionLog.TruncateTo"/>. Returns false if the change is ignored.</summary>
-    public bool TruncateAsFollower(LeaderEpoch epoch, Offset end, Offset offset, Instant now)
+    public bool TruncateAsFollower(
+        LeaderEpoch epoch, Offset end, Offset offset, Instant now, RemoteHistory? history = null)
     {
         lock (_lock)
         {
             Unsettled?.Add(this);
             if (!Follows(epoch, end))
                 return false;
-            var log = Log;
-            Volatile.Write(ref _highWatermark, Math.Min(_highWatermark, offset.Value));
-            log.TruncateTo(offset, now);
-            var kept = Math.Min(Math.Max(_highWatermark, log.LogStartOffset.Value), log.LogEndOffset.Value);
-            Volatile.Write(ref _highWatermark, kept);
-            _checkpointed = Offset.None;
-            ReportFailure();
+            Truncate(offset, now, history);
             return true;
         }
     }
@@ -92,7 +87,7 @@ internal sealed partial class Partition
         {
             if (_log is not { } log)
                 return false;
-            var first = Offset.Max(offset, log.LogStartOffset);
+            var first = Offset.Max(offset, log.LocalStartOffset);
             return first < log.LogEndOffset && (first.Value < _highWatermark || log.LatestEpoch < Image.UncleanEpoch);
         }
     }
@@ -121,6 +116,17 @@ internal sealed partial class Partition
         }
 
         return described;
+    }
+
+    private void Truncate(Offset offset, Instant now, RemoteHistory? history)
+    {
+        var log = Log;
+        Volatile.Write(ref _highWatermark, Math.Min(_highWatermark, offset.Value));
+        log.TruncateTo(offset, now, history);
+        var kept = Math.Min(Math.Max(_highWatermark, log.LocalStartOffset.Value), log.LogEndOffset.Value);
+        Volatile.Write(ref _highWatermark, kept);
+        _checkpointed = Offset.None;
+        ReportFailure();
     }
 
     private bool Follows(LeaderEpoch epoch, Offset end) =>

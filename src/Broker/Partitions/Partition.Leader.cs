@@ -24,7 +24,7 @@ internal sealed partial class Partition
     public LeaderEpoch LeaderEpoch { get; private set; }
 
     /// <summary>Whether this replica leads and serves the partition.</summary>
-    public bool IsLeader => _leader is { IsWithheld: false };
+    public bool IsLeader => _leader is { IsWithheld: false } && !AwaitsStore;
 
     public bool IsUnderMinIsr => _leader?.IsUnderMinIsr == true;
 
@@ -130,7 +130,7 @@ internal sealed partial class Partition
         bool isInIsr;
         lock (_lock)
         {
-            if (_leader is not { IsWithheld: false } leader || epoch != LeaderEpoch
+            if (_leader is not { IsWithheld: false } leader || AwaitsStore || epoch != LeaderEpoch
                 || leader.Find(position.Replica) is not { } follower)
                 return false;
             isInIsr = follower.IsInIsr;
@@ -243,7 +243,7 @@ internal sealed partial class Partition
 
     /// <summary>Why this replica may not take a write now. Call under the lock.</summary>
     private ErrorCode Refusal(LeaderEpoch? expected, bool needsReplicas) =>
-        _leader is not { IsWithheld: false } leader || (expected is { } epoch && epoch != LeaderEpoch)
+        _leader is not { IsWithheld: false } leader || AwaitsStore || (expected is { } epoch && epoch != LeaderEpoch)
             ? ErrorCode.NotLeaderOrFollower
             : needsReplicas && leader.IsUnderMinIsr ? ErrorCode.NotEnoughReplicas
             : ErrorCode.None;

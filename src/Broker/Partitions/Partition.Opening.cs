@@ -46,13 +46,18 @@ internal sealed partial class Partition
     /// <summary>The topic's log settings. They may be replaced at any time.</summary>
     public LogSettings Settings
     {
+        get => _settings;
         set
         {
             lock (_lock)
             {
                 _settings = value;
-                if (_log is { } log)
-                    log.Settings = value;
+                if (_log is not { } log)
+                    return;
+                var isTurnedOff = !value.IsTiered && (log.Settings.IsTiered || value.DeletesOnDisable);
+                log.Settings = value;
+                if (isTurnedOff && log.AdvanceLogStartOffset(log.LocalStartOffset))
+                    Unsettled?.Add(this);
             }
         }
     }

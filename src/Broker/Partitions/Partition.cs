@@ -366,7 +366,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             flushQueue.Enqueue(this);
     }
 
-    private void NotifyListeners(bool onlyFollowers = false)
+    public void NotifyListeners(bool onlyFollowers = false)
     {
         // A listener that registers too late to be seen here must see the new high watermark.
         Interlocked.MemoryBarrier();

@@ -76,5 +76,8 @@ internal enum FollowState
     /// <summary>The partition waits after an error, or for the throttle.</summary>
     Delayed,
 
+    /// <summary>The partition waits for remote storage, which no other partition must wait for.</summary>
+    Loading,
+
     Removed,
 }

@@ -74,6 +74,21 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
         }));
     }
 
+    /// <summary>Replaces a log that ends before the store does by an empty one at the store's end.</summary>
+    public void Restart(FollowedPartition partition, RemoteHistory history)
+    {
+        var (end, offset) = (partition.FetchedAt, history.EndOffset);
+        var checkpoints = DirectoryOf(partition).Checkpoints;
+        Add(new Change(partition, replicaLog => checkpoints.NoteTruncation(replicaLog, offset, history), () =>
+        {
+            if (partition.Replica.Settings.IsTiered && TryTruncate(partition, end, offset, history))
+            {
+                log.Info($"{partition.Replica.Id.As("partition")} is copied from offset {offset.As("offset")}, "
+                    + $"because the records before it are in remote storage.");
+            }
+        }));
+    }
+
     /// <summary>
     /// Truncates a log before its first lost record, so that the rest is fetched again. Until then the replica counts
     /// as incomplete, even after a restart.
@@ -131,10 +146,10 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
         partition.HasMissedRemovals = false;
     }
 
-    private bool TryTruncate(FollowedPartition partition, Offset end, Offset offset)
+    private bool TryTruncate(FollowedPartition partition, Offset end, Offset offset, RemoteHistory? history = null)
     {
         var replica = partition.Replica;
-        if (!replica.TruncateAsFollower(partition.Epoch, end, offset, clock.Now))
+        if (!replica.TruncateAsFollower(partition.Epoch, end, offset, clock.Now, history))
             return false;
         replica.Log.LimitRemovals(replica.Log.LogEndOffset);
         DirectoryOf(partition).Checkpoints.NoteGaps(replica.Log, replica.Log.GapsBelow);

@@ -117,8 +117,8 @@ internal sealed class LeaderCopyCheck(
     /// <summary>The follower waits if it can read more of the range, or if the leader lacks what it needs.</summary>
     private void OnDamage(Offset from, Offset end)
     {
-        var own = end <= Log.LogStartOffset ? null : Log.DamageAt(Offset.Max(from, Log.LogStartOffset), out _);
-        var isLostHereToo = end <= Log.LogStartOffset || (own is not null && own.End >= end);
+        var own = end <= Log.LocalStartOffset ? null : Log.DamageAt(Offset.Max(from, Log.LocalStartOffset), out _);
+        var isLostHereToo = end <= Log.LocalStartOffset || (own is not null && own.End >= end);
         var isAllItNeeds = own is not null && own.From <= From && own.End <= end;
         if (isLostHereToo && !isAllItNeeds)
         {

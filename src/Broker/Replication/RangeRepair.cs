@@ -35,7 +35,7 @@ internal sealed class RangeRepair(
     private int _possibleCopies; // the sources of this round that have not said that they are damaged too
 
     private bool IsObsolete =>
-        replica.Log.IsOffline || damage.End <= replica.Log.LogStartOffset || damage.From >= replica.Log.LogEndOffset
+        replica.Log.IsOffline || damage.End <= replica.Log.LocalStartOffset || damage.From >= replica.Log.LogEndOffset
         || (replica.Log.Truncations != _truncations
             && replica.Log.Read(damage.From, 0, damage.End, false).Error != ErrorCode.CorruptMessage);
 
@@ -65,7 +65,7 @@ internal sealed class RangeRepair(
             if (setup.AddressOf(source) is not { } address)
                 continue;
             _channel = setup.Open(loop, address, "repair");
-            Fetch(source, Offset.Max(damage.From, replica.Log.LogStartOffset));
+            Fetch(source, Offset.Max(damage.From, replica.Log.LocalStartOffset));
             return;
         }
 

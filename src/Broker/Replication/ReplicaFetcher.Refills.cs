@@ -83,6 +83,35 @@ internal sealed partial class ReplicaFetcher
         _setup.DiskWork.Refill(partition, keepFrom);
     }
 
+    /// <summary>Skips the records that are in remote storage, so that only the leader's tail is copied.</summary>
+    private void StartFromStore(FollowedPartition partition)
+    {
+        const string problem = "the next records are in remote storage, and this node cannot find them there";
+        if (partition.Replica is not { Settings.IsTiered: true, Remote: { } remote })
+        {
+            BackOff(partition, problem);
+            return;
+        }
+
+        SetState(partition, FollowState.Loading);
+        remote.LoadHistory(history => Loop.Post(() =>
+        {
+            if (partition.State != FollowState.Loading)
+                return;
+            if (history?.EndOffset > partition.FetchedAt)
+            {
+                SetState(partition, FollowState.Busy);
+                _setup.DiskWork.Restart(partition, history);
+            }
+            else
+            {
+                BackOff(partition, problem);
+            }
+
+            Continue();
+        }));
+    }
+
     private void SkipDamage(FollowedPartition partition, FetchResponse.PartitionData data)
     {
         var unreadable = new UnreadableEnd(new Offset(data.DamageEndOffset), new LeaderEpoch(data.DamageLeaderEpoch));

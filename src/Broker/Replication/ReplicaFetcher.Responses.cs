@@ -31,6 +31,10 @@ internal sealed partial class ReplicaFetcher
             // Either the leader has deleted the records that come next, or it has fewer after an unclean election.
             Truncate(partition, end < start ? start : Offset.Min(highWatermark, end));
         }
+        else if (data.ErrorCode == ErrorCode.OffsetMovedToTieredStorage)
+        {
+            StartFromStore(partition);
+        }
         else if (data.ErrorCode == ErrorCode.CorruptMessage && data.DamageEndOffset > end.Value)
         {
             SkipDamage(partition, data);

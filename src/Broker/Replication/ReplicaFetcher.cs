@@ -30,7 +30,7 @@ internal sealed partial class ReplicaFetcher
     private readonly FollowerSession _session;
     private readonly FetchResponse _response = new();
     private readonly Dictionary<(Uuid, int), FollowedPartition> _partitions = [];
-    private readonly int[] _counts = new int[4]; // of the partitions in each state
+    private readonly int[] _counts = new int[(int)FollowState.Removed + 1]; // of the partitions in each state
     private readonly PriorityQueue<FollowedPartition, Instant> _delayed = new();
     private readonly Action<PeerFailure?> _onResponse;
     private List<FollowedPartition> _unsaved = []; // their log start offsets await a checkpoint

@@ -99,7 +99,7 @@ internal sealed class Replicator(
     private void Refill(Partition replica, Offset from)
     {
         var log = replica.Log;
-        from = Offset.Max(from, log.LogStartOffset);
+        from = Offset.Max(from, log.LocalStartOffset);
         log.LostFrom = log.LostFrom == Offset.None ? from : Offset.Min(log.LostFrom, from);
         replica.Resign(Resignation.StorageFailed);
         loops.Background.Post(() =>
@@ -126,7 +126,6 @@ internal sealed class Replicator(
     }
 
     private long? Number(ConfigsImage configs, string name) => long.TryParse(
-        configs.OfBroker(setup.NodeId).GetValueOrDefault(name) ?? configs.OfAllBrokers.GetValueOrDefault(name)
-        ?? settings.Find(name, out _),
+        EffectiveConfigs.OfBroker(name, settings, configs),
         CultureInfo.InvariantCulture, out var number) ? number : null;
 }

@@ -1,4 +1,5 @@
 using Millrace.Broker.Partitions;
+using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Share;
 using Millrace.Protocol;
@@ -16,6 +17,8 @@ namespace Millrace.Broker.Share;
 /// </summary>
 internal sealed class SharedPartition(SharedPartitions owner, SharePartitionKey key, Partition partition)
 {
+    private const long RetryMs = 1000;
+
     private readonly Lock _lock = new();
     private readonly Lock _readersLock = new();
     private readonly HashSet<IAppendListener> _listeners = [];
@@ -50,9 +53,16 @@ internal sealed class SharedPartition(SharedPartitions owner, SharePartitionKey 
             return;
         }
 
+        if (state.StartOffset == ShareState.None)
+            FindStart(Settings().OffsetReset, start => Begin(state, start.Value));
+        else
+            Begin(state, state.StartOffset);
+    }
+
+    private void Begin(ShareState state, long startOffset)
+    {
         var isBegun = state.StartOffset != ShareState.None;
-        var settings = Settings();
-        var core = new SharePartition(state, isBegun ? state.StartOffset : StartOf(settings.OffsetReset), settings);
+        var core = new SharePartition(state, startOffset, Settings());
         lock (_lock)
             (_loaded, _isReady) = (core, isBegun);
         if (isBegun)
@@ -100,7 +110,7 @@ internal sealed class SharedPartition(SharedPartitions owner, SharePartitionKey 
     {
         if (NextFetchOffset() is not { } from)
             return default;
-        var slice = Partition.Log.Read(new Offset(from), maxBytes, Visible(), atLeastOneBatch: true);
+        var slice = Partition.Read(new Offset(from), maxBytes, Visible(), atLeastOneBatch: true);
         var records = slice.Length == 0 ? 0 : slice.EndOffset.Value - from;
         lock (_lock)
         {
@@ -214,16 +224,23 @@ internal sealed class SharedPartition(SharedPartitions owner, SharePartitionKey 
         }
     }
 
-    /// <summary>Returns the start offset for a group that has no state in this partition.</summary>
-    private long StartOf(ShareOffsetReset reset)
+    /// <summary>Finds the start offset for a group that has no state in this partition.</summary>
+    private void FindStart(ShareOffsetReset reset, Action<Offset> then)
     {
-        var log = Partition.Log;
-        if (reset.Kind == ShareOffsetResetKind.Earliest)
-            return log.LogStartOffset.Value;
-        var found = reset.Kind == ShareOffsetResetKind.ByDuration
-            ? log.OffsetForTimestamp(Math.Max(owner.Timers.Now.Milliseconds - reset.DurationMs, 0)).Offset
-            : Offset.None;
-        return found == Offset.None ? Partition.HighWatermark.Value : found.Value;
+        if (reset.Kind != ShareOffsetResetKind.ByDuration)
+        {
+            then(reset.Kind == ShareOffsetResetKind.Earliest ? Partition.Log.LogStartOffset : Partition.HighWatermark);
+            return;
+        }
+
+        var end = Partition.HighWatermark;
+        Partition.Find(Math.Max(owner.Timers.Now.Milliseconds - reset.DurationMs, 0), found =>
+        {
+            if (found == TimestampOffset.Unreadable)
+                owner.Timers.Schedule(owner.Timers.Steady + RetryMs, () => owner.Drop(this));
+            else if (!_isClosed)
+                then(found.Offset == Offset.None ? end : found.Offset);
+        });
     }
 
     private void OnBegun(ShareStateReply reply)

@@ -31,13 +31,13 @@ internal sealed class SharedRecordsReader
         Partition partition, long from, int maxBytes, Offset visible, long offsets, bool isReadCommitted)
     {
         var reader = new SharedRecordsReader(
-            partition.Log.Read(new Offset(from), maxBytes, visible, atLeastOneBatch: true));
+            partition.Read(new Offset(from), maxBytes, visible, atLeastOneBatch: true));
         if (reader._slice.Length == 0)
             return reader;
         try
         {
             IReadOnlyList<AbortedTransaction> aborted = isReadCommitted
-                ? partition.Log.AbortedTransactions(new Offset(from), reader._slice.EndOffset)
+                ? reader._slice.Aborted ?? partition.Log.AbortedTransactions(new Offset(from), reader._slice.EndOffset)
                 : [];
             reader.Walk(from + offsets, aborted);
         }

@@ -166,7 +166,7 @@ internal static class BrokerConfigs
         ["log.retention.ms", "log.roll.ms", "log.roll.jitter.ms", "log.flush.interval.ms"];
 
     public static IReadOnlyList<ConfigDefinition> All { get; } =
-        [.. Own.Concat(LogDirConfigs.All).Concat(ScrubConfigs.All)
+        [.. Own.Concat(LogDirConfigs.All).Concat(ScrubConfigs.All).Concat(TieringConfigs.All)
             .Concat(GroupConfigs.OfBroker).Concat(ShareConfigs.OfBroker).Concat(ConnectionConfigs.OfBroker)
             .Concat(ControllerConfigs.OfBroker).Concat(ReplicationConfigs.OfBroker).Concat(QuorumConfigs.OfBroker)
             .Concat(AuthorizationConfigs.OfBroker)
@@ -189,7 +189,7 @@ internal static class BrokerConfigs
     /// </summary>
     public static bool IsDynamic(string name) =>
         ConnectionConfigs.IsDynamic(name) || ReplicationConfigs.IsDynamic(name) || TlsConfigs.IsDynamic(name)
-        || TopicConfigs.All.Any(topic => topic.BrokerSynonym == name);
+        || TieringConfigs.IsDynamic(name) || TopicConfigs.All.Any(topic => topic.BrokerSynonym == name);
 
     private static ConfigDefinition AsBroker(ConfigDefinition topic) => topic with
     {

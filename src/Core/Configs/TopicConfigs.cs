@@ -57,10 +57,12 @@ internal static class TopicConfigs
         "leader.replication.throttled.replicas", "",
         "Replicas that are throttled on the leader side: pairs partition:broker, or *.", ThrottledReplicas);
     public static readonly LongSetting LocalRetentionBytes = new(All, "local.retention.bytes", -2,
-        "Has no effect, because there is no remote storage.", AtLeast(-2))
+        "Size beyond which a tiered partition's uploaded segments are deleted from the disk; -1 is no limit, and -2 "
+        + "means retention.bytes.", AtLeast(-2))
     { BrokerSynonym = "log.local.retention.bytes" };
     public static readonly LongSetting LocalRetentionMs = new(All, "local.retention.ms", -2,
-        "Has no effect, because there is no remote storage.", AtLeast(-2))
+        "Age beyond which a tiered partition's uploaded segments are deleted from the disk; -1 is no limit, and -2 "
+        + "means retention.ms.", AtLeast(-2))
     { BrokerSynonym = "log.local.retention.ms" };
     public static readonly LongSetting MaxCompactionLagMs = new(All, "max.compaction.lag.ms", long.MaxValue,
         "Time after which a record must be eligible for compaction.", AtLeast(1))
@@ -94,17 +96,17 @@ internal static class TopicConfigs
         "Whether disk space is preallocated for a new segment.")
     { BrokerSynonym = "log.preallocate" };
     public static readonly LongSetting RemoteCopyLagBytes = new(All, "remote.copy.lag.bytes", -1,
-        "Has no effect, because there is no remote storage.", AtLeast(-2))
+        "Has no effect: remote.log.upload.interval.ms says when records are uploaded.", AtLeast(-2))
     { BrokerSynonym = "log.remote.copy.lag.bytes" };
     public static readonly LongSetting RemoteCopyLagMs = new(All, "remote.copy.lag.ms", 0,
-        "Has no effect, because there is no remote storage.", AtLeast(-2))
+        "Has no effect: remote.log.upload.interval.ms says when records are uploaded.", AtLeast(-2))
     { BrokerSynonym = "log.remote.copy.lag.ms" };
     public static readonly BoolSetting RemoteLogCopyDisable = new(All, "remote.log.copy.disable", false,
-        "Has no effect, because there is no remote storage.");
+        "Stops the uploads of a tiered topic. The records in remote storage stay readable until they expire.");
     public static readonly BoolSetting RemoteLogDeleteOnDisable = new(All, "remote.log.delete.on.disable", false,
-        "Has no effect, because there is no remote storage.");
+        "Allows turning remote.storage.enable off, which deletes the records in remote storage.");
     public static readonly BoolSetting RemoteStorageEnable = new(All, "remote.storage.enable", false,
-        "Keeps old segments in remote storage, which this broker does not have.", Among("false"));
+        "Whether the topic is tiered: its records are uploaded, and those on disk follow the local retention.");
     public static readonly LongSetting RetentionBytes = new(All, "retention.bytes", -1,
         "Size beyond which the oldest segments of a partition are deleted; -1 is no limit.")
     { BrokerSynonym = "log.retention.bytes" };

@@ -165,6 +165,10 @@ internal sealed class ConfigChanges(BrokerSettings settings, bool isCluster, IRa
             return unsafeChange;
         if (EncryptionRules.ChangeProblem(present, after, settings) is { } exposure)
             return exposure;
+        if (target.Type == ConfigResource.Topic && TieringRules.Problem(
+            target.Name, new EffectiveValues(settings, target.Image.Configs, present),
+            new EffectiveValues(settings, target.Image.Configs, after), settings) is { } tiering)
+            return tiering;
         foreach (var name in present.Keys.Union(after.Keys))
         {
             var value = after.GetValueOrDefault(name);

@@ -37,6 +37,11 @@ internal static class EffectiveConfigs
         return new EffectiveConfig(config, given, from);
     }
 
+    /// <summary>The value of a broker's setting that can change while it runs; null if it has none.</summary>
+    public static string? OfBroker(string name, BrokerSettings settings, ConfigsImage cluster) =>
+        cluster.OfBroker(settings.NodeId).GetValueOrDefault(name) ?? cluster.OfAllBrokers.GetValueOrDefault(name)
+        ?? settings.Find(name, out _);
+
     /// <summary>The dynamic broker values of a topic config: this broker's, then the cluster-wide default.</summary>
     public static IEnumerable<(string Value, ConfigSource Source)> Dynamic(
         ConfigDefinition config, BrokerSettings settings, ConfigsImage cluster)

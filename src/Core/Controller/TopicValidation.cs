@@ -65,8 +65,10 @@ internal sealed class TopicValidation(BrokerSettings settings)
                 return problem;
         }
 
-        return LagProblem(image.Configs, topic.Configs.GroupBy(config => config.Name)
-            .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!));
+        var own = topic.Configs.GroupBy(config => config.Name)
+            .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!);
+        return LagProblem(image.Configs, own) ?? TieringRules.Problem(
+            topic.Name, before: null, new EffectiveValues(settings, image.Configs, own), settings);
     }
 
     /// <summary>Validates one topic config; null if it is valid.</summary>

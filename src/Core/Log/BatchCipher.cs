@@ -27,7 +27,7 @@ internal sealed class BatchCipher
     private static RunKey? s_reading;
 
     private readonly Lock _changing = new();
-    private readonly IDisk _disk;
+    private readonly IDisk? _disk; // null if the keys are fixed
     private readonly MasterKeys _master;
     private readonly IRandomness? _randomness;
     private readonly long _rotationMs;
@@ -35,7 +35,7 @@ internal sealed class BatchCipher
     private volatile Run? _run;
     private long _postponedUntil = long.MinValue;
 
-    private BatchCipher(IDisk disk, MasterKeys master, DataKey[] keys, IRandomness? randomness, long rotationMs) =>
+    private BatchCipher(IDisk? disk, MasterKeys master, DataKey[] keys, IRandomness? randomness, long rotationMs) =>
         (_disk, _master, _keys, _randomness, _rotationMs) = (disk, master, keys, randomness, rotationMs);
 
     /// <summary>The other data directories. Each gets a copy of the keys, so that it survives the loss of the first.
@@ -79,6 +79,10 @@ internal sealed class BatchCipher
     /// <exception cref="MissingKeyException">The master keys do not unwrap the data keys.</exception>
     public static BatchCipher ForReading(IDisk disk, MasterKeys master) =>
         new(disk, master, DataKeys.Read(disk, master, out _), null, long.MaxValue);
+
+    /// <summary>A cipher with keys that the caller has stored. It encrypts with the last, and adds none.</summary>
+    public static BatchCipher Of(DataKey[] keys, MasterKeys master, IRandomness randomness) =>
+        new(null, master, keys, randomness, long.MaxValue);
 
     /// <summary>Appends the stored form of whole batches to a buffer.</summary>
     /// <exception cref="IOException">A new data key cannot be stored.</exception>
@@ -171,7 +175,7 @@ internal sealed class BatchCipher
         DataKey[] keys = [.. _keys, key];
         try
         {
-            DataKeys.Write(_disk, keys, _master, _randomness!);
+            DataKeys.Write(_disk!, keys, _master, _randomness!);
         }
         catch (IOException failure) when (Mirrors.Count > 0)
         {

@@ -62,7 +62,7 @@ internal static class DataKeys
 
     public static string Name(uint id) => id.ToString("x8", CultureInfo.InvariantCulture);
 
-    private static byte[] Wrap(DataKey key, MasterKeys master, IRandomness randomness)
+    public static byte[] Wrap(DataKey key, MasterKeys master, IRandomness randomness)
     {
         Span<byte> plain = stackalloc byte[Size];
         BinaryPrimitives.WriteUInt32BigEndian(plain, key.Id);
@@ -71,7 +71,7 @@ internal static class DataKeys
         return master.Encrypt(Purpose, plain, randomness.Fill);
     }
 
-    private static DataKey? Unwrap(byte[]? line, MasterKeys? master) =>
+    public static DataKey? Unwrap(byte[]? line, MasterKeys? master) =>
         master?.Decrypt(Purpose, line) is { Length: Size } plain
             ? new DataKey(
                 BinaryPrimitives.ReadUInt32BigEndian(plain),

@@ -125,9 +125,9 @@ internal sealed class LogCheckpoints(IDisk disk)
     /// Lowers a log's entries for <see cref="PartitionLog.TruncateTo"/>, or recovery would take the removed records for
     /// lost ones. They must be written before the log changes.
     /// </summary>
-    public void NoteTruncation(PartitionLog log, Offset offset)
+    public void NoteTruncation(PartitionLog log, Offset offset, RemoteHistory? history = null)
     {
-        bool isInside = log.IsInside(offset);
+        bool isInside = history is null && log.IsInside(offset);
         Offset kept = isInside ? log.KeptAtLeast(offset) : Offset.None;
         lock (_lock)
         {
@@ -136,7 +136,7 @@ internal sealed class LogCheckpoints(IDisk disk)
             NoteRefill(log);
             _newStarts.RemoveAll(it => it.Log == log && !isInside);
             if (!isInside)
-                _logStarts.Set(log.Partition, offset);
+                _logStarts.Set(log.Partition, log.StartAfterRestart(offset, history));
             _recoveryPoints.Lower(log.Partition, kept);
             _highWatermarks.Lower(log.Partition, isInside ? offset : Offset.None);
             _cleaned.Lower(log.Partition, isInside ? offset : Offset.None);

@@ -61,6 +61,21 @@ internal sealed record LogSettings
     /// <summary>retention.bytes; -1 for no limit.</summary>
     public long RetentionBytes { get; init; } = -1;
 
+    /// <summary>remote.storage.enable</summary>
+    public bool IsTiered { get; init; }
+
+    /// <summary>remote.log.copy.disable</summary>
+    public bool IsCopyDisabled { get; init; }
+
+    /// <summary>remote.log.delete.on.disable, on a node with remote storage.</summary>
+    public bool DeletesOnDisable { get; init; }
+
+    /// <summary>local.retention.ms; -1 for no limit.</summary>
+    public long LocalRetentionMs { get; init; } = -1;
+
+    /// <summary>local.retention.bytes; -1 for no limit.</summary>
+    public long LocalRetentionBytes { get; init; } = -1;
+
     /// <summary>segment.jitter.ms</summary>
     public long SegmentJitterMs { get; init; }
 

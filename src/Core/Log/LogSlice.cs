@@ -8,7 +8,7 @@ namespace Millrace.Core.Log;
 /// <summary>Whole batches of one segment file, not copied yet.</summary>
 internal readonly record struct LogSlice
 {
-    /// <summary>OffsetOutOfRange, CorruptMessage or KafkaStorageError if the read failed.</summary>
+    /// <summary>OffsetOutOfRange, OffsetMovedToTieredStorage, CorruptMessage, KafkaStorageError or None.</summary>
     public ErrorCode Error { get; private init; }
 
     /// <summary>The segment that holds the batches; null if the slice is empty.</summary>
@@ -23,6 +23,9 @@ internal readonly record struct LogSlice
 
     /// <summary>A size limit, a segment's end or corruption ends the slice, not the end of the visible log.</summary>
     public bool IsCutShort { get; init; }
+
+    /// <summary>The aborted transactions of a slice from remote storage; null for a local one.</summary>
+    public IReadOnlyList<AbortedTransaction>? Aborted { get; init; }
 
     public static LogSlice Empty => default;
 

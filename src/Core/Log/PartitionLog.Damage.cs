@@ -77,7 +77,7 @@ internal sealed partial class PartitionLog
     public bool HasBytesFrom(Offset offset) => _segments.Any(it => it.Size > 0 && it.NextOffset > offset);
 
     private bool IsPresent(DamagedRange damage) =>
-        _reported.Contains((damage.File, damage.Position)) && damage.End > LogStartOffset;
+        _reported.Contains((damage.File, damage.Position)) && damage.End > LocalStartOffset;
 
     /// <summary>Call it with the lock of <see cref="_reported"/>.</summary>
     private void Remember(DamagedRange damage)

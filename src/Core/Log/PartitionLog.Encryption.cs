@@ -36,7 +36,7 @@ internal sealed partial class PartitionLog
         return buffer.Span;
     }
 
-    private LogSlice Decrypted(LogSlice slice) => _hasEncrypted || Settings.Encrypts
+    private LogSlice Decrypted(LogSlice slice) => IsEncrypted
         ? DecryptedSlice.Of(slice, Settings.Cipher, _reportKey ??= ReportKey)
         : slice;
 

@@ -33,7 +33,7 @@ internal sealed partial class PartitionLog
         if (_offline || offset <= LogStartOffset || offset > LogEndOffset)
             return false;
         Volatile.Write(ref _logStartOffset, offset.Value);
-        DropSegmentsBelowStart();
+        DropSegmentsBelow(LogStartOffset);
         _epochs.StartAt(offset);
         return true;
     }
@@ -44,7 +44,7 @@ internal sealed partial class PartitionLog
         if (_offline || LogStartOffset < LogEndOffset)
             return;
         Roll(now);
-        DropSegmentsBelowStart();
+        DropSegmentsBelow(LogStartOffset);
     }
 
     /// <summary>
@@ -137,9 +137,8 @@ internal sealed partial class PartitionLog
         }
     }
 
-    private void DropSegmentsBelowStart()
+    private void DropSegmentsBelow(Offset start)
     {
-        Offset start = LogStartOffset;
         Segment[] segments = _segments;
         int kept = IndexOf(segments, start);
         Invariant.That(kept == 0 || segments[kept - 1].NextOffset <= start); // no readable record is dropped
@@ -170,7 +169,11 @@ internal sealed partial class PartitionLog
                     if (Interlocked.Exchange(ref _newNames, 0) != 0)
                         FlushNames();
                     foreach (Segment segment in obsolete)
+                    {
                         segment.MarkDeleted();
+                        if (segment.BaseOffset < _offloadedTo)
+                            _disk.FlushDirectory(_directory); // a crash must leave no gap
+                    }
                 });
                 _retired.AddRange(obsolete.Select(segment => (segment, now + Settings.FileDeleteDelayMs)));
             }
@@ -205,7 +208,7 @@ internal sealed partial class PartitionLog
 
     private void DeleteEmptied()
     {
-        foreach (Segment segment in _emptied.Where(segment => segment.NextOffset <= DurableStartOffset).ToArray())
+        foreach (Segment segment in _emptied.Where(IsDurablyDropped).ToArray())
         {
             segment.DeleteFiles();
             _emptied.Remove(segment);
@@ -215,7 +218,10 @@ internal sealed partial class PartitionLog
     /// <summary>
     /// Whether a dropped segment may be deleted. Segments that the cleaner replaced are already marked.
     /// </summary>
-    private bool CanDelete(Segment segment) => segment.IsMarkedDeleted || segment.NextOffset <= DurableStartOffset;
+    private bool CanDelete(Segment segment) => segment.IsMarkedDeleted || IsDurablyDropped(segment);
+
+    private bool IsDurablyDropped(Segment segment) =>
+        segment.NextOffset <= Offset.Max(DurableStartOffset, _offloadedTo);
 
     /// <summary>Queues the segments' files for deletion.</summary>
     private void Retire(Segment[] segments)

@@ -28,7 +28,7 @@ internal sealed partial class PartitionLog
             return LogSlice.Empty;
         Segment[] segments = _segments;
         if (from < segments[0].BaseOffset)
-            return LogSlice.Failed(ErrorCode.OffsetOutOfRange); // deleted since the start was read
+            return NotLocal(from);
         try
         {
             for (int i = IndexOf(segments, from); i < segments.Length; i++)
@@ -51,7 +51,7 @@ internal sealed partial class PartitionLog
         {
             if (failure is MissingKeyException missing)
                 ReportKey(missing);
-            return LogSlice.Failed(from < LogStartOffset ? ErrorCode.OffsetOutOfRange : ErrorCode.KafkaStorageError);
+            return from < LocalStartOffset ? NotLocal(from) : LogSlice.Failed(ErrorCode.KafkaStorageError);
         }
 
         return LogSlice.Empty;
@@ -78,6 +78,14 @@ internal sealed partial class PartitionLog
     /// <exception cref="IOException">An index can't be read.</exception>
     public IReadOnlyList<AbortedTransaction> AbortedTransactions(Offset from, Offset end)
     {
+        IReadOnlyList<AbortedTransaction> found = FindAborted(from, end);
+        return Settings.IsTiered && from < _segments[0].BaseOffset
+            ? throw new IOException($"The segment with offset {from} was deleted while it was read.")
+            : found;
+    }
+
+    private IReadOnlyList<AbortedTransaction> FindAborted(Offset from, Offset end)
+    {
         List<AbortedTransaction>? found = null;
         Segment[] segments = _segments;
         for (int i = IndexOf(segments, from); i < segments.Length; i++)
@@ -91,7 +99,7 @@ internal sealed partial class PartitionLog
 
             foreach (AbortedTransaction transaction in aborted)
             {
-                if (transaction.LastOffset >= from.Value && transaction.FirstOffset < end.Value)
+                if (transaction.Overlaps(from, end))
                     (found ??= []).Add(transaction);
                 if (transaction.LastStableOffset >= end.Value)
                     return found ?? NoneAborted;
@@ -114,12 +122,12 @@ internal sealed partial class PartitionLog
     /// <summary>
     /// The base timestamp, in milliseconds, of the first data batch from an offset on. Null past the log end, or if the
     /// batch has no timestamp or cannot be read. Transaction markers are skipped, because a consumer's committed offset
-    /// often points at one.
+    /// often points at one. For an offset in remote storage, the first local batch counts.
     /// </summary>
     public long? TimestampAt(Offset offset)
     {
         Span<byte> header = stackalloc byte[RecordBatch.HeaderSize];
-        Offset at = Offset.Max(offset, LogStartOffset);
+        Offset at = Offset.Max(offset, LocalStartOffset);
         for (int markers = 0; markers < MaxMarkers; markers++)
         {
             LogSlice found = Read(at, 0, LogEndOffset, atLeastOneBatch: true);
@@ -151,6 +159,9 @@ internal sealed partial class PartitionLog
         foreach (Segment segment in _segments)
             segment.ReleaseIdle();
     }
+
+    private LogSlice NotLocal(Offset offset) => LogSlice.Failed(
+        offset >= LogStartOffset ? ErrorCode.OffsetMovedToTieredStorage : ErrorCode.OffsetOutOfRange);
 
     private LogSlice Corrupt(DamagedRange damage)
     {

@@ -132,7 +132,7 @@ internal sealed partial class PartitionLog
     public void FindDamage()
     {
         Offset end = LogEndOffset;
-        for (Offset at = LogStartOffset; Read(at, 1 << 20, end, atLeastOneBatch: true) is { Length: > 0 } slice;)
+        for (Offset at = LocalStartOffset; Read(at, 1 << 20, end, atLeastOneBatch: true) is { Length: > 0 } slice;)
             at = slice.EndOffset;
     }
 

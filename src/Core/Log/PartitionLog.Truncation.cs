@@ -19,9 +19,10 @@ internal sealed partial class PartitionLog
 
     /// <summary>
     /// Makes the log end at an offset, or before the batch that contains it. If the offset is outside the log, the log
-    /// becomes empty and starts there. Any failure takes the log offline.
+    /// becomes empty and starts at <see cref="StartAfterRestart"/>. Any failure takes the log offline.
     /// </summary>
-    public ErrorCode TruncateTo(Offset offset, Instant now)
+    /// <param name="history">Empties the log in any case, and makes it continue this, which ends at the offset.</param>
+    public ErrorCode TruncateTo(Offset offset, Instant now, RemoteHistory? history = null)
     {
         using Lock.Scope maintaining = _maintaining.EnterScope();
         lock (_flushing)
@@ -31,11 +32,11 @@ internal sealed partial class PartitionLog
             Interlocked.Increment(ref _truncations);
             try
             {
-                bool isInside = IsInside(offset);
+                bool isInside = history is null && IsInside(offset);
                 if (isInside)
                     Cut(offset);
                 if (!isInside || _segments[^1].NextOffset < LogStartOffset)
-                    Restart(isInside ? LogStartOffset : offset, now);
+                    Restart(isInside ? LogStartOffset : StartAfterRestart(offset, history), now, history);
                 Reload(now);
                 return ErrorCode.None;
             }
@@ -81,7 +82,13 @@ internal sealed partial class PartitionLog
     public IEnumerable<EpochEndOffset> EpochEnds() => _epochs.Ends(LogEndOffset);
 
     /// <summary>Whether truncation to the offset keeps the start of the log.</summary>
-    internal bool IsInside(Offset offset) => offset >= LogStartOffset && offset <= LogEndOffset;
+    internal bool IsInside(Offset offset) => offset >= LocalStartOffset && offset <= LogEndOffset;
+
+    /// <summary>The log start after a truncation outside the local log. That must not delete remote records.</summary>
+    internal Offset StartAfterRestart(Offset offset, RemoteHistory? history) =>
+        history is not null ? Offset.Min(offset, Offset.Max(history.StartOffset, LogStartOffset))
+        : offset < LocalStartOffset ? Offset.Min(offset, LogStartOffset)
+        : offset;
 
     /// <summary>An offset at or below the log end after a truncation to an offset inside the log.</summary>
     internal Offset KeptAtLeast(Offset offset) => _segments[LastKept(_segments, offset)].BaseOffset;
@@ -103,19 +110,31 @@ internal sealed partial class PartitionLog
         segments[last].TruncateTo(offset, Settings.IndexIntervalBytes);
     }
 
-    private void Restart(Offset offset, Instant now)
+    private void Restart(Offset offset, Instant now, RemoteHistory? history)
     {
-        DeleteSnapshotsAbove(Offset.None);
+        // A tiered log may begin with any segment, so a crash must leave the oldest ones and their producer state.
+        bool isTiered = Settings.IsTiered;
+        DeleteSnapshotsAbove(isTiered ? _segments[0].BaseOffset : Offset.None);
         foreach (Segment segment in Enumerable.Reverse([.. TakeObsolete(), .. _segments]))
-            segment.DeleteFiles();
+        {
+            segment.DeleteFiles(keepsSnapshot: isTiered);
+            if (isTiered)
+                _disk.FlushDirectory(_directory);
+        }
+
+        if (isTiered)
+            DeleteSnapshotsAbove(Offset.None);
+        _offloadedTo = Offset.Zero;
         _epochs.TruncateTo(Offset.Zero);
         _epochs.Flush();
         _disk.FlushDirectory(_directory);
-        var first = Adopt(new Segment(_disk, _directory, offset, now));
+        if (history is not null)
+            Save(history);
+        var first = Adopt(new Segment(_disk, _directory, history?.EndOffset ?? offset, now));
         first.StartEmpty();
         ChangeSegments(_ => [first]);
         Volatile.Write(ref _logStartOffset, offset.Value);
-        Volatile.Write(ref _flushedOffset, offset.Value);
+        Volatile.Write(ref _flushedOffset, first.BaseOffset.Value);
         DurableStartOffset = offset;
     }
 
@@ -134,7 +153,7 @@ internal sealed partial class PartitionLog
         Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(end));
         RemoveExpiredProducers(now);
         FlushNames();
-        if (LostFrom >= end || LostFrom < LogStartOffset)
+        if (LostFrom >= end || LostFrom < LocalStartOffset)
             LostFrom = Offset.None;
         lock (_reported)
             _reported.Clear();

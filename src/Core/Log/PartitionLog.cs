@@ -112,8 +112,9 @@ internal sealed partial class PartitionLog
         if (_epochs.WasLost && _logEndOffset > _segments[0].BaseOffset.Value)
             RestoreEpochs(recovery.Repaired, opening);
         _epochs.TruncateTo(new Offset(_logEndOffset + 1));
+        bool hasHistory = settings.IsTiered || (recovery.StartsRemotely && !settings.DeletesOnDisable);
         _logStartOffset = Math.Clamp(
-            opening.LogStartOffset.Value, _segments[0].BaseOffset.Value, _logEndOffset);
+            opening.LogStartOffset.Value, hasHistory ? 0 : _segments[0].BaseOffset.Value, _logEndOffset);
         DurableStartOffset = opening.LogStartOffset;
         _snapshotOffset = isNew ? 0 : Recovery.LoadProducers(disk, _directory, _segments, _producers, (offset, path) =>
         {
@@ -123,7 +124,7 @@ internal sealed partial class PartitionLog
         _producersLoadedAt = _snapshotOffset;
         _firstUnstableOffset = _producers.FirstUnstable(LogEndOffset);
         _jitterMs = Jitter(_segments[^1]);
-        if (_snapshotOffset < _logEndOffset && _logStartOffset == _logEndOffset)
+        if (_snapshotOffset < _logEndOffset && LocalStartOffset == LogEndOffset)
             // No batch is left from which to rebuild the producer state.
             Guarded(() => WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers)));
         _flushedOffset = opening.CleanlyClosed ? _logEndOffset
@@ -137,7 +138,7 @@ internal sealed partial class PartitionLog
         }
 
         Invariant.That(_logStartOffset <= _logEndOffset && _flushedOffset <= _logEndOffset);
-        HighWatermarkAtOpening = new Offset(Math.Clamp(opening.HighWatermark.Value, _logStartOffset, _logEndOffset));
+        HighWatermarkAtOpening = Offset.Min(Offset.Max(opening.HighWatermark, LocalStartOffset), LogEndOffset);
         (RefillTo, _onDamage) = (opening.RefillTo, opening.OnDamage);
         if (recovery.Repaired.Count > 0)
             ReportRepaired(recovery.Repaired);

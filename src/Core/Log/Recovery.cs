@@ -32,6 +32,9 @@ internal sealed class Recovery(
     /// <summary>The log is being created: its directory is empty and it has no checkpoints.</summary>
     public bool IsNew { get; init; }
 
+    /// <summary>The records before the first segment are in remote storage.</summary>
+    public bool StartsRemotely { get; private set; }
+
     /// <summary>Recovery created files in the directory.</summary>
     public bool HasNewFiles { get; private set; }
 
@@ -48,7 +51,9 @@ internal sealed class Recovery(
         }
 
         long[] bases = DropBelowStart(FindSegments());
-        if (opening.IsStartKnown && bases.Length > 0 && bases[0] > opening.LogStartOffset.Value)
+        bool lacksStart = bases.Length > 0 && bases[0] > opening.LogStartOffset.Value;
+        StartsRemotely = lacksStart && disk.Exists($"{directory}/{PartitionLog.TieringMarker}");
+        if (opening.IsStartKnown && lacksStart && !StartsRemotely)
         {
             if (!disk.List(directory).Any(MarksDroppedStart))
                 ReportLostStart(bases[0]);

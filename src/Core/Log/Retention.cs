@@ -31,14 +31,31 @@ internal static class Retention
         return due == 0 ? default : new Expired(due, segments[due - 1].NextOffset - log.LogStartOffset);
     }
 
+    /// <summary>Where local retention would make a tiered log's files start, at most at a limit.</summary>
+    public static Offset LocalStart(PartitionLog log, Instant now, Offset limit)
+    {
+        // Compaction may have left empty segments, which never expire.
+        Segment[] segments = [.. log.Segments.Where(segment => segment.Size > 0)];
+        int due = Due(segments, log.Settings.LocalRetentionMs, log.Settings.LocalRetentionBytes, now, limit);
+        return due == 0 ? Offset.Zero : Offset.Min(segments[due - 1].NextOffset, limit);
+    }
+
     private static int Due(PartitionLog log, Segment[] segments, Instant now, Offset highWatermark)
     {
         LogSettings settings = log.Settings;
-        if (!settings.Delete)
-            return 0;
-        long excess = settings.RetentionBytes < 0 ? 0 : log.SizeInBytes - settings.RetentionBytes;
+
+        // The leader applies a tiered log's retention, beginning with the segments in the store.
+        bool isLocal = !settings.IsTiered || (settings.IsCopyDisabled && log.LocalStartOffset == log.LogStartOffset);
+        return settings.Delete && isLocal
+            ? Due(segments, settings.RetentionMs, settings.RetentionBytes, now, highWatermark)
+            : 0;
+    }
+
+    private static int Due(Segment[] segments, long retentionMs, long maxBytes, Instant now, Offset highWatermark)
+    {
+        long excess = maxBytes < 0 ? 0 : segments.Sum(segment => segment.Size) - maxBytes;
         Segment[] old = [.. segments.TakeWhile(segment =>
-            segment.NextOffset <= highWatermark && IsExpired(segment, settings.RetentionMs, now))];
+            segment.NextOffset <= highWatermark && IsExpired(segment, retentionMs, now))];
         excess -= old.Sum(segment => segment.Size);
         return old.Length + segments.Skip(old.Length).TakeWhile(segment =>
             segment.NextOffset <= highWatermark && segment.Size > 0 && (excess -= segment.Size) >= 0).Count();

@@ -17,7 +17,7 @@ internal static class KafkaOnlySettings
     private const string Java = "it is for a Java process";
     private const string KafkaSecurity = "org.apache.kafka.common.security.";
     private const string Metrics = "metrics are at GET /metrics";
-    private const string Remote = "there is no remote storage";
+    private const string Remote = "remote storage is built in, and remote.log.storage.url names the store";
     private const string Removed = "Kafka 4 has no such setting either";
     private const string Address = "listeners and advertised.listeners give the addresses";
     private const string OfClient = "it is a client's setting; message.max.bytes limits the size of a batch";
@@ -53,7 +53,6 @@ internal static class KafkaOnlySettings
         ("errors.deadletterqueue.", "records that share groups reject are not copied"),
         ("fetch.message.max.bytes", OfClient),
         ("fetch.purgatory.purge.interval.requests", Waiting),
-        ("follower.fetch.last.tiered.offset.enable", Remote),
         ("group.consumer.assignor.offload.enable", Threads),
         ("group.coordinator.append.linger.ms", "pending writes are flushed together"),
         ("group.coordinator.background.threads", Threads),
@@ -162,8 +161,6 @@ internal static class KafkaOnlySettings
             value => value is "" or $"{KafkaSecurity}authenticator.DefaultKafkaPrincipalBuilder"
                 or $"{KafkaSecurity}auth.DefaultPrincipalBuilder",
             "Java plugins are not supported, so ACLs would apply to other principals; use ssl.principal.mapping.rules"),
-        ("remote.log.storage.system.enable", IsOff,
-            "there is no remote storage: segments meant for it would be deleted"),
         ("ssl.engine.factory.class", value => value is "" or $"{KafkaSecurity}ssl.DefaultSslEngineFactory",
             "Java plugins are not supported, so its keys and checks would not be used; use ssl.keystore.location"),
         ("transaction.two.phase.commit.enable", IsOff, "there is no two-phase commit"),

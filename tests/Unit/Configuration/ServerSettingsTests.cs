@@ -147,7 +147,6 @@ public sealed class ServerSettingsTests
     [InlineData("super.users", "User:ann,User:bob", "separated by semicolons")]
     [InlineData("controller.quorum.voters", "1@a:9093,b:9093", "give b:9093 as ID@HOST:PORT")]
     [InlineData("process.roles", "controller", "needs controller.quorum.voters")]
-    [InlineData("remote.log.storage.system.enable", "true", "there is no remote storage")]
     [InlineData("log.dirs", ",", "must name at least one directory")]
     [InlineData("metadata.log.dir", "/a,/b", "must be one directory")]
     [InlineData("log.dirs.removed", "/a", "must list directory ids")]

@@ -74,7 +74,7 @@ internal sealed class CleanerTask(
         double ratio = -1;
         foreach (var partition in topics.OpenIn(Directory))
         {
-            if (!partition.Log.Settings.Compact || partition.Log.IsOffline
+            if (partition.Log.Settings is not { Compact: true, IsTiered: false } || partition.Log.IsOffline
                 || (_failed.TryGetValue(partition.Id, out var retry) && loop.Steady < retry))
                 continue;
             var candidate = Guarded(partition, () => ToClean(partition));

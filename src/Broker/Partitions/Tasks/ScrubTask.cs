@@ -161,7 +161,7 @@ internal sealed class ScrubTask(
             var isHosted = topics.Find(partition.TopicId)?.Replica(partition.Id.Partition) == partition;
             if (isHosted && !partition.IsUnused && partition.TryOpen() && !partition.Log.IsOffline)
             {
-                _next = Offset.Max(_next, partition.Log.LogStartOffset);
+                _next = Offset.Max(_next, partition.Log.LocalStartOffset);
                 _end = _end == Offset.None ? partition.HighWatermark : Offset.Min(_end, partition.HighWatermark);
                 if (_next < _end)
                     return partition;

@@ -6,6 +6,7 @@ using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
+using Answer = Millrace.Protocol.Messages.ListOffsetsResponse.ListOffsetsPartitionResponse;
 
 namespace Millrace.Broker.Requests.Records;
 
@@ -15,7 +16,8 @@ namespace Millrace.Broker.Requests.Records;
 /// -2: the log start offset.
 /// -3: the record with the largest timestamp (from version 7).
 /// -4: the local log start offset (from version 8).
-/// -5 and -6: tiered storage offsets (from versions 9 and 11), which do not exist here.
+/// -5: the last offset in remote storage (from version 9).
+/// -6: the first offset that is not uploaded yet (from version 11).
 /// A special value that the version lacks gets UNSUPPORTED_VERSION; a duplicate partition gets INVALID_REQUEST.
 /// A new leader whose high watermark may be below its predecessor's answers OFFSET_NOT_AVAILABLE (KIP-207).
 /// </summary>
@@ -32,68 +34,110 @@ internal sealed class ListOffsetsHandler(LocalReplicas topics) : RequestHandler<
     protected override void Handle(PendingRequest pending, ListOffsetsRequest request)
     {
         var response = new ListOffsetsResponse();
+        var open = 1; // this method, and each search that waits for remote storage
         foreach (var topic in request.Topics)
         {
             var answer = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Name };
             var isAllowed = BrokerChannels.IsFromNode(pending)
                 || pending.Access.Allows(AclOperation.Describe, ResourceType.Topic, topic.Name);
-            foreach (var asked in topic.Partitions.GroupBy(partition => partition.PartitionIndex))
+            var groups = topic.Partitions.GroupBy(partition => partition.PartitionIndex).ToList();
+            answer.Partitions.AddRange(groups.Select(asked => Failed(
+                asked.First(),
+                !isAllowed ? ErrorCode.TopicAuthorizationFailed
+                : asked.Count() > 1 ? ErrorCode.InvalidRequest
+                : request.IsolationLevel is not (0 or 1) ? ErrorCode.UnknownServerError
+                : ErrorCode.None)));
+            foreach (var (at, asked) in groups.Index())
             {
-                var partition = asked.First();
-                answer.Partitions.Add(
-                    !isAllowed ? Failed(partition, ErrorCode.TopicAuthorizationFailed)
-                    : asked.Count() > 1 ? Failed(partition, ErrorCode.InvalidRequest)
-                    : request.IsolationLevel is not (0 or 1) ? Failed(partition, ErrorCode.UnknownServerError)
-                    : Find(topic.Name, partition, pending.Version, request.IsolationLevel == ReadCommitted));
+                if (answer.Partitions[at].ErrorCode != ErrorCode.None)
+                    continue;
+                Interlocked.Increment(ref open);
+                Find(topic.Name, asked.First(), pending.Version, request.IsolationLevel == ReadCommitted, found =>
+                {
+                    answer.Partitions[at] = found;
+                    Finish();
+                });
             }
 
             if (answer.Partitions.Count > 0)
                 response.Topics.Add(answer);
         }
 
-        pending.Reply(response);
+        Finish();
+
+        void Finish()
+        {
+            if (Interlocked.Decrement(ref open) == 0)
+                pending.Reply(response);
+        }
     }
 
-    private ListOffsetsResponse.ListOffsetsPartitionResponse Find(
-        string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version, bool readCommitted)
+    private void Find(
+        string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version, bool readCommitted,
+        Action<Answer> done)
     {
         var hosted = topics.Find(topic);
-        if (LocalReplicas.Peek(hosted, wanted.PartitionIndex) is not { } partition)
-            return Failed(wanted, LocalReplicas.WhyMissing(hosted, wanted.PartitionIndex));
-        if (!IsKnown(wanted.Timestamp, version))
-            return Failed(wanted, ErrorCode.UnsupportedVersion);
-        if (partition.CheckLeader(wanted.CurrentLeaderEpoch) is var error and not ErrorCode.None)
-            return Failed(wanted, error);
         var isEdge = wanted.Timestamp is Latest or Earliest or EarliestLocal;
-        if (partition.IsUnused)
-            return Found(partition, isEdge ? Offset.Zero : Offset.None);
+        if (LocalReplicas.Peek(hosted, wanted.PartitionIndex) is not { } partition)
+            done(Failed(wanted, LocalReplicas.WhyMissing(hosted, wanted.PartitionIndex)));
+        else if (!IsKnown(wanted.Timestamp, version))
+            done(Failed(wanted, ErrorCode.UnsupportedVersion));
+        else if (partition.CheckLeader(wanted.CurrentLeaderEpoch) is var error and not ErrorCode.None)
+            done(Failed(wanted, error));
+        else if (wanted.Timestamp is LatestTiered or EarliestPendingUpload)
+            done(UploadPosition(partition, wanted));
+        else if (partition.IsUnused)
+            done(Found(partition, isEdge ? Offset.Zero : Offset.None));
+        else
+            Search();
 
-        var log = partition.Log;
-        var isStale = partition.IsHighWatermarkStale; // read before the offsets, which may catch up meanwhile
-        var end = readCommitted ? partition.LastStableOffset : partition.HighWatermark;
-        var found = wanted.Timestamp switch
+        void Search()
         {
-            MaxTimestamp => log.MaxTimestampOffset(),
-            >= 0 => log.OffsetForTimestamp(wanted.Timestamp),
-            _ => TimestampOffset.None,
-        };
-        if (found == TimestampOffset.Unreadable)
-            return Failed(wanted, ErrorCode.KafkaStorageError);
-        var (offset, timestamp) = wanted.Timestamp switch
-        {
-            Latest => (end, -1L),
-            Earliest or EarliestLocal => (log.LogStartOffset, -1L),
-            _ => (found.Offset, found.Timestamp),
-        };
-        var dependsOnEnd = wanted.Timestamp == Latest || (!isEdge && offset >= end);
-        if (dependsOnEnd && isStale)
-            return Failed(wanted, version >= 5 ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable);
-        return offset > end || (offset == end && !isEdge)
-            ? Found(partition, Offset.None)
-            : Found(partition, offset, timestamp);
+            var isStale = partition.IsHighWatermarkStale; // read before the offsets, which may catch up meanwhile
+            var end = readCommitted ? partition.LastStableOffset : partition.HighWatermark;
+            if (isEdge)
+                done(Visible(TimestampOffset.None));
+            else
+                partition.Find(wanted.Timestamp >= 0 ? wanted.Timestamp : null, found => done(Visible(found)));
+
+            Answer Visible(TimestampOffset found)
+            {
+                if (found == TimestampOffset.Unreadable)
+                    return Failed(wanted, ErrorCode.KafkaStorageError);
+                var offset = wanted.Timestamp switch
+                {
+                    Latest => end,
+                    Earliest => partition.Log.LogStartOffset,
+                    EarliestLocal => partition.Log.LocalStartOffset,
+                    _ => found.Offset,
+                };
+                var dependsOnEnd = wanted.Timestamp == Latest || (!isEdge && offset >= end);
+                if (dependsOnEnd && isStale)
+                    return Failed(wanted, version >= 5 ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable);
+                return offset > end || (offset == end && !isEdge)
+                    ? Found(partition, Offset.None)
+                    : Found(partition, offset, found.Timestamp);
+            }
+        }
     }
 
-    private static ListOffsetsResponse.ListOffsetsPartitionResponse Found(
+    private static Answer UploadPosition(Partition partition, ListOffsetsRequest.ListOffsetsPartition wanted)
+    {
+        if (!partition.Settings.IsTiered)
+            return Found(partition, Offset.None);
+        var (log, status) = (partition.Log, partition.Remote?.Status);
+        var isUploaded = status is { Segments: > 0 };
+        var offset = wanted.Timestamp == LatestTiered ? (isUploaded ? status!.EndOffset + -1 : Offset.None)
+            : isUploaded ? Offset.Max(status!.EndOffset, log.LogStartOffset)
+            : partition.HasRemoteRecords ? Offset.None
+            : log.LogStartOffset;
+        var answer = Found(partition, offset);
+        if (offset < log.LogEndOffset)
+            answer.LeaderEpoch = log.EpochAt(offset).Value;
+        return answer;
+    }
+
+    private static Answer Found(
         Partition partition, Offset offset, long timestamp = -1) => new()
         {
             PartitionIndex = partition.Id.Partition,
@@ -112,7 +156,7 @@ internal sealed class ListOffsetsHandler(LocalReplicas topics) : RequestHandler<
         _ => false,
     };
 
-    private static ListOffsetsResponse.ListOffsetsPartitionResponse Failed(
+    private static Answer Failed(
         ListOffsetsRequest.ListOffsetsPartition wanted, ErrorCode error) =>
         new() { PartitionIndex = wanted.PartitionIndex, ErrorCode = error };
 }

@@ -41,7 +41,7 @@ internal sealed class BatchFilter(CleaningRules rules)
     public long RecordsKept { get; private set; }
 
     /// <exception cref="DamagedLogException">The records can't be read.</exception>
-    public void Filter(BatchReader reader, CleanedSegment target)
+    public void Filter(BatchReader reader, ICleanedBatches target)
     {
         RecordBatch batch = reader.Current;
         bool isObsolete; // aborted data, or a marker whose transaction has no data left
@@ -72,7 +72,7 @@ internal sealed class BatchFilter(CleaningRules rules)
     }
 
     /// <summary>Writes the batch without any record.</summary>
-    public static void WriteEmpty(scoped in RecordBatch batch, CleanedSegment target)
+    public static void WriteEmpty(scoped in RecordBatch batch, ICleanedBatches target)
     {
         Span<byte> header = stackalloc byte[RecordBatch.HeaderSize];
         batch.Bytes[..RecordBatch.HeaderSize].CopyTo(header);
@@ -81,7 +81,7 @@ internal sealed class BatchFilter(CleaningRules rules)
     }
 
     /// <summary>Writes the batch's retained records; false if none is retained.</summary>
-    private bool TryWriteRecords(BatchReader reader, RecordBatch batch, bool isObsolete, CleanedSegment target)
+    private bool TryWriteRecords(BatchReader reader, RecordBatch batch, bool isObsolete, ICleanedBatches target)
     {
         if (BatchRecords.Open(batch, rules.Settings.MaxDecompressedBytes, out BatchRecords opened) is var result
             && result != DecompressResult.Ok)
@@ -137,7 +137,7 @@ internal sealed class BatchFilter(CleaningRules rules)
     private bool IsPastHorizon(scoped in RecordBatch batch) =>
         RemovesExpired && batch.HasDeleteHorizon && batch.BaseTimestamp <= rules.Now.Milliseconds;
 
-    private void Rebuild(RecordBatch batch, ReadOnlySpan<byte> bytes, bool startsHorizon, CleanedSegment target)
+    private void Rebuild(RecordBatch batch, ReadOnlySpan<byte> bytes, bool startsHorizon, ICleanedBatches target)
     {
         using var builder = new RecordBatchBuilder
         {

@@ -21,6 +21,8 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
     private readonly PooledBuffer _decrypted = new(0); // empty unless the current batch is encrypted
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
     private Segment? _segment;
+    private ReadOnlyMemory<byte> _batches; // read if there is no segment
+    private string _name = "";
     private long _size;
     private long _filledTo;
     private int _start;
@@ -49,11 +51,18 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
     /// <summary>Starts at a position of the segment at which a batch begins.</summary>
     public void Open(Segment segment, long position)
     {
-        _segment = segment;
+        (_segment, _name) = (segment, segment.Path + ".log");
         _size = segment.Size;
         _filledTo = position;
         _start = _end = _currentSize = 0;
         _expectedOffset = segment.BaseOffset.Value;
+    }
+
+    /// <summary>Starts on batches in memory, between which offsets may be missing.</summary>
+    public void Open(ReadOnlyMemory<byte> batches, string name)
+    {
+        (_segment, _batches, _name, _size) = (null, batches, name, batches.Length);
+        _filledTo = _expectedOffset = _start = _end = _currentSize = 0;
     }
 
     /// <summary>Advances to the next batch; false at the end of the segment.</summary>
@@ -78,7 +87,7 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
             throw Damaged("the batch length is invalid");
         if (header.LastOffsetDelta < 0 || header.BaseOffset < _expectedOffset)
             throw Damaged("its offsets are out of order");
-        if (header.BaseOffset > Math.Max(_expectedOffset, _segment!.GapsBelow.Value))
+        if (header.BaseOffset > Math.Max(_expectedOffset, _segment?.GapsBelow.Value ?? long.MaxValue))
             throw Damaged("offsets are missing");
         if (size > _buffer.Length)
             Grow(size, header.Crc);
@@ -102,7 +111,15 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
 
     /// <summary>Creates the exception for a corrupt batch at the current position.</summary>
     public DamagedLogException Damaged(string what) =>
-        new($"{_segment!.Path}.log is damaged at position {Position}, offset {_expectedOffset}: {what}");
+        new($"{_name} is damaged at position {Position}, offset {_expectedOffset}: {what}");
+
+    private void Read(long position, Span<byte> destination)
+    {
+        if (_segment is null)
+            _batches.Span.Slice((int)position, destination.Length).CopyTo(destination);
+        else
+            _segment.Read(position, destination);
+    }
 
     private void Fill(int needed)
     {
@@ -112,7 +129,7 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
         _end -= _start;
         _start = 0;
         int count = (int)Math.Min(_buffer.Length - _end, _size - _filledTo);
-        _segment!.Read(_filledTo, _buffer.AsSpan(_end, count));
+        Read(_filledTo, _buffer.AsSpan(_end, count));
         _end += count;
         _filledTo += count;
         BytesRead += count;
@@ -127,7 +144,7 @@ internal sealed class BatchReader(BatchCipher? cipher = null) : IDisposable
         for (; at < end; at += chunk.Length)
         {
             Span<byte> part = chunk.AsSpan(0, (int)Math.Min(chunk.Length, end - at));
-            _segment!.Read(at, part);
+            Read(at, part);
             crc = Crc32C.Append(crc, part);
         }
 

@@ -10,7 +10,7 @@ namespace Millrace.Core.Log.Cleaner;
 /// 1. Its batches are in offset order.
 /// 2. After <see cref="Flush"/> the file contents are on stable storage, but the directory entries are not.
 /// </summary>
-internal sealed class CleanedSegment : IDisposable
+internal sealed class CleanedSegment : ICleanedBatches, IDisposable
 {
     private const int BufferSize = 1 << 20;
 

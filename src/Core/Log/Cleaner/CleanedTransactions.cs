@@ -14,13 +14,19 @@ internal sealed class CleanedTransactions
     private const short Abort = 0;
     private const short Commit = 1;
 
-    private readonly Queue<AbortedTransaction> _ahead;
+    private readonly Queue<AbortedTransaction> _ahead = [];
     private readonly Dictionary<long, AbortedTransaction> _aborted = [];
     private readonly HashSet<long> _withData = [];
 
     /// <param name="aborted">The aborted transactions that extend to or past the first batch.</param>
-    public CleanedTransactions(IEnumerable<AbortedTransaction> aborted) =>
-        _ahead = new Queue<AbortedTransaction>(aborted.OrderBy(transaction => transaction.FirstOffset));
+    public CleanedTransactions(IEnumerable<AbortedTransaction> aborted) => Add(aborted);
+
+    /// <summary>Adds those that extend to or past the next batch. Some may be known already.</summary>
+    public void Add(IEnumerable<AbortedTransaction> aborted)
+    {
+        foreach (AbortedTransaction transaction in aborted.OrderBy(transaction => transaction.FirstOffset))
+            _ahead.Enqueue(transaction);
+    }
 
     /// <summary>True if the batch belongs to an aborted transaction.</summary>
     public bool OnData(scoped in RecordBatch batch)

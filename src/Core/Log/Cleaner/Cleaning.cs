@@ -1,7 +1,5 @@
 using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
-using Millrace.Protocol.Records;
-using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Core.Log.Cleaner;
 
@@ -54,7 +52,7 @@ internal sealed class Cleaning : IDisposable
     /// <summary>The offset up to which the log is clean.</summary>
     public Offset End { get; private set; }
 
-    private bool IsAbandoned => _log.IsOffline || _log.Truncations != _truncations;
+    private bool IsAbandoned => _log.IsOffline || _log.Truncations != _truncations || _log.Settings.IsTiered;
 
     public long BytesRead { get; private set; }
 
@@ -93,7 +91,7 @@ internal sealed class Cleaning : IDisposable
             yield return bytes;
         var end = new Offset(_map.LatestOffset + 1);
         if (end <= _target.FirstDirty)
-            throw new IOException("log.cleaner.dedupe.buffer.size is too small for the keys of one batch");
+            throw KeyMapper.TooSmall();
         BeforeGaps(_target.FirstUncleanable);
         _log.AllowGaps(_target.FirstUncleanable);
         Dictionary<long, LastRecord> lastRecords;
@@ -122,6 +120,7 @@ internal sealed class Cleaning : IDisposable
             segment => segment.NextOffset > _target.FirstDirty && segment.BaseOffset < _target.FirstUncleanable)];
         var transactions = new CleanedTransactions(_log.AbortedTransactionsBelow(_target.FirstUncleanable)
             .Where(transaction => transaction.LastOffset >= dirty[0].BaseOffset.Value));
+        var mapper = new KeyMapper(_map, transactions, _target.FirstDirty, _log.Settings);
         _inProgress = dirty;
         foreach (Segment segment in dirty)
         {
@@ -129,7 +128,7 @@ internal sealed class Cleaning : IDisposable
             long before = reader.BytesRead;
             while (reader.MoveNext())
             {
-                if (!TryMap(reader, transactions))
+                if (!mapper.TryMap(reader))
                     yield break;
                 if (reader.BytesRead - before >= StepBytes)
                 {
@@ -143,40 +142,6 @@ internal sealed class Cleaning : IDisposable
             if (next > Offset.Max(reader.NextOffset, _log.GapsBelow))
                 throw reader.Damaged("offsets are missing after it");
             _map.AdvanceTo(segment.NextOffset.Value - 1);
-        }
-    }
-
-    /// <summary>Adds the current batch's keys to the map; false if the map is full.</summary>
-    private bool TryMap(BatchReader reader, CleanedTransactions transactions)
-    {
-        RecordBatch batch = reader.Current;
-        bool isAborted = !batch.IsControl && transactions.OnData(batch);
-        if (batch.IsControl)
-            transactions.OnMarker(batch, out _);
-        if (batch.LastOffset < _target.FirstDirty.Value)
-            return true;
-        if (!batch.IsControl && !isAborted && !TryMapRecords(reader, batch))
-            return false;
-        _map.AdvanceTo(batch.LastOffset);
-        return true;
-    }
-
-    private bool TryMapRecords(BatchReader reader, RecordBatch batch)
-    {
-        if (BatchRecords.Open(batch, _log.Settings.MaxDecompressedBytes, out BatchRecords opened) is var result
-            && result != DecompressResult.Ok)
-            throw reader.Damaged($"it can't be decompressed ({result})");
-        using (opened)
-        {
-            RecordEnumerator records = batch.Records(opened.Bytes);
-            while (records.MoveNext())
-            {
-                if (records.Current.HasKey && records.Current.Offset >= _target.FirstDirty.Value
-                    && !_map.TryPut(records.Current.Key, records.Current.Offset))
-                    return false;
-            }
-
-            return records.Error is null ? true : throw reader.Damaged(records.Error);
         }
     }
 

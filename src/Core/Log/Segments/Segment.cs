@@ -37,10 +37,10 @@ internal sealed class Segment : IRecordSource
     private volatile bool _isShortened; // since the last flush began
     private bool _isMarkedDeleted;
 
-    public Segment(IDisk disk, string directory, Offset baseOffset, Instant created)
+    public Segment(IDisk disk, string directory, Offset baseOffset, Instant created, string namePrefix = "")
     {
         _disk = disk;
-        _path = $"{directory}/{baseOffset.Value:D20}";
+        _path = $"{directory}/{namePrefix}{baseOffset.Value:D20}";
         _file = disk.Open(_path + ".log");
         _nextOffset = baseOffset.Value;
         BaseOffset = baseOffset;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Millrace.Core.Model;
 
 namespace Millrace.Core.Log.Segments;
 
@@ -12,7 +13,11 @@ namespace Millrace.Core.Log.Segments;
 /// <param name="LastStableOffset">The partition's last stable offset after the marker. A reader can stop at the first
 /// entry where this is at or above the end of its range.</param>
 internal readonly record struct AbortedTransaction(
-    long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
+    long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset)
+{
+    /// <summary>Whether it reaches into a range, whose end is excluded.</summary>
+    public bool Overlaps(Offset from, Offset end) => LastOffset >= from.Value && FirstOffset < end.Value;
+}
 
 /// <summary>The file of a segment's aborted transactions (.txnindex), in the order of their markers.</summary>
 internal static class TransactionIndex

@@ -45,7 +45,8 @@ internal readonly record struct LogFileName(string Name, LogFileKind Kind, long 
             ".deleted" or ".cleaned" or ".swap" or ".tmp" or ".part" => LogFileKind.Leftover,
             _ => LogFileKind.Unknown,
         };
-        if (name is EpochCheck.FileName or "partition.metadata" or "quorum-state" or PartitionLog.EncryptionMarker)
+        if (name is EpochCheck.FileName or "partition.metadata" or "quorum-state" or PartitionLog.EncryptionMarker
+            or PartitionLog.TieringMarker)
             return new LogFileName(name, LogFileKind.Whole, -1, -1);
         if (kind is LogFileKind.Leftover or LogFileKind.Unknown)
             return new LogFileName(name, kind, -1, -1);

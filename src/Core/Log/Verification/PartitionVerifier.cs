@@ -183,7 +183,8 @@ internal sealed class PartitionVerifier(
         if (facts.LogStartOffset >= 0 && facts.LogStartOffset < bases[0])
         {
             findings.Of(OffsetCheckpoint.LogStart).Note(OffsetCheckpoint.LogStart, $"{facts.Folder} starts at "
-                + $"{facts.LogStartOffset} in the file, but its first segment begins at {bases[0]}, which applies.");
+                + $"{facts.LogStartOffset} in the file, but its first segment begins at {bases[0]}, which applies "
+                + "unless the topic is tiered.");
         }
     }
 
