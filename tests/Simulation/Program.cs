@@ -8,7 +8,7 @@ using Xunit.Runner.InProc.SystemConsole;
 // Millrace.Simulation sim [--cluster] SEED | sim [--cluster] --seeds N [--from S]: replays one seed with its trace, or
 // runs many. sim --scale BROKERS PARTITIONS measures failovers in a large cluster.
 // sim [--cluster] --find BUG VIOLATION FROM searches a seed for PlantedBugTests, when a change has moved the schedules.
-// Anything else goes to the test runner.
+// --tiered in place of --cluster gives the cluster a remote store. Anything else goes to the test runner.
 if (args is not ["sim", .. var rest])
     return await ConsoleRunner.Run(args);
 if (rest is ["--scale", var brokers, var partitions])
@@ -19,14 +19,15 @@ if (rest is ["--scale", var brokers, var partitions])
     return 0;
 }
 
-var isCluster = rest is ["--cluster", ..];
+var isTiered = rest is ["--tiered", ..];
+var isCluster = isTiered || rest is ["--cluster", ..];
 rest = isCluster ? rest[1..] : rest;
 if (rest is [var one] && int.TryParse(one, CultureInfo.InvariantCulture, out var seed))
-    return Seeds.Replay(new Seed(seed, isCluster), Console.Out.WriteLine) ? 0 : 1;
+    return Seeds.Replay(new Seed(seed, isCluster, isTiered), Console.Out.WriteLine) ? 0 : 1;
 if (rest is ["--find", var bug, var violation, var start])
 {
     const int MaxSeeds = 1000;
-    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster);
+    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster, isTiered);
     var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, firstSeed, MaxSeeds);
     Console.WriteLine(found is null ? $"None of {MaxSeeds} seeds finds it." : $"seed {found.Value.Seed}");
     return found is null ? 1 : 0;
@@ -36,7 +37,7 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 {
     var from = more is ["--from", var first] ? int.Parse(first, CultureInfo.InvariantCulture) : 1;
     var watch = Stopwatch.StartNew();
-    var result = Seeds.Run(new Seed(from, isCluster), seeds);
+    var result = Seeds.Run(new Seed(from, isCluster, isTiered), seeds);
     Console.WriteLine(result.Sometimes);
     foreach (var failure in result.Failures)
         Console.WriteLine(failure);
@@ -49,5 +50,5 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 
 Console.Error.WriteLine(
     "usage: sim [--cluster] SEED | sim [--cluster] --seeds N [--from S] | sim --scale BROKERS PARTITIONS"
-    + " | sim [--cluster] --find BUG VIOLATION FROM");
+    + " | sim [--cluster] --find BUG VIOLATION FROM. --tiered is --cluster with remote storage.");
 return 2;

@@ -7,6 +7,7 @@ public sealed class SeedTests
 {
     private const int LongFormFactor = 10;
     private const int FurtherSeeds = 6;
+    private const Rare FirstTiered = Rare.FollowerStartedFromStore;
 
     /// <summary>These take hundreds of seeds, so only the long form must reach them.</summary>
     private static readonly Rare[] VeryRare =
@@ -21,10 +22,14 @@ public sealed class SeedTests
 
     [Fact]
     public void AClusterKeepsItsPromisesOnEveryRarePath() =>
-        Check(isCluster: true, shortForm: 20, path => path >= Rare.LeaderChanged);
+        Check(isCluster: true, shortForm: 20, path => path is >= Rare.LeaderChanged and < FirstTiered);
+
+    [Fact]
+    public void ATieredClusterKeepsItsPromisesOnEveryRarePath() =>
+        Check(isCluster: true, shortForm: 7, path => path >= FirstTiered, isTiered: true);
 
     /// <summary>Every change to the broker reshuffles the runs, so seeds are added until every path is taken.</summary>
-    private static void Check(bool isCluster, int shortForm, Func<Rare, bool> applies)
+    private static void Check(bool isCluster, int shortForm, Func<Rare, bool> applies, bool isTiered = false)
     {
         var isLong = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
         var count = Environment.GetEnvironmentVariable("MILLRACE_SEEDS") is { Length: > 0 } given
@@ -34,7 +39,7 @@ public sealed class SeedTests
 
         for (var (next, last) = (1, 4 * count); next <= last && missing.Count > 0; next += count, count = FurtherSeeds)
         {
-            var result = Seeds.Run(new Seed(next, isCluster), count);
+            var result = Seeds.Run(new Seed(next, isCluster, isTiered), count);
             Assert.True(result.Failures.Count == 0, string.Join("\n\n", result.Failures.Take(5)));
             missing.RemoveAll(path => result.Sometimes[path] > 0);
         }

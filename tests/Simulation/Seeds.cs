@@ -4,10 +4,11 @@ using Millrace.Simulation.Machine;
 namespace Millrace.Simulation;
 
 /// <summary>What decides a run.</summary>
-internal readonly record struct Seed(int Number, bool IsCluster)
+internal readonly record struct Seed(int Number, bool IsCluster, bool IsTiered = false)
 {
     /// <summary>The arguments of <c>./dev sim</c> that replay it.</summary>
-    public override string ToString() => IsCluster ? $"--cluster {Number}" : $"{Number}";
+    public override string ToString() =>
+        IsTiered ? $"--tiered {Number}" : IsCluster ? $"--cluster {Number}" : $"{Number}";
 }
 
 /// <summary>What many seeds have shown.</summary>

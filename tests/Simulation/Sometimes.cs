@@ -75,6 +75,14 @@ internal enum Rare
     NodeRestored,
     SeveralNodesRestored,
     LogsAndControllersRestored,
+
+    /// <summary>This and the following paths exist only with remote storage.</summary>
+    FollowerStartedFromStore,
+    LeaderStartedFromStore,
+    CommitRefused,
+    OrphanRemoved,
+    CompactedInStore,
+    RemoteTopicDeleted,
 }
 
 /// <summary>How often each rare path was gone.</summary>

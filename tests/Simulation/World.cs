@@ -5,6 +5,7 @@ using Millrace.Simulation.Ledgers;
 using Millrace.Simulation.Machine;
 using Millrace.Simulation.Network;
 using Millrace.Simulation.SingleNode;
+using Millrace.Simulation.Tiering;
 
 namespace Millrace.Simulation;
 
@@ -35,6 +36,7 @@ internal sealed class World
         Shares = new ShareLedger(this);
         Leaders = new LeaderLedger(this);
         _steps = new StepChecks(this);
+        Tiering = seed.IsTiered ? new TieredTopics(this) : null;
     }
 
     public int Seed { get; }
@@ -67,6 +69,9 @@ internal sealed class World
     public ShareLedger Shares { get; }
 
     public LeaderLedger Leaders { get; }
+
+    /// <summary>Null unless the cluster has remote storage.</summary>
+    public TieredTopics? Tiering { get; }
 
     public int PowerCuts { get; set; }
 

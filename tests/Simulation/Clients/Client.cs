@@ -39,6 +39,8 @@ internal abstract class Client(World world, string name)
     protected async Task<TResponse?> Call<TResponse>(ApiKey key, short version, IMessage request, Route? to = null)
         where TResponse : class, IMessage, new()
     {
+        if (request is CreateTopicsRequest creation && World.Tiering is { } tiering)
+            creation.Topics.ForEach(tiering.Configure);
         var route = to ?? Route.Of(request);
         var response = await Router.Find(route) is { } node ? await Ask<TResponse>(node, key, version, request) : null;
         Router.Learn(route, response, version);

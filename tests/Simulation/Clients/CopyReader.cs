@@ -41,7 +41,9 @@ internal sealed class CopyReader(World world, CopyLedger ledger) : Client(world,
             });
             if (response?.Responses is not [{ Partitions: [{ ErrorCode: ErrorCode.None } answer] }])
                 return false;
-            if (answer.Records.Length == 0)
+            if (answer.Records.Length == 0 && World.Tiering is not null && at < answer.LastStableOffset)
+                await Pause(10, 50); // The records are being downloaded.
+            else if (answer.Records.Length == 0)
                 return at >= answer.HighWatermark;
             foreach (var transaction in answer.AbortedTransactions!)
                 Add(aborted, transaction.ProducerId, transaction.FirstOffset);

@@ -2,6 +2,7 @@ using Millrace.Core.Controller;
 using Millrace.Simulation.Clients;
 using Millrace.Simulation.Ledgers;
 using Millrace.Simulation.Machine;
+using Millrace.Simulation.Tiering;
 
 namespace Millrace.Simulation.Cluster;
 
@@ -32,9 +33,11 @@ internal sealed class ClusterRun(World world)
         if (world.Failure is not null)
             return;
         lateReplicas?.Start();
+        UncleanElections.Of(world)?.Start();
         var workload = new Workload(world);
         workload.Start();
         fullDisks?.Start();
+        world.Tiering?.Start();
         var nemesis = new Nemesis(world, _members);
         nemesis.Start();
         var voterChanges = VoterChanges.Of(world, _members.Store);
@@ -60,6 +63,9 @@ internal sealed class ClusterRun(World world)
             replicas.Check();
         if (world.Failure is null)
             lateReplicas?.Check();
+        if (world.Failure is null)
+            world.Tiering?.Check();
+        Await(() => world.Tiering?.WhyNotSwept(), "an orphan stays");
     }
 
     private void Observe()

@@ -57,9 +57,9 @@ internal sealed class LateReplicas
     private static Partition? ReplicaOn(SimNode node) =>
         node.Broker!.Topics.Find(KeyWriter.Topic)?.Replica(0) is { IsOpen: true } replica ? replica : null;
 
-    private static HashSet<string> KeysOf(Partition replica)
+    private HashSet<string> KeysOf(Partition replica)
     {
-        var batches = new SortedDictionary<long, byte[]>();
+        var batches = _world.Tiering?.ReadAll(replica).Batches ?? [];
         ReplicaChecks.Read(replica, batches);
         HashSet<string> keys = [];
         foreach (var bytes in batches.Values)

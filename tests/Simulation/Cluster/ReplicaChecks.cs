@@ -48,7 +48,7 @@ internal sealed class ReplicaChecks(World world)
         foreach (var replicas in Partitions)
         {
             var logs = replicas.ConvertAll(_ => new SortedDictionary<long, byte[]>());
-            var start = replicas.Max(it => it.Replica.Log.LogStartOffset.Value);
+            var start = replicas.Max(it => it.Replica.Log.LocalStartOffset.Value);
             foreach (var (i, (node, replica)) in replicas.Index())
             {
                 Read(replica, logs[i]);
@@ -58,6 +58,8 @@ internal sealed class ReplicaChecks(World world)
 
             foreach (var (i, (_, replica)) in replicas.Index())
             {
+                if (replica.HasRemoteRecords)
+                    continue; // A consumer checks these.
                 if (world.Ledger.Find(replica.TopicId) is { } topic && replica.Id.Partition < topic.Partitions.Count)
                     CheckRecords(topic.Partitions[replica.Id.Partition], replica, logs[i]);
             }
@@ -70,7 +72,7 @@ internal sealed class ReplicaChecks(World world)
     public static string? Read(Partition replica, SortedDictionary<long, byte[]> batches)
     {
         var log = replica.Log;
-        for (var at = log.LogStartOffset; at < log.LogEndOffset;)
+        for (var at = log.LocalStartOffset; at < log.LogEndOffset;)
         {
             var slice = log.Read(at, ReadBytes, log.LogEndOffset, atLeastOneBatch: true);
             if (slice.Error != ErrorCode.None || slice.Length == 0)

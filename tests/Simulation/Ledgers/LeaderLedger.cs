@@ -76,7 +76,7 @@ internal sealed class LeaderLedger(World world)
         var committed = replica.HighWatermark.Value;
         if (committed > end || replica.HighWatermark > replica.DurableOffset)
             world.Fail($"{replica.Id}: leader {id} has committed up to {committed} and not flushed that");
-        if (replica.LeaderEpoch == history.Image.LeaderEpoch)
+        if (replica.LeaderEpoch == history.Image.LeaderEpoch && replica.Id.Topic != Tiering.UncleanElections.Topic)
         {
             if (end < history.Committed)
                 world.Fail($"{replica.Id}: committed offsets {end} to {history.Committed - 1} are lost on leader {id}");

@@ -33,6 +33,11 @@ internal enum PlantedBug
     RestoredDiskIsTrusted,
     CopiesLookLikeCrashes,
     RebuildIgnoresLogs,
+    LocalRetentionIgnoresStore,
+    ManifestsAreOverwritten,
+    FormerLeaderSweeps,
+    OrphansAreKept,
+    OnlyRolledSegmentsAreUploaded,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>

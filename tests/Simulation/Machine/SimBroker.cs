@@ -133,6 +133,7 @@ internal sealed partial class SimBroker
             return;
         Told.Add(notice.Text);
         Node.Say($"logs: {notice}");
+        _world.Tiering?.OnLogged(notice.Text);
 
         // The product logs an unexpected exception and carries on. Here it is a violation.
         if (notice.Values.Select(value => value.Value).OfType<Exception>().FirstOrDefault() is { } failure
@@ -183,6 +184,7 @@ internal sealed partial class SimBroker
         Maintenance = new VirtualLoop(_world, this, Lane.Maintenance),
         Cleaner = new VirtualLoop(_world, this, Lane.Cleaner),
         Peers = new Peers(Sockets),
+        Tiering = _world.Tiering?.MachineOf(this),
         Randomness = _world.Ids,
         MemberIds = _world.Ids,
         LogDirectory = new SimLogDirectory

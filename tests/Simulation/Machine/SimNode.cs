@@ -37,7 +37,7 @@ internal sealed class SimNode(World world, int id)
 
     public BrokerSettings Settings => field ??= new([.. world.Scenario.Settings, new("node.id", $"{id}")])
     {
-        MasterKeys = Protocol.Encryption.MasterKeys.Parse($"{id:x64}"),
+        MasterKeys = Protocol.Encryption.MasterKeys.Parse($"{(world.Tiering is null ? id : 1):x64}"),
     };
 
     /// <summary>Called when the process has died in its work. A single node's run catches the exception.</summary>
