@@ -27,8 +27,10 @@ public sealed partial class BatchEquivalenceTests
 
     private static async Task CompareAsync(int cases, Func<RandomQueries, (string Sql, bool OnClose)> next)
     {
-        var (script, epochs) =
-            (new StringBuilder("SET threads = 1;\n.nullvalue ''\n"), new List<(string What, List<string> Rows)>());
+        // This optimizer of DuckDB takes a group's key for unique even after unnest, and so loses rows.
+        var script = new StringBuilder(
+            "SET threads = 1; SET disabled_optimizers = 'join_elimination';\n.nullvalue ''\n");
+        var epochs = new List<(string What, List<string> Rows)>();
         var failures = new List<string>();
         for (var seed = Seed * 10_000; seed < (Seed * 10_000) + cases; seed++)
         {

@@ -87,9 +87,9 @@ internal sealed class RandomQueries(Random random)
             19 => $"SELECT x, {Aggregate()} + grouping(x, z)::int AS y FROM (SELECT *, y % 2 AS z FROM {l}) g GROUP BY "
                 + Pick("ROLLUP (x, z)", "CUBE (x, z)", "GROUPING SETS ((x), (z), ())"),
 
-            // DuckDB cannot correlate a subquery over every kind of join.
-            20 => $"SELECT x, (SELECT {Aggregate()} FROM b r WHERE r.x {Pick("=", "<")} l.y) AS y FROM {l}",
-            21 => $"SELECT l.x, n.y FROM {l} {Pick("", "LEFT")} JOIN LATERAL (SELECT r.y FROM b r WHERE r.x "
+            // DuckDB cannot correlate a subquery over every join, and the engine refuses outer rows with ties.
+            20 => $"SELECT x, (SELECT {Aggregate()} FROM b r WHERE r.x {Pick("=", "<")} l.y) AS y FROM a l",
+            21 => $"SELECT l.x, n.y FROM a l {Pick("", "LEFT")} JOIN LATERAL (SELECT r.y FROM b r WHERE r.x "
                 + $"{Pick("=", ">=")} l.x ORDER BY r.y NULLS LAST LIMIT 2) n ON true",
             22 => $"SELECT l.y AS x, r.y FROM {l}, {r}, b WHERE l.x = b.id AND b.x = r.x",
             23 => $"SELECT a.x, count(l.y)::int AS y FROM a LEFT JOIN {l} ON l.x = a.y GROUP BY a.id [[||, a.x]]",
