@@ -95,6 +95,22 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           description: "kafka_log_log_size shows which topics use the space."
 
+      - alert: MillraceUploadsBehind
+        expr: max by (instance, topic) (millrace_remote_upload_lag_seconds) > on (instance) group_left millrace_remote_upload_interval_seconds + 600
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Records of {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for their upload"
+          description: "They stay on the disks, which fill up. Check the store, the upload quota and open transactions; 'millrace topic describe' shows the backlog."
+
+      - alert: MillraceRemoteStoreErrors
+        expr: rate(millrace_remote_request_errors_total[5m]) / rate(millrace_remote_requests_total[5m]) > 0.1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.operation }} requests of {{ $labels.instance }} to the remote store fail"
+          description: "The server log has the store's response. Readers of old records wait, and local records are kept."
+
       - alert: MillraceFlushesSlowly
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(millrace_log_flush_duration_seconds_bucket[5m]))) > 0.5
         for: 10m

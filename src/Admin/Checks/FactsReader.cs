@@ -19,6 +19,9 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
     private static readonly TimeSpan MaxTransactionTime = TimeSpan.FromMinutes(15);
     private readonly Dictionary<string, string> _unread = [];
 
+    /// <summary>These partitions are not searched by time, which would wait for the remote store.</summary>
+    private readonly HashSet<TopicPartition> _withoutStore = [];
+
     /// <summary>Whether to also read the commits of the last few minutes, to detect stuck members.</summary>
     public bool LooksBack { get; init; }
 
@@ -39,18 +42,20 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         var topics = await cluster.Topics.ListAsync(cancellation);
         var future = OffsetSpec.At(DateTimeOffset.UtcNow + TimeSpan.FromDays(1));
         var groups = await TryAsync("groups", GroupsAsync()) ?? [];
+        var directories = await TryAsync("data directories", cluster.LogDirectoriesAsync(cancellation)) ?? [];
+        _withoutStore.UnionWith(TieringChecks.WithoutStore(facts with { Directories = directories }));
         return facts with
         {
             HasAuthorizer = await HasAuthorizerAsync(),
             Topics = topics,
             TopicSettings = await TryAsync("settings of topics", SettingsAsync(topics)) ?? facts.TopicSettings,
             FromTheFuture = (await cluster.Topics.OffsetsAsync(
-                topics.SelectMany(topic => topic.TopicPartitions), future, cancellation))
+                topics.SelectMany(topic => topic.TopicPartitions).Except(_withoutStore), future, cancellation))
                 .Where(found => found.Value >= 0).ToDictionary(),
             Groups = groups,
             Standstills = (LooksBack ? await TryAsync("commits of groups", StandstillsAsync(groups)) : null)
                 ?? facts.Standstills,
-            Directories = await TryAsync("data directories", cluster.LogDirectoriesAsync(cancellation)) ?? [],
+            Directories = directories,
             Quotas = await TryAsync("quotas", cluster.Quotas.ListAsync(cancellation)) ?? [],
             HangingTransactions = await TryAsync(
                 "open transactions", cluster.Transactions.HangingAsync(null, MaxTransactionTime, cancellation)) ?? [],
@@ -99,6 +104,7 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         var now = DateTimeOffset.UtcNow;
         var places = groups.Where(group => group.Group.Type != GroupType.Share).SelectMany(group => group.Offsets
             .Where(offset => offset is { Committed: not null, Lag: not null, Member: not null })
+            .Where(offset => !_withoutStore.Contains(offset.Partition))
             .Select(offset => (group.Group.Id, Offset: offset))).ToList();
         var behind = places.Where(it => it.Offset.Lag > 0).Select(it => it.Offset.Partition).ToHashSet();
         if (behind.Count == 0)

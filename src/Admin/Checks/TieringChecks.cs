@@ -1,3 +1,4 @@
+using Millrace.Client;
 using Millrace.Connect;
 
 namespace Millrace.Admin.Checks;
@@ -14,6 +15,15 @@ internal static class TieringChecks
 
     public static bool IsUploaded(Settings topic) =>
         topic.IsOn("remote.storage.enable") && !topic.IsOn("remote.log.copy.disable");
+
+    /// <summary>The tiered partitions whose leader has not read the store yet, or reports a problem with it.</summary>
+    public static IEnumerable<TopicPartition> WithoutStore(ClusterFacts facts) =>
+        from directory in facts.Directories
+        let isFailing = (facts.Status?.Problems ?? []).Any(
+            it => it.Node == directory.Broker && it.Problem.Kind.StartsWith("remote_", StringComparison.Ordinal))
+        from replica in directory.Replicas
+        where replica.Remote is not null && (isFailing || replica.Remote.EndOffset < 0)
+        select replica.Partition;
 
     private static IEnumerable<Finding> KeptLocally(ClusterFacts facts) =>
         from topic in facts.Topics

@@ -110,8 +110,8 @@ public sealed class Node : IDisposable
             tls.WatchExpiry(_disks[0].Maintenance);
             _disks.ForEach(disk => new IdleFilesTask(disk.Files.CloseIdle, disk.Maintenance).Start());
             var apis = _parts.Apis(new NodeIdentity(directory.ClusterId!, settings.NodeId) { Listeners = Listeners });
-            _metrics = new NodeMetrics(
-                MainAcceptor, _network.Resources, _disks.ConvertAll(disk => disk.Flusher), apis, _counted, _audit);
+            _metrics = new NodeMetrics(MainAcceptor, _network.Resources, _disks.ConvertAll(disk => disk.Flusher), apis,
+                _counted, _audit, _parts.Tiering);
             Accept(acceptor, _network, apis.Dispatcher(), settings, trace);
         }
     }
@@ -262,7 +262,7 @@ public sealed class Node : IDisposable
             process = startMember?.Invoke(tls, log);
             return new Node(
                 directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems,
-                remoteStore);
+                remoteStore is null ? null : new MeteredStore(remoteStore));
         }
         catch
         {

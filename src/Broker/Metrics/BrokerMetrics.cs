@@ -266,7 +266,7 @@ public static class BrokerMetrics
         Requests, Errors, Clients, Security, Storage, DirectoryMetrics.Directories, Cluster, Brokers, Problems,
         Members, TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, GroupMetrics.Groups,
         GroupMetrics.States, GroupMetrics.Topics, GroupMetrics.Partitions, TransactionMetrics.States,
-        TransactionMetrics.All,
+        TransactionMetrics.All, .. TieringMetrics.Tables,
     ];
 
     private static double? Limit(IEnumerable<MemoryBudget> budgets) =>

@@ -4,6 +4,7 @@ using Millrace.Broker.Io.Net;
 using Millrace.Broker.Network;
 using Millrace.Broker.Partitions;
 using Millrace.Broker.Requests;
+using Millrace.Broker.Tiering;
 using Millrace.Core.Audit;
 using Millrace.Core.Controller;
 using Millrace.Core.Groups;
@@ -15,7 +16,7 @@ namespace Millrace.Broker.Metrics;
 /// <summary>The parts of a node that its metrics are read from, by any thread.</summary>
 internal sealed record NodeMetrics(
     Acceptor Acceptor, IReadOnlyList<LoopResources> Loops, IReadOnlyList<LogFlusher> Flushers, ApiTable Apis,
-    CountedAudit Refusals, AuditLog? Audit)
+    CountedAudit Refusals, AuditLog? Audit, TieredStorage? Tiering)
 {
     /// <summary>The previous reading, which saves log lookups for offsets that have not moved.</summary>
     private volatile Dictionary<(string, TopicPartition), GroupLag> _lags = [];
@@ -97,6 +98,7 @@ internal sealed record NodeMetrics(
             .. GroupMetrics.Partitions.Read(lags),
             .. TransactionMetrics.States.Read(transactions.CountBy(it => it.Status)),
             .. TransactionMetrics.All.Read([new OpenTransactions(transactions, Loops[0].Loop.Steady)]),
+            .. TieringMetrics.Read(Tiering, topics, Loops[0].Loop.Now),
         ];
     }
 

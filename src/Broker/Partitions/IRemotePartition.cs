@@ -38,4 +38,7 @@ internal interface IRemotePartition
 /// <param name="PendingSince">When the oldest record that is not uploaded was noticed; null if there is none.</param>
 /// <param name="Failure">Why the last attempt failed; null if it did not.</param>
 internal sealed record RemoteStatus(
-    long Bytes, int Segments, Offset EndOffset, long PendingBytes, Instant? PendingSince, string? Failure);
+    long Bytes, int Segments, Offset EndOffset, long PendingBytes, Instant? PendingSince, string? Failure)
+{
+    public long LagMs(Instant now) => Math.Max(0, now.Milliseconds - (PendingSince ?? now).Milliseconds);
+}

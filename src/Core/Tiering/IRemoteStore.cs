@@ -20,7 +20,7 @@ internal interface IRemoteStore : IDisposable
 
     /// <summary>
     /// Writes or replaces an object. The failure is null only if the store has the very bytes that were read from the
-    /// content, by a checksum. An exception of the content fails the call and leaves no object.
+    /// content: a service confirms a checksum, and a file is synced. An exception of the content leaves no object.
     /// </summary>
     void Put(string key, IRemoteContent content, Action<RemoteFailure?> done);
 

@@ -57,6 +57,8 @@ internal static class SecurityProfile
         if (settings.Cluster?.EtcdEndpoints.Any(
             url => url.StartsWith("http://", StringComparison.OrdinalIgnoreCase)) == true)
             yield return "etcd is reached without TLS: give metadata.etcd.endpoints as https:// URLs";
+        if (settings.Remote?.IsPlainHttp == true)
+            yield return $"the remote store is reached without TLS: give {RemoteStoreConfigs.Url} an https store.url";
         if (!AuthorizationConfigs.HasAuthorizer(broker))
             yield return $"ACLs are off: set {AuthorizationConfigs.Class}={AuthorizationConfigs.StandardAuthorizer}";
         if (broker[AuthorizationConfigs.AllowEveryoneIfNoAclFound])

@@ -5,6 +5,7 @@ using Millrace.Broker.Io.Disk;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
 using Millrace.Protocol.Config;
+using Millrace.Tiering;
 using Millrace.Web.Access;
 using Millrace.Web.Sql;
 using Millrace.Web.Subjects;
@@ -35,6 +36,7 @@ internal sealed class ServerSettings
         HttpPort = new HttpPortSettings(Broker, _given, report).Read(Http, Listeners, Cluster);
         Registry = new RegistryPortSettings(Broker, _given, report).Read();
         SqlPort = SqlPortReader.Read(Broker, Listeners, HttpPort, _given, report);
+        Remote = RemoteStoreSettings.Read(Broker, _given, report);
         CheckAllowedHosts();
         CheckProfile();
         CheckDataDirectory();
@@ -65,6 +67,9 @@ internal sealed class ServerSettings
 
     /// <summary>Null if the server has no SQL port.</summary>
     public SqlPortSettings? SqlPort { get; }
+
+    /// <summary>Null if the server has no tiered storage.</summary>
+    public RemoteLocation? Remote { get; }
 
     public IReadOnlyList<ConnectorConfig> Connectors { get; }
 

@@ -19,15 +19,8 @@ internal sealed class RemoteContext : IStoreContext
         new FormatException($"{property}: {problem}");
 
     public Exception Refused(string problem, string remedy, Exception? cause = null) =>
-        new StoreCallException(new(RemoteError.Refused, $"{problem}. Fix: {remedy}"), cause);
+        new RemoteStoreException(new(RemoteError.Refused, $"{problem}. Fix: {remedy}"));
 
     public Exception Unavailable(string problem, Exception cause) =>
-        new StoreCallException(new(RemoteError.Unavailable, problem), cause);
-}
-
-/// <summary>A failure of the remote store, for callers that await its calls.</summary>
-internal sealed class StoreCallException(RemoteFailure failure, Exception? cause = null)
-    : IOException(failure.Message, cause)
-{
-    public RemoteFailure Failure => failure;
+        new RemoteStoreException(new(RemoteError.Unavailable, problem));
 }

@@ -42,36 +42,6 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
         return true;
     }), result => done(result.Failure));
 
-    /// <exception cref="StoreCallException">The object is missing, or the store has failed.</exception>
-    public Task<byte[]> GetAsync(string key) =>
-        CallAsync(async (store, stall) => await store.DownloadAsync(PathOf(key), stall.Token) ?? throw Missing(key));
-
-    /// <inheritdoc cref="GetAsync"/>
-    public Task<int> ReadAsync(string key, long position, Memory<byte> destination) => CallAsync(async (store, stall) =>
-    {
-        if (destination.IsEmpty)
-            return 0;
-        var isArray = MemoryMarshal.TryGetArray<byte>(destination, out var array);
-        var buffer = isArray ? array : new byte[destination.Length];
-        var count = await store.ReadRangeAsync(PathOf(key), position, buffer, stall.Token) ?? throw Missing(key);
-        if (!isArray)
-            buffer.AsMemory(0, count).CopyTo(destination);
-        return count;
-    });
-
-    /// <exception cref="StoreCallException">The store has failed.</exception>
-    public async IAsyncEnumerable<RemoteObject> ListAllAsync(string prefix)
-    {
-        RemotePage? page = null;
-        do
-        {
-            page = await ListAsync(prefix, page?.Next, IRemoteStore.MaxPageSize);
-            foreach (var listed in page.Objects)
-                yield return listed;
-        }
-        while (page.Next is not null);
-    }
-
     /// <summary>Checks the login, the rights to write and delete, and conditional writes.</summary>
     public void Check(Action<RemoteFailure?> done) => Report(CheckAsync, result => done(result.Failure));
 
@@ -90,9 +60,25 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     {
         var task = Task.Run(call);
         task.ConfigureAwait(false).GetAwaiter().OnCompleted(() => done(
-            task.Exception?.InnerException is StoreCallException failed ? failed.Failure
+            task.Exception?.InnerException is RemoteStoreException failed
+                ? new RemoteFailure(failed.Error, failed.Message)
                 : new RemoteResult<T>(task.Result)));
     }
+
+    private Task<byte[]> GetAsync(string key) =>
+        CallAsync(async (store, stall) => await store.DownloadAsync(PathOf(key), stall.Token) ?? throw Missing(key));
+
+    private Task<int> ReadAsync(string key, long position, Memory<byte> target) => CallAsync(async (store, stall) =>
+    {
+        if (target.IsEmpty)
+            return 0;
+        var isArray = MemoryMarshal.TryGetArray<byte>(target, out var array);
+        var buffer = isArray ? array : new byte[target.Length];
+        var count = await store.ReadRangeAsync(PathOf(key), position, buffer, stall.Token) ?? throw Missing(key);
+        if (!isArray)
+            buffer.AsMemory(0, count).CopyTo(target);
+        return count;
+    });
 
     private Task<RemotePage> ListAsync(string prefix, string? page, int limit) => CallAsync(async (store, stall) =>
     {
@@ -105,7 +91,7 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     {
         await CheckAsync();
         return await UploadAsync(key, content, overwrite) ? true
-            : throw new StoreCallException(new(RemoteError.AlreadyExists, $"{url}/{key} exists"));
+            : throw new RemoteStoreException(new(RemoteError.AlreadyExists, $"{url}/{key} exists"));
     }
 
     private Task<bool> UploadAsync(string key, IRemoteContent content, bool overwrite) =>
@@ -137,7 +123,7 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
             return attempt is { IsFaulted: false, IsCanceled: false } ? attempt : attempt = Task.Run(start);
     }
 
-    /// <summary>Runs a call with its timeout. It fails only with a <see cref="StoreCallException"/>.</summary>
+    /// <summary>Runs a call with its timeout. It fails only with a <see cref="RemoteStoreException"/>.</summary>
     private async Task<T> CallAsync<T>(Func<IObjectStore, CancellationTokenSource, Task<T>> call)
     {
         try
@@ -146,7 +132,7 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
             stall.CancelAfter(StallTimeout);
             return await call(await UntilSuccess(ref _opened, () => open(stall.Token)), stall);
         }
-        catch (Exception e) when (e is not StoreCallException)
+        catch (Exception e) when (e is not RemoteStoreException)
         {
             var reason = e is OperationCanceledException ? $"no progress for {StallTimeout.TotalSeconds} s" : e.Message;
             throw RemoteContext.Instance.Unavailable(
@@ -156,7 +142,7 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
 
     /// <summary>A key may come from the store's own content, and must not lead out of the prefix.</summary>
     private string PathOf(string key) => !key.Split('/').Contains("..") ? root + key
-        : throw new StoreCallException(new(RemoteError.Refused, $"{key} is not below {url}"));
+        : throw new RemoteStoreException(new(RemoteError.Refused, $"{key} is not below {url}"));
 
-    private StoreCallException Missing(string key) => new(new(RemoteError.NotFound, $"{url}/{key} does not exist"));
+    private RemoteStoreException Missing(string key) => new(new(RemoteError.NotFound, $"{url}/{key} does not exist"));
 }

@@ -34,6 +34,14 @@ tests:
         values: 1000x120
       - series: 'millrace_sink_dead_letters_total{instance="a", connector="cache", task="0"}'
         values: _x115 0x5
+      - series: 'millrace_remote_upload_lag_seconds{instance="a", topic="t", partition="0"}'
+        values: 3660x120
+      - series: 'millrace_remote_upload_interval_seconds{instance="a"}'
+        values: 3600x120
+      - series: 'millrace_remote_requests_total{instance="a", operation="put"}'
+        values: 0+100x120
+      - series: 'millrace_remote_request_errors_total{instance="a", operation="put"}'
+        values: 0+1x120
     promql_expr_test:
       - expr: count(ALERTS) or vector(0)
         eval_time: 119m
@@ -104,6 +112,14 @@ tests:
         values: 1x120
       - series: 'millrace_node_problems{instance="a", kind="certificate_expires", severity="warning"}'
         values: 1x120
+      - series: 'millrace_remote_upload_lag_seconds{instance="a", topic="t", partition="0"}'
+        values: 0+60x120
+      - series: 'millrace_remote_upload_interval_seconds{instance="a"}'
+        values: 3600x120
+      - series: 'millrace_remote_requests_total{instance="a", operation="put"}'
+        values: 0+100x120
+      - series: 'millrace_remote_request_errors_total{instance="a", operation="put"}'
+        values: 0+50x120
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 119m
@@ -128,6 +144,8 @@ tests:
           - {labels: '{alertname="MillraceNoQuorum"}', value: 1}
           - {labels: '{alertname="MillraceNodeError"}', value: 1}
           - {labels: '{alertname="MillraceNodeWarning"}', value: 1}
+          - {labels: '{alertname="MillraceRemoteStoreErrors"}', value: 1}
+          - {labels: '{alertname="MillraceUploadsBehind"}', value: 1}
           - {labels: '{alertname="SinkRejectsRecords"}', value: 1}
           - {labels: '{alertname="SlotFillsDatabaseDisk"}', value: 1}
           - {labels: '{alertname="TransactionHangs"}', value: 1}

@@ -71,7 +71,11 @@ public sealed class RestInputTests
 
         async Task<string[]> OptionalAssembliesAsync()
         {
-            string[] optional = ["Millrace.Connect.Postgres.dll", "Npgsql.dll", "Millrace.Bench.dll", "Avro.dll"];
+            string[] optional =
+            [
+                "Millrace.Connect.Postgres.dll", "Npgsql.dll", "Millrace.Bench.dll", "Avro.dll",
+                "Millrace.ObjectStores.dll", "AWSSDK.Core.dll",
+            ];
             var maps = await File.ReadAllTextAsync(
                 $"/proc/{server.Process.Id}/maps", TestContext.Current.CancellationToken);
             return [.. optional.Where(name => maps.Contains(name, Exact))];

@@ -161,6 +161,9 @@ public sealed partial class PageTests
         await reader.Run("millrace topic list -o name", "kept");
     }
 
+    [Fact]
+    public Task OperateTieredStorage() => Follow("operate/tiered-storage", []);
+
     /// <summary>Three bits of the logs are not as they were written.</summary>
     [Fact]
     public Task OperateLog() => FollowWithLogs("operate/log", data => new()

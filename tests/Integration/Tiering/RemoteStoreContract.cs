@@ -17,6 +17,7 @@ public sealed class RemoteStoreContract
     [InlineData("file")]
     [InlineData("s3")]
     [InlineData("azure")]
+    [InlineData("gcs")]
     public async Task AStoreKeepsTheContract(string kind)
     {
         await using var server = await ObjectServer.StartAsync(kind);
@@ -49,7 +50,7 @@ public sealed class RemoteStoreContract
 
         Assert.Null(await Call<RemoteFailure?>(done => store.Put("large", content, done)));
         var end = new byte[3];
-        Assert.Equal(2, await store.ReadAsync("large", content.Length - 2, end));
+        Assert.Equal(2, await new RemoteObjects(store).ReadAsync("large", content.Length - 2, end));
         Assert.Equal([7, 7, 0], end);
         Assert.InRange(peak - before, 0, content.Length / 2);
     }
@@ -95,9 +96,9 @@ public sealed class RemoteStoreContract
         var bytes = new byte[11 << 20]; // more than one piece of an upload to Google
         new Random(1).NextBytes(bytes);
         Assert.Null(await Call<RemoteFailure?>(done => store.Put(Key, new RemoteBytes(default), done)));
-        Assert.Empty(await store.GetAsync(Key));
+        Assert.Empty(await new RemoteObjects(store).GetAsync(Key));
         Assert.Null(await Call<RemoteFailure?>(done => store.Put(Key, OneByte, done)));
-        Assert.Equal([new(Key, 1)], await store.ListAllAsync("").ToListAsync());
+        Assert.Equal([new(Key, 1)], await new RemoteObjects(store).ListAsync("").ToListAsync());
         Assert.Null(await Call<RemoteFailure?>(done => store.Delete(Key, done)));
         Assert.Null(await Call<RemoteFailure?>(done => store.Delete(Key, done)));
         Assert.Equal(RemoteError.NotFound, (await Call<RemoteResult<byte[]>>(it => store.Get(Key, it))).Failure?.Error);
@@ -109,7 +110,7 @@ public sealed class RemoteStoreContract
         foreach (var position in (int[])[0, 70_001, bytes.Length - 10, bytes.Length, bytes.Length + 10])
         {
             var range = new byte[1010].AsMemory(10);
-            var count = await store.ReadAsync("data/large", position, range);
+            var count = await new RemoteObjects(store).ReadAsync("data/large", position, range);
             Assert.Equal(bytes.Skip(position).Take(1000), range[..count].ToArray());
         }
     }
@@ -139,7 +140,7 @@ public sealed class RemoteStoreContract
         while (page.Next is not null);
 
         Assert.Equal(keys.Select(key => new RemoteObject(key, 1)), listed);
-        Assert.Empty(await store.ListAllAsync("none/").ToListAsync());
+        Assert.Empty(await new RemoteObjects(store).ListAsync("none/").ToListAsync());
     }
 
     private static async Task AFailedUploadLeavesNothingAsync(RemoteStore store, ObjectServer server)

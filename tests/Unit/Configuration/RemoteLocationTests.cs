@@ -39,4 +39,29 @@ public sealed class RemoteLocationTests
         Assert.Contains(problem, message, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("", "needs remote.log.storage.url")]
+    [InlineData("azure://lake?azblob.account.key=hunter2", "must give azblob.account.name")]
+    [InlineData("file:///srv/data/archive\nlog.dirs=/srv/data/", "inside the data directory")]
+    [InlineData("s3://lake?store.url=http://127.0.0.1\nsecurity.profile=strict", "store is reached without TLS")]
+    public void A_server_refuses_a_store_that_it_cannot_use(string url, string problem)
+    {
+        using var folder = new SettingsFolder();
+        var message = folder.Refusal(
+            () => folder.Server($"remote.log.storage.system.enable=true\nremote.log.storage.url={url}"));
+
+        Assert.Contains(problem, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_store_that_is_not_enabled_is_reported()
+    {
+        using var folder = new SettingsFolder();
+        var settings = folder.Server("remote.log.storage.url=file:///srv/archive");
+
+        Assert.Null(settings.Remote);
+        Assert.Contains("no effect without", folder.Notices(settings), StringComparison.Ordinal);
+    }
 }

@@ -3,6 +3,7 @@ using Millrace.Broker.Io.Disk;
 using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Core.Log;
+using Millrace.Protocol.Encryption;
 
 namespace Millrace.Commands.Logs;
 
@@ -23,12 +24,24 @@ internal static class LogKeys
     {
         try
         {
-            var keys = file is not null ? MasterKeySource.Read(file, "") : MasterKeySource.Read(
-                Terminal.Variable(Variable + "_FILE") ?? "",
-                Terminal.Variable(Variable) ?? "");
-            return keys is null ? null : BatchCipher.ForReading(disk, keys);
+            return Master(file) is { } keys ? BatchCipher.ForReading(disk, keys) : null;
         }
         catch (Exception wrong) when (wrong is DataDirectoryException or MissingKeyException)
+        {
+            throw new UsageException(wrong.Message);
+        }
+    }
+
+    /// <inheritdoc cref="Cipher"/>
+    public static MasterKeys? Master(string? file)
+    {
+        try
+        {
+            return file is not null ? MasterKeySource.Read(file, "") : MasterKeySource.Read(
+                Terminal.Variable(Variable + "_FILE") ?? "",
+                Terminal.Variable(Variable) ?? "");
+        }
+        catch (DataDirectoryException wrong)
         {
             throw new UsageException(wrong.Message);
         }

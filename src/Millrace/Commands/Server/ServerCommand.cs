@@ -22,6 +22,7 @@ using Millrace.Core.Configs;
 using Millrace.Logging;
 using Millrace.Logins;
 using Millrace.Protocol;
+using Millrace.Tiering;
 using Millrace.Web;
 using Millrace.Web.Metrics;
 using Millrace.Web.Sql;
@@ -86,6 +87,7 @@ internal static class ServerCommand
         using var stop = new StopSignal();
         SecuredStart.CreateDataDirectories(settings);
         var validation = new SchemaValidation();
+        using var remoteStore = settings.Remote is { } location ? ServerStore.Open(location, Log.Line) : null;
         Node? node = null;
         try
         {
@@ -100,7 +102,7 @@ internal static class ServerCommand
                     ? (tls, log) => StartMember(cluster, settings.Broker, tls, logins, log)
                     : null,
                 Log.Line, settings.Broker[BrokerConfigs.TraceRequests] ? Log.Write : null, logins,
-                new(validation.NewValidator));
+                new(validation.NewValidator), remoteStore);
             if (!node.Ready.IsCompleted)
                 Task.WaitAny(node.Ready, node.Left, stop.Requested);
         }

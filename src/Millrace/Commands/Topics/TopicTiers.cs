@@ -24,14 +24,15 @@ internal static class TopicTiers
                 from replica in directory.Replicas
                 where replica.Partition.Topic == topic && replica.Remote is not null
                 let remote = replica.Remote!
+                let isKnown = remote.EndOffset >= 0 // the leader has read the store
                 orderby replica.Partition.Partition
                 select new
                 {
                     replica.Partition.Partition,
                     LocalStart = remote.LocalStartOffset,
                     LocalBytes = replica.Bytes,
-                    RemoteEnd = remote.EndOffset,
-                    RemoteBytes = remote.Bytes,
+                    RemoteEnd = isKnown ? remote.EndOffset : (long?)null,
+                    RemoteBytes = isKnown ? remote.Bytes : (long?)null,
                     remote.LagBytes,
                     LagSeconds = (long)remote.Lag.TotalSeconds,
                 },
