@@ -17,6 +17,10 @@ public sealed class TableTests
             Note("failover", await Record.ExceptionAsync(() => FailoverPart.RunAsync(report)));
         if (Plan.Has("scrub"))
             Note("scrub", await Record.ExceptionAsync(() => ScrubPart.RunAsync(report)));
+        if (Plan.Has("tiering"))
+            Note("tiering", await Record.ExceptionAsync(() => TieringPart.RunAsync(report)));
+        if (Plan.Has("tiering-start"))
+            Note("tiering-start", await Record.ExceptionAsync(() => TieredStartPart.RunAsync(report)));
         if (Plan.Has("cdc"))
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
         if (Plan.Has("replicate"))

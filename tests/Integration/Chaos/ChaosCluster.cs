@@ -6,7 +6,7 @@ using Millrace.Shared;
 namespace Millrace.Integration.Chaos;
 
 /// <summary>Three machines on a network of their own, and what they report of the cluster.</summary>
-internal sealed class ChaosCluster : IAsyncDisposable
+internal sealed class ChaosCluster(bool isTiered = false) : IAsyncDisposable
 {
     private const int DiskMegabytes = 2048;
     private const int LogTailLines = 25;
@@ -23,11 +23,16 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     public List<Machine> Machines { get; } = [];
 
+    /// <summary>Null without tiered storage.</summary>
+    public ChaosStore? Store { get; private set; }
+
     public Machine this[int id] => Machines[id - 1];
 
     public async Task Start(bool movesClocks, params string[] settings)
     {
         await Network.Create();
+        Store = isTiered ? await ChaosStore.Start(Network[Network.Clients]) : null;
+        settings = [.. settings, .. Store?.Settings ?? []];
         var library = movesClocks ? FindClockLibrary() : null;
         foreach (var id in Network.Nodes)
             Machines.Add(new(id, Network[id], await Volume.Create(DiskMegabytes), library, [.. Settings, .. settings]));
@@ -75,6 +80,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await using (Network)
+        await using (Store)
             await Task.WhenAll(Machines.Select(machine => machine.DisposeAsync().AsTask()));
     }
 

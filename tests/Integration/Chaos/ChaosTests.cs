@@ -16,7 +16,7 @@ public sealed class ChaosTests
     public async Task NothingAcknowledgedIsLost()
     {
         var kinds = Kinds(Environment.GetEnvironmentVariable("MILLRACE_CHAOS_KINDS"));
-        await using var cluster = new ChaosCluster();
+        await using var cluster = new ChaosCluster(isTiered: kinds.Contains(FaultKind.Store));
         await using var workload = new Workload(cluster);
         try
         {
@@ -27,6 +27,7 @@ public sealed class ChaosTests
             await workload.Progress();
             await cluster.Settle();
             await InjectFaults(cluster, workload, kinds);
+            await (cluster.Store?.Offload() ?? Task.CompletedTask);
             await workload.Finish();
             await Check(cluster, workload);
         }
@@ -113,12 +114,17 @@ public sealed class ChaosTests
         workload.Ledger.ThrowIfFailed();
         Assert.True(findings.TrueForAll(it => it.Count == 0), string.Join('\n', findings.Where(it => it.Count > 0)));
 
+        if (cluster.Store is { } store)
+            FaultRun.Report($"The store:\n{await store.Verify()}");
+
         // The last transaction's markers may still be on their way.
+        var tiered = cluster.Store is null ? [] : ChaosStore.Topics;
         List<string> differences = [];
         await Poll.Until(
-            () => (differences = ReplicaFiles.Differences(cluster.Machines)) is [],
+            () => (differences = ReplicaFiles.Differences(cluster.Machines, tiered)) is [],
             () => $"Replicas differ: {string.Join("; ", differences)}");
-        FaultRun.Report($"The replicas of {ReplicaFiles.Partitions(cluster.Machines).Count()} partitions are equal.");
+        FaultRun.Report(
+            $"The replicas of {ReplicaFiles.Partitions(cluster.Machines, tiered).Count()} partitions are equal.");
     }
 
     private static string Describe(Ledger ledger, List<Finding> findings) =>

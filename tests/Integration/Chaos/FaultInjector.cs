@@ -59,6 +59,10 @@ internal enum FaultKind
 
     /// <summary>A voter is removed and added again, and nodes fail while each change is under way.</summary>
     Voter,
+
+    /// <summary>kill -9 of MinIO, and of a node while it is down. With this kind, all faults meet tiered topics.
+    /// </summary>
+    Store,
 }
 
 /// <summary>Injects one fault into a settled cluster, and undoes it.</summary>
@@ -93,6 +97,7 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
             FaultKind.Away => new LateReplica(cluster).Inject(victim),
             FaultKind.Full => new FullDisks(cluster, workload).Inject(),
             FaultKind.Voter => new VoterChanges(cluster, () => Interrupt(victim, random)).Inject(victim),
+            FaultKind.Store => KillStore(cluster.Store!, victim),
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         });
         return kind is FaultKind.Power or FaultKind.Rolling or FaultKind.Metadata or FaultKind.Full
@@ -142,6 +147,17 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
         Failovers.Add(watch.Elapsed);
         await start;
         return $"writes after {Failovers[^1].TotalSeconds:0.0} s";
+    }
+
+    private async Task<string> KillStore(ChaosStore store, Machine victim)
+    {
+        await store.Kill();
+        await workload.Writes();
+        var failover = await Bounce(victim);
+        store.Launch();
+        await cluster.Settle();
+        await store.Offload();
+        return $"without the store, {failover}";
     }
 
     private async Task<string> KillAll(Machine last)

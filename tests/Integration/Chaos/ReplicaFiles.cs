@@ -7,18 +7,20 @@ namespace Millrace.Integration.Chaos;
 internal static class ReplicaFiles
 {
     /// <summary>The partitions whose batches are not the same bytes on all machines.</summary>
-    public static List<string> Differences(IReadOnlyList<Machine> machines) =>
+    /// <param name="tiered">Topics to leave out, because each replica deletes their segments at its own time.</param>
+    public static List<string> Differences(IReadOnlyList<Machine> machines, string[] tiered) =>
     [
-        .. from partition in Partitions(machines)
+        .. from partition in Partitions(machines, tiered)
            let digests = machines.Select(machine => Digest(Path.Combine(machine.Data, partition))).ToList()
            where digests.Distinct().Count() > 1
            select $"{partition} has {string.Join(", ", digests)}",
     ];
 
-    public static IEnumerable<string> Partitions(IReadOnlyList<Machine> machines) => machines
+    public static IEnumerable<string> Partitions(IReadOnlyList<Machine> machines, string[] tiered) => machines
         .SelectMany(machine => new DirectoryInfo(machine.Data).GetDirectories("*-*"), (_, folder) => folder.Name)
         .Distinct()
-        .Where(name => name != "__cluster_metadata-0")
+        .Where(name => name is not ("__cluster_metadata-0" or "remote-log-index-cache"))
+        .Where(name => !tiered.Contains(name[..name.LastIndexOf('-')]))
         .Where(name => !name.StartsWith(ScratchTopic.Prefix, StringComparison.Ordinal));
 
     /// <summary>Replicas may roll segments at different offsets, and a last segment may end in zeros.</summary>

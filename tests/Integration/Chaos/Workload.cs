@@ -119,7 +119,7 @@ internal sealed class Workload : IAsyncDisposable
     }
 
     /// <summary>Node N is the preferred leader of partition N - 1. Small segments roll during a long run.</summary>
-    private static CreateTopicsRequest.CreatableTopic Topic(string name) => new()
+    private CreateTopicsRequest.CreatableTopic Topic(string name) => new()
     {
         Name = name,
         NumPartitions = -1,
@@ -135,6 +135,9 @@ internal sealed class Workload : IAsyncDisposable
         [
             new() { Name = "segment.bytes", Value = "1048576" },
             new() { Name = "message.timestamp.type", Value = name == Ledger.Direct ? "LogAppendTime" : "CreateTime" },
+            .. from setting in ChaosStore.TopicSettings
+               where _cluster.Store is not null && ChaosStore.Topics.Contains(name)
+               select new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Name, Value = setting.Value },
         ],
     };
 

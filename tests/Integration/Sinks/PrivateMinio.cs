@@ -43,12 +43,23 @@ internal sealed class PrivateMinio : IAsyncDisposable
         return server;
     }
 
+    /// <summary>Starts the process without waiting for it, and returns its id.</summary>
+    /// <param name="launcher">A command, such as nsenter, that replaces itself with the program.</param>
+    public int Launch(string address, params string[] launcher)
+    {
+        _process = ChildProcess.Start("env",
+        [
+            $"MINIO_ROOT_USER={AccessKey}", $"MINIO_ROOT_PASSWORD={SecretKey}", "MINIO_UPDATE=off", "MINIO_BROWSER=off",
+            "MINIO_CALLHOME_ENABLE=off", .. launcher, _program, "server", "--quiet",
+            Path.Combine(_directory.FullName, "data"), "--address", address,
+            "--certs-dir", Path.Combine(_directory.FullName, "certs"),
+        ]);
+        return _process.Id;
+    }
+
     public async Task BootAsync()
     {
-        _process = ChildProcess.Start("env", $"MINIO_ROOT_USER={AccessKey}", $"MINIO_ROOT_PASSWORD={SecretKey}",
-            "MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", _program, "server", "--quiet",
-            Path.Combine(_directory.FullName, "data"), "--address", $"127.0.0.1:{_port}",
-            "--certs-dir", Path.Combine(_directory.FullName, "certs"));
+        Launch($"127.0.0.1:{_port}");
         using var http = new HttpClient();
         await Poll.Until(async () =>
         {
@@ -61,7 +72,7 @@ internal sealed class PrivateMinio : IAsyncDisposable
             {
                 return false;
             }
-        }, () => $"MinIO does not start: {_process.Errors}");
+        }, () => $"MinIO does not start: {_process!.Errors}");
     }
 
     /// <summary>kill -9.</summary>
