@@ -11,9 +11,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     private const int MaxSeeds = 100;
 
     [Theory]
-    [InlineData("AckBeforeFlush", "acks=all for offset", 17)]
+    [InlineData("AckBeforeFlush", "acks=all for offset", 21)]
     [InlineData("IndexOffByOne", "was due", 1)]
-    [InlineData("TruncateTooLittle", "committed record", 17)]
+    [InlineData("TruncateTooLittle", "committed record", 49)]
     [InlineData("CompleteBeforeMarkers", "committed copy", 56)]
     [InlineData("AssignBeforeRelease", "owns", 1)]
     [InlineData("CommitGoesBack", "had committed", 1)]
@@ -23,8 +23,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("AckBeforeReplication", "committed record", 3)]
-    [InlineData("CleanerIgnoresReplicas", "a deleted key is back", 2)]
-    [InlineData("ReserveIgnored", "have taken the reserve", 15)]
+    [InlineData("CleanerIgnoresReplicas", "a deleted key is back", 12)]
+    [InlineData("ReserveIgnored", "have taken the reserve", 20)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
     [InlineData("NoDivergenceCheck", "the replicas differ", 161)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
@@ -33,9 +33,18 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 39)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
     [InlineData("CopiesLookLikeCrashes", "are lost on leader", 358)]
-    [InlineData("RebuildIgnoresLogs", "are lost on leader", 10)]
+    [InlineData("RebuildIgnoresLogs", "are lost on leader", 22)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
+
+    [Theory]
+    [InlineData("LocalRetentionIgnoresStore", "deleted before they are uploaded", 1)]
+    [InlineData("ManifestsAreOverwritten", "is overwritten", 1)]
+    [InlineData("FormerLeaderSweeps", "in use is deleted", 1)]
+    [InlineData("OrphansAreKept", "an orphan stays", 1)]
+    [InlineData("OnlyRolledSegmentsAreUploaded", "is not uploaded", 1)]
+    public void IsFoundInATieredCluster(string bug, string violation, int seed) =>
+        AssertFound(bug, violation, new Seed(seed, IsCluster: true, IsTiered: true));
 
     private void AssertFound(string bug, string violation, Seed first)
     {
