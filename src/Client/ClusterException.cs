@@ -66,7 +66,7 @@ public class ClusterException(ErrorCode code, string message, Exception? cause =
         ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress =>
             $"the coordinator is not available ({Name(code)}); try again",
         ErrorCode.RequestTimedOut => "the request timed out; the operation may still complete",
-        ErrorCode.KafkaStorageError => "a disk of the broker has failed; see the broker's log",
+        ErrorCode.KafkaStorageError => "a disk of the broker or its remote storage has failed; see the broker's log",
         ErrorCode.MessageTooLarge => "the record is larger than the topic's max.message.bytes",
         ErrorCode.NotEnoughReplicas => "fewer replicas are in sync than min.insync.replicas requires",
         ErrorCode.UnsupportedVersion => "the brokers do not support this request",

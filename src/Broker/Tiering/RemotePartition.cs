@@ -173,7 +173,7 @@ internal sealed class RemotePartition : IRemotePartition
             _setup.Problems.OnFailure(_replica, _failure);
 
         var isWithheld = _replica.Image.Leader == _setup.Settings.NodeId && _replica.AwaitsStore;
-        var delayMs = _isWoken || (_failure is null && _leader?.HasBacklog == true) ? 0
+        var delayMs = _isWoken || _leader?.HasBacklog == true ? 0
             : _failure is null && !isWithheld ? _setup.TaskIntervalMs
             : new ExponentialBackoff(FirstRetryMs, _setup.TaskIntervalMs).DelayMs(_failedRounds - 1);
         _leader?.HasBacklog = false;

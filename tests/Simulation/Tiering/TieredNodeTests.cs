@@ -156,6 +156,24 @@ public sealed class TieredNodeTests
     }
 
     [Fact]
+    public void TheLocalRestOfACorruptObjectIsKept()
+    {
+        var node = NodeWith([], "local.retention.ms=20000", "segment.ms=1000");
+        node.IsStoreDown = true;
+        node.Write("a=0");
+        node.Pass(seconds: 10);
+        node.Write("b=1");
+        node.IsStoreDown = false;
+        node.Pass(seconds: 15);
+        node.Objects[Assert.Single(node.Segments)][^1] ^= 1;
+        Assert.Equal(ErrorCode.CorruptMessage, node.Fetch(0)[0].ErrorCode);
+        node.Pass(seconds: 20);
+
+        Assert.Contains(node.Problems, it => it.Kind == "remote_log_damaged");
+        Assert.Equal(["b=1"], node.Read(from: 1));
+    }
+
+    [Fact]
     public void AnotherBucketIsNotTakenForAnEmptyHistory()
     {
         var node = NodeWith(Four);
