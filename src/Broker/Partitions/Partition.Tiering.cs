@@ -81,6 +81,7 @@ internal sealed partial class Partition
             if (!Leads(epoch) || !AwaitsStore)
                 return false;
             var log = Log;
+            log.CheckRoomFor(history);
             Unsettled?.Add(this);
             Directory!.Checkpoints.NoteTruncation(log, history.EndOffset, history);
             Directory.Checkpoints.Write();

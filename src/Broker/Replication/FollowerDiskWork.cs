@@ -79,14 +79,25 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
     {
         var (end, offset) = (partition.FetchedAt, history.EndOffset);
         var checkpoints = DirectoryOf(partition).Checkpoints;
-        Add(new Change(partition, replicaLog => checkpoints.NoteTruncation(replicaLog, offset, history), () =>
+        var restart = new Change(partition, replicaLog => checkpoints.NoteTruncation(replicaLog, offset, history), () =>
         {
             if (partition.Replica.Settings.IsTiered && TryTruncate(partition, end, offset, history))
             {
                 log.Info($"{partition.Replica.Id.As("partition")} is copied from offset {offset.As("offset")}, "
                     + $"because the records before it are in remote storage.");
             }
-        }));
+        });
+        DirectoryOf(partition).Maintenance.Post(() =>
+        {
+            var replica = partition.Replica;
+            var hasRoom = replica.LeaderEpoch == partition.Epoch && replica.TryOpen() && _work.Try(
+                () => replica.Log.CheckRoomFor(history), $"{replica.Id}", "can't start from remote storage",
+                "starts from remote storage");
+            if (hasRoom)
+                Add(restart);
+            else
+                Finish(partition, hasFailed: true);
+        });
     }
 
     /// <summary>

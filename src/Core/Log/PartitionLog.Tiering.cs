@@ -25,6 +25,9 @@ internal sealed partial class PartitionLog
     /// </summary>
     public const string TieringMarker = "tiered";
 
+    /// <summary>Room for the leader epochs, and for the blocks that a restart's small files take.</summary>
+    private const int RestartMarginBytes = 16 << 10;
+
     private Offset _offloadedTo; // the dropped segments below it are in remote storage
 
     /// <summary>The first offset in the local files. Only a tiered log starts before it.</summary>
@@ -88,6 +91,25 @@ internal sealed partial class PartitionLog
                 return;
             _offloadedTo = start;
             DropSegmentsBelow(start);
+        }
+    }
+
+    /// <summary>Call it before a restart with a history, during which a full disk takes the log offline.</summary>
+    /// <exception cref="IOException">The history's files would not fit.</exception>
+    public void CheckRoomFor(RemoteHistory history)
+    {
+        using Lock.Scope maintaining = _maintaining.EnterScope();
+        if (_offline)
+            throw new IOException("its log is offline");
+        string path = Recovery.SnapshotPath(_directory, history.EndOffset) + ".tmp";
+        try
+        {
+            using IDiskFile probe = _disk.Open(path);
+            probe.Write(0, new byte[history.Producers.Length + RestartMarginBytes]);
+        }
+        finally
+        {
+            _disk.Delete(path);
         }
     }
 

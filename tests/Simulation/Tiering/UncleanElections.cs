@@ -16,9 +16,14 @@ internal sealed class UncleanElections(World world) : Clients.Client(world, "unc
 
     private int _written;
 
-    /// <summary>Null for the seeds without this fault.</summary>
+    /// <summary>
+    /// Null for the seeds without this fault. A node's unnoticed return to a snapshot is safe only with a minimum ISR
+    /// of 2, which this topic lacks.
+    /// </summary>
     public static UncleanElections? Of(World world) =>
-        world.Tiering is not null && world.Seed % 2 == 1 ? new UncleanElections(world) : null;
+        world.Tiering is not null && world.Seed % 2 == 1 && !world.Scenario.Cluster!.RestoresNode
+            ? new UncleanElections(world)
+            : null;
 
     public void Start()
     {
