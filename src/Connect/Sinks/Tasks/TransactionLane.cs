@@ -32,13 +32,13 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
 
     public long Bytes { get; private set; }
 
-    public bool IsEmpty => _records.Count == 0;
+    public bool IsEmpty => _records.Count == 0 && _fetches.Count == 0;
 
     /// <summary>The first record, if it is an event that waits for its transaction.</summary>
     public (SinkItem Item, EventPlace Place)? Event { get; set; }
 
     /// <summary>The first record; null if only transaction markers and aborted records were fetched.</summary>
-    public ReadRecord? First => _records.Peek().Record;
+    public ReadRecord? First => Decoded().Peek().Record;
 
     /// <param name="batches">Decodes the fetched batches one by one.</param>
     /// <param name="bytes">Their size as they were fetched.</param>
@@ -48,33 +48,32 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
         _fetches.Enqueue(new Fetch(batches.GetEnumerator(), bytes, end));
         Bytes += bytes;
         Fetched = end;
-        Decode();
     }
 
     /// <summary>Removes the first record, and returns the item that covers it.</summary>
     /// <param name="converted">What became of the record; default if there is nothing to write.</param>
     public SinkItem Take(SinkItem converted = default)
     {
-        var (record, to) = _records.Dequeue();
+        var (record, to) = Decoded().Dequeue();
         Bytes -= SizeOf(record);
         Position = to;
         Event = null;
-        Decode();
         return converted with { Partition = id, To = to };
     }
 
     private static int SizeOf(ReadRecord? record) => RecordOverhead + (record?.OwnLength ?? 0);
 
-    private void Decode()
+    /// <summary>Returns the decoded records, after decoding the next batch if there are none.</summary>
+    private Queue<Waiting> Decoded()
     {
-        while (IsEmpty && _fetches.TryPeek(out var fetch))
+        while (_records.Count == 0 && _fetches.TryPeek(out var fetch))
         {
             if (!fetch.Batches.MoveNext())
             {
                 Enqueue(_last, fetch.End);
                 _last = null;
                 Bytes -= _fetches.Dequeue().Bytes;
-                return;
+                break;
             }
             foreach (var record in fetch.Batches.Current)
             {
@@ -83,6 +82,7 @@ internal sealed class TransactionLane(TopicPartition id, long start, long firstE
                 _last = record;
             }
         }
+        return _records;
     }
 
     private void Enqueue(ReadRecord? record, long to)

@@ -40,7 +40,7 @@ public sealed class CommitOrderTests
         var order = new CommitOrder("db.transaction", _ => true, Pipeline(withSchemas: true));
 
         var lane = Receive(order, "db.s.t", values);
-        Assert.InRange(lane.Bytes, 1, values.Sum(value => value.Length) / 5);
+        Assert.InRange(lane.Bytes, 1, values.Sum(value => value.Length) / 20);
         var records = Items(order).Select(item => item.Record!).ToList();
 
         Assert.Equal(Enumerable.Range(0, 1000), records.Select(record => (int)record.Row!["n"].AsInt64));
