@@ -6,7 +6,7 @@ using Millrace.Schemas.Json;
 namespace Millrace.Schemas.Converters;
 
 /// <summary>
-/// Reads the objects of one struct's schema as converters write them: all members, in order and without white space.
+/// Reads the objects of one struct's schema as converters write them: with all members, and in their order.
 /// It compares the bytes between the values instead of parsing them. It returns what <see cref="TypedJson"/> or
 /// <see cref="InferredSchemas"/> would, or null to leave the record to them. Owned by one task.
 /// </summary>
@@ -67,7 +67,7 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
         for (var i = 0; i < members.Length; i++)
         {
             var member = members[i];
-            if (!json.AsSpan(at).StartsWith(member.Label))
+            if (!json.AsSpan(at).StartsWith(member.Label) && !member.TryRespell(json.AsSpan(at)))
                 return null;
             at += member.Label.Length;
             var length = at < json.Length ? ReadValue(member, json, at, ref values[i]) : 0;
@@ -168,7 +168,7 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
         public Field Field { get; }
 
         /// <summary>The bytes before the value: a comma, the name and a colon.</summary>
-        public byte[] Label { get; }
+        public byte[] Label { get; private set; }
 
         /// <summary>Null for a type that only the general reader knows.</summary>
         public DataKind? Kind { get; }
@@ -179,5 +179,20 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
 
         /// <summary>Whether JSON's null is a null value of this schema.</summary>
         public bool KeepsNull { get; }
+
+        /// <summary>Takes the label of a writer that escapes the name in another way, or adds spaces.</summary>
+        public bool TryRespell(ReadOnlySpan<byte> json)
+        {
+            var separator = Label[0] == ',' ? ","u8 : ""u8;
+            if (!json.StartsWith(separator) || json[separator.Length..].TrimStart((byte)' ') is not [(byte)'"', ..])
+                return false;
+            var name = new Utf8JsonReader(json[separator.Length..]);
+            name.Read();
+            var rest = json[(separator.Length + (int)name.BytesConsumed)..];
+            if (!name.ValueTextEquals(Field.Name) || rest is not [(byte)':', .. var value])
+                return false;
+            Label = json[..^value.TrimStart((byte)' ').Length].ToArray();
+            return true;
+        }
     }
 }

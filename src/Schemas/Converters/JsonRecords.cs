@@ -22,7 +22,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     private Frame? _last;
     private Schema? _lastInferred;
 
-    /// <summary>Reads JSON without a schema while the records keep one shape.</summary>
+    /// <summary>Reads JSON without a schema in the last shape that two records in a row had.</summary>
     private CompactJson? _usual;
     private int _cachedBytes;
 
@@ -84,7 +84,8 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
             return (usual.Schema, Value.Of(usual));
         var read = Payload(null, json);
         var isRepeated = read.Schema?.Fields is not null && ReferenceEquals(read.Schema, _lastInferred);
-        _usual = isRepeated ? _ofInferred.GetValue(read.Schema!, static it => new(it, replaceNull: false)) : null;
+        if (isRepeated)
+            _usual = _ofInferred.GetValue(read.Schema!, static it => new(it, replaceNull: false));
         _lastInferred = read.Schema;
         return read;
     }

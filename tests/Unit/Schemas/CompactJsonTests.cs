@@ -25,10 +25,13 @@ public sealed class CompactJsonTests
         "\"NaN\"", "\\u0041", "\\ud800", "\\", "\"", "\t", " ", ",", "}", "{}", "[]", "[1]", ",\"i\":3",
     ];
 
-    [Fact]
-    public void AConvertersOwnFormNeedsNoGeneralParser()
+    [Theory]
+    [InlineData("\"q")]
+    [InlineData(" \"\\u0071")]
+    public void MembersInTheirOrderNeedNoGeneralParser(string spelling)
     {
-        var read = new CompactJson(Row, replaceNull: false).Read(Encoding.UTF8.GetBytes(Usual));
+        var json = Usual.Replace("\"q", spelling, StringComparison.Ordinal);
+        var read = new CompactJson(Row, replaceNull: false).Read(Encoding.UTF8.GetBytes(json));
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Usual), JsonNode.Parse($"{read}")));
     }
 
