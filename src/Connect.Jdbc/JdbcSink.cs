@@ -22,6 +22,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
+    internal Func<ISqlServerDriver> NewSqlServerDriver { get; init; } = () => new DriverProcess();
+
     public bool IsFamily(string key) => flavor != JdbcFlavor.Debezium && JdbcProperties.IsDriverParameter(key);
 
     public OriginalProperties Original => JdbcOriginals.All;
@@ -48,8 +50,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     public bool TakesVerbatim => true;
 
-    public bool HoldsTransactions(ConnectorConfig config) => new JdbcSettings(config, flavor) is
-    { Url.Product: Product.Postgres or Product.MySql, OffsetsTable.Length: > 0 };
+    public bool HoldsTransactions(ConnectorConfig config) => config[JdbcProperties.OffsetsTable].Length > 0;
 
     public bool FollowsMigrations(ConnectorConfig config) => config[JdbcProperties.MigrationsEnabled];
 
@@ -74,7 +75,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
         {
             Product.Postgres => () => new PostgresDatabase(settings),
             Product.MySql => () => new MySqlDatabase(settings),
-            Product.SqlServer => () => new SqlServerDatabase(settings, new DriverProcess()),
+            Product.SqlServer => () => new SqlServerDatabase(settings, NewSqlServerDriver()),
             _ => () => new RedshiftDatabase(settings),
         };
         var database = create();

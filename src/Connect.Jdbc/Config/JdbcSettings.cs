@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
 using Millrace.Protocol.Config;
@@ -69,6 +70,9 @@ internal sealed class JdbcSettings
     public bool AppliesCascades => _config[JdbcProperties.CascadesEnabled];
 
     public bool FollowsMigrations => _config[JdbcProperties.MigrationsEnabled];
+
+    /// <summary>Whether a pipeline has yet to create indexes, whose statements a migration would outdate.</summary>
+    public bool AwaitsIndexes => PipelineProperties.AwaitsIndexes(_config.Given);
 
     public bool AppliesDrops => _config[JdbcProperties.MigrationsDropEnabled];
 
@@ -180,9 +184,10 @@ internal sealed class JdbcSettings
                 report.Warn(JdbcProperties.MigrationsSkip, $"{key.Name} is false");
             return;
         }
-        if (Url.Product is not (Product.Postgres or Product.MySql) || !FollowsTransactions)
-            report.Add(key, "true", "needs transactions.topic, and PostgreSQL, MySQL or MariaDB");
-        if (!KeepsCase || Included.Count + Excluded.Count > 0 || _config.Given.Keys.Any(IsColumnNaming))
+        if (!FollowsTransactions)
+            report.Add(key, "true", "needs transactions.topic");
+        var foldsByChoice = !KeepsCase && Url.Product != Product.Redshift;
+        if (foldsByChoice || Included.Count + Excluded.Count > 0 || _config.Given.Keys.Any(IsColumnNaming))
             report.Add(key, "true", "needs all columns under the source's names: quote the identifiers, and remove "
                 + "the lists of fields and column.naming.*");
 

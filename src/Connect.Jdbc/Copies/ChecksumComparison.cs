@@ -16,10 +16,16 @@ internal sealed class ChecksumComparison(
     private readonly List<string> _incomparable = [];
     private long _unjudged;
 
+    /// <summary>The target's names of the tables to compare; null for all.</summary>
+    public HashSet<string>? Only { get; init; }
+
     public async Task<Comparison> RunAsync(CancellationToken cancellation)
     {
         var suspects = new SuspectRows(flow, repairs, _report.Add);
         var tables = await CopiedTable.ReadAsync(source, target, pair, cancellation);
+        tables.RemoveAll(table => Only?.Contains(table.Name.Name) == false);
+        if (source is PostgresCatalog original && target is PostgresCatalog copy)
+            (await original.ChangedTypesAsync(tables.Select(it => it.Source), copy, cancellation)).ForEach(Unjudged);
         foreach (var database in new[] { source.Database, target.Database })
             await database.QueryAsync(ChecksumSql.Of(database).Settings, cancellation);
         foreach (var table in tables)
@@ -39,10 +45,20 @@ internal sealed class ChecksumComparison(
 
         await suspects.SettleAsync(cancellation);
         _report.AddRange(_tables.Select(table => $"{table}"));
+        if (source.Database.Dialect.Product == target.Database.Dialect.Product)
+            _report.AddRange(MissingParts(tables, await target.TablesAsync(cancellation)));
         if (_incomparable.Count > 0)
             _report.Add($"note: checksums cannot compare {string.Join(", ", _incomparable)}, so each row is read");
         return new Comparison(_unjudged + _tables.Sum(table => table.Different), _report, _incomparable.Count == 0);
     }
+
+    /// <summary>A server may print an equal constraint otherwise, so only a table with fewer of them counts.</summary>
+    private static IEnumerable<string> MissingParts(List<CopiedTable> tables, List<TableDefinition> copies) =>
+        from table in tables
+        join copy in copies on table.Name equals copy.Name
+        where copy.Parts.Count < table.Source.Parts.Count
+        from sql in table.Source.Parts.Select(part => part.Sql).Except(copy.Parts.Select(part => part.Sql))
+        select $"warning: the target lacks {sql}";
 
     /// <summary>Compares the columns. Returns null if the rows cannot be compared.</summary>
     private async Task<TableCheck?> CheckOfAsync(CopiedTable table, CancellationToken cancellation)

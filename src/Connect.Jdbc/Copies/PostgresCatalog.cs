@@ -52,10 +52,22 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     {
         var present = (await ((PostgresCatalog)target).ReadAsync(PostgresQueries.Objects, cancellation))
             .Select(row => row[1]).ToHashSet();
-        var objects = new PostgresObjects(await ReadAsync(PostgresQueries.Objects, cancellation),
-            await ReadAsync(PostgresQueries.Needs, cancellation));
-        return [.. objects.NeededBy(tables.SelectMany(table => _members[table.Name]))
-            .Where(needed => !present.Contains(needed.Identity)).Select(needed => needed.Sql)];
+        return [.. (await NeededAsync(tables, cancellation)).Where(needed => !present.Contains(needed.Identity))
+            .Select(needed => needed.Sql)];
+    }
+
+    /// <summary>Names the enums and composite types that a copy defines otherwise.</summary>
+    public async Task<List<string>> ChangedTypesAsync(
+        IEnumerable<TableDefinition> tables, PostgresCatalog copy, CancellationToken cancellation)
+    {
+        var theirs = await copy.ReadAsync(PostgresQueries.Objects, cancellation);
+        return
+        [
+            .. from own in await NeededAsync(tables, cancellation)
+               join other in theirs on own.Identity equals other[1]
+               where own.Sql.StartsWith("CREATE TYPE", StringComparison.Ordinal) && own.Sql != other[2]
+               select $"{own.Identity} differs. The source has {own.Sql}, and the target {other[2]}",
+        ];
     }
 
     /// <summary>A restored backup has the same system identifier, but not the same start.</summary>
@@ -76,6 +88,10 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
         var theirs = await ((PostgresCatalog)source).ReadAsync(PostgresQueries.Sequences, cancellation);
         var copied = tables.Select(table => table.FullName).ToHashSet();
         var count = 0;
+
+        // Applications also call sequences that no table names.
+        foreach (var free in theirs.Where(it => it[1] is null && tables.Any(table => table.Name.Schema == it[5])))
+            await Database.QueryAsync($"CREATE SEQUENCE IF NOT EXISTS {free[0]} {free[4]}", cancellation);
         foreach (var own in await ReadAsync(PostgresQueries.Sequences, cancellation))
         {
             var (name, table, column, direction) = (own[0]!, own[1], own[2], own[3]);
@@ -83,6 +99,8 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
                 ?? theirs.Find(it => it[0] == name);
             if (original is null || (table is not null && !copied.Contains(table)))
                 continue;
+            if (own[4] != original[4])
+                await Database.QueryAsync($"ALTER SEQUENCE {name} {original[4]}", cancellation);
             var state =
                 (await source.Database.QueryAsync($"SELECT last_value, is_called FROM {original[0]}", cancellation))[0];
             await Database.QueryAsync($"SELECT setval({Database.Dialect.Literal(name)}, '{state[0]}', '{state[1]}') "
@@ -114,6 +132,14 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     public override bool IsDuplicate(Exception? cause) => cause is PostgresException error
         && (error.SqlState is PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateObject
             || error is { SqlState: PostgresErrorCodes.UniqueViolation, SchemaName: "pg_catalog" });
+
+    private async Task<List<NeededObject>> NeededAsync(
+        IEnumerable<TableDefinition> tables, CancellationToken cancellation)
+    {
+        var objects = new PostgresObjects(await ReadAsync(PostgresQueries.Objects, cancellation),
+            await ReadAsync(PostgresQueries.Needs, cancellation));
+        return objects.NeededBy(tables.SelectMany(table => _members[table.Name]));
+    }
 
     /// <summary>The sequence that the column's default calls, or else the one that the column owns.</summary>
     private async Task<string?> SequenceOfAsync(TableName table, string column, CancellationToken cancellation)

@@ -1,13 +1,15 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
-/// <summary>Gives a database the tables of another, where each is PostgreSQL, MySQL or MariaDB.</summary>
+/// <summary>Gives a relational database the tables of another, and compares the two.</summary>
 internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task<Database>> connect)
     : IRelationalCopier
 {
@@ -47,19 +49,51 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
         ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation)
     {
         await using var catalog = CatalogOf(await connect(target, cancellation));
-        foreach (var sql in statements)
+        await new DeferredParts(catalog).CreateAsync(statements, cancellation);
+    }
+
+    public async Task<List<string>> FinishEarlyAsync(
+        ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation)
+    {
+        await using var catalog = CatalogOf(await connect(target, cancellation));
+        return await new DeferredParts(catalog).CreateEarlyAsync(statements, cancellation);
+    }
+
+    public async Task<List<string>> PlanFromEventsAsync(
+        ConnectorConfig target, IEnumerable<TableShape> tables, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync("target", target, cancellation);
+        var (names, statements) = (new Tables(database, _ => { }), new List<string>());
+        foreach (var table in tables)
         {
-            try
-            {
-                await catalog.Database.QueryAsync(sql, cancellation);
-            }
-            catch (ConnectorException refused)
-            {
-                if (!catalog.IsDuplicate(refused.InnerException))
-                    throw new ConnectorException($"the target refuses {sql}: {refused.Problem}",
-                        "remove the cause, and resume the pipeline", refused);
-            }
+            var name = names.NameOf(table.Topic, null);
+            if (await database.DescribeAsync(name, cancellation) is null)
+                statements.Add(new EventTable(database, name, table.Row!, table.Key).Create());
         }
+        return statements;
+    }
+
+    public async Task<Comparison> CompareCascadedAsync(
+        DatabasePair pair, IPipelineFlow flow, long reads, bool repairs, CancellationToken cancellation)
+    {
+        const string Mark = "reads";
+        await using var target = CatalogOf(await connect(pair.Target, cancellation));
+        var database = target.Database;
+        var marks = new OffsetTable(database, new Tables(database, _ => { }), $"/cascades {pair.Target.Name}");
+        var result = new Comparison(0, [], IsComplete: true);
+        if ((await marks.ReadOriginsAsync([Mark], cancellation)).GetValueOrDefault(Mark) == $"{reads}" && !repairs)
+            return result;
+        if (await database.CascadedTablesAsync(cancellation) is { Count: > 0 } cascaded)
+        {
+            await using var source = CatalogOf(await connect(pair.Source, cancellation));
+            if (!await flow.CatchUpAsync(cancellation))
+                return result with { IsComplete = false };
+            result = await new ChecksumComparison(source, target, pair, flow, repairs) { Only = cascaded }
+                .RunAsync(cancellation);
+        }
+        if (result.Differences == 0)
+            await marks.WriteOriginAsync(Mark, $"{reads}", cancellation);
+        return result;
     }
 
     public async Task<Comparison> CompareAsync(
@@ -70,27 +104,31 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
         return await new ChecksumComparison(source, target, pair, flow, repairs).RunAsync(cancellation);
     }
 
-    public async Task<int> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation)
+    public async Task<AdvancedSequences> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation)
     {
         await using var source = await OpenAsync("source", pair.Source, cancellation);
         await using var target = await OpenAsync("target", pair.Target, cancellation);
         var tables = await CopiedTable.ReadAsync(source, target, pair, cancellation);
         if (source.Database.Dialect.Product == target.Database.Dialect.Product)
-            return await target.AdvanceAsync(source, tables.ConvertAll(table => table.Source), cancellation);
-        var count = 0;
+            return new(await target.AdvanceAsync(source, tables.ConvertAll(table => table.Source), cancellation), []);
+        var (count, missing) = (0, new List<string>());
         foreach (var table in tables)
         {
             foreach (var (column, _) in table.Outline!.Columns.Where(column => column.Value.IsCounted))
             {
-                if (await source.NextValueAsync(table.Source.Name, column, cancellation) is not { } next
-                    || await target.NextValueAsync(table.Name, column, cancellation) is not { } own)
+                if (await source.NextValueAsync(table.Source.Name, column, cancellation) is not { } next)
                     continue;
+                if (await target.NextValueAsync(table.Name, column, cancellation) is not { } own)
+                {
+                    missing.Add($"{table.Name}.{column} (next value {next})");
+                    continue;
+                }
                 if (next > own)
                     await target.SetNextValueAsync(table.Name, column, next, cancellation);
                 count++;
             }
         }
-        return count;
+        return new(count, missing);
     }
 
     public async Task DropPublicationAsync(ConnectorConfig source, string name, CancellationToken cancellation)

@@ -41,6 +41,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
             CheckTranslation(tables, translator.LeftOut);
         _plan.Before.AddRange(_created.SelectMany(table => table.Create));
         PlanParts([.. _created, .. _indexed]);
+        _plan.SourceCascades = tables.SelectMany(it => it.Source.Parts).Count(it => SchemaPlan.HasCascade(it.Sql));
         return _plan;
     }
 
@@ -95,7 +96,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
             return;
         }
         var drop = $"or drop {quoted} in the target, so that it is created as in the source";
-        if (await database.QueryAsync($"SELECT 1 FROM {quoted} LIMIT 1", cancellation) is [_])
+        if (await database.HasRowsAsync(table.Name, cancellation))
             Refuse("target_not_empty", $"the target's table {table.Name} has rows", $"empty it, {drop}");
         foreach (var difference in Differences(columns, copy))
             Refuse("column_differs", difference, $"alter the table, {drop}");

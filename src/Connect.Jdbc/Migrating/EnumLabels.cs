@@ -16,25 +16,43 @@ internal static class EnumLabels
         var (dialect, statements) = (database.Dialect, new List<string>());
         foreach (var type in (migration.After?.Labels ?? []).GroupBy(label => label.Type))
         {
-            var present = (await database.QueryAsync("SELECT enumlabel FROM pg_enum "
-                + $"WHERE enumtypid = to_regtype({dialect.Literal(type.Key)})", cancellation))
-                .Select(row => row[0]).ToHashSet();
+            var present = await LabelsAsync(type.Key);
+            var former = migration.Before?.Labels?.FirstOrDefault(old => type.Any(now => now.Id == old.Id))?.Type;
+            if (present.Count == 0 && former is not null && SchemaOf(former) == SchemaOf(type.Key))
+            {
+                present = await LabelsAsync(former);
+                if (present.Count > 0)
+                    statements.Add($"ALTER TYPE {former} RENAME TO {PostgresParts.LastPart(type.Key)}");
+            }
             if (present.Count == 0)
                 continue;
-            foreach (var (old, now) in migration.RenamedLabels.Where(label => label.New.Type == type.Key))
+
+            // One rename can free the name for another. Swapped names stay, and a backfill corrects their rows.
+            var renamed = migration.RenamedLabels.Where(label => label.New.Type == type.Key).ToList();
+            while (renamed.Find(label => present.Contains(label.Old.Text) && !present.Contains(label.New.Text))
+                is ({ } old, { } now))
             {
-                if (present.Contains(now.Text) || !present.Remove(old.Text))
-                    continue;
+                renamed.Remove((old, now));
+                present.Remove(old.Text);
                 present.Add(now.Text);
                 statements.Add(
                     $"ALTER TYPE {type.Key} RENAME VALUE {dialect.Literal(old.Text)} TO {dialect.Literal(now.Text)}");
             }
             var labels = type.Select(label => label.Text).ToList();
-            foreach (var (index, label) in labels.Index().Where(label => !present.Contains(label.Item)))
+
+            // A label that the table had before is missing only if another table's migration has renamed it.
+            var added = type.Except(migration.Before?.Labels ?? []).Select(it => it.Text).Except(present).ToList();
+            foreach (var (index, label) in labels.Index().Where(label => added.Contains(label.Item)))
                 statements.Add($"ALTER TYPE {type.Key} ADD VALUE IF NOT EXISTS {dialect.Literal(label)}"
                     + (labels.Skip(index).FirstOrDefault(present.Contains) is { } next
                         ? $" BEFORE {dialect.Literal(next)}" : ""));
         }
         return statements;
+
+        async Task<HashSet<string?>> LabelsAsync(string type) => [.. (await database.QueryAsync(
+            $"SELECT enumlabel FROM pg_enum WHERE enumtypid = to_regtype({dialect.Literal(type)})", cancellation))
+            .Select(row => row[0])];
+
+        static string SchemaOf(string type) => type[..^PostgresParts.LastPart(type).Length];
     }
 }

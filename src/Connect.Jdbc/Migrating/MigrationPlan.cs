@@ -56,7 +56,25 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
 
     protected abstract IEnumerable<MigrationStep> Drop();
 
-    protected bool Has(string column) => existing!.Columns.Any(it => it.Name == column);
+    protected virtual string ColumnOf(string sourceColumn) => sourceColumn;
+
+    protected bool Has(string column) => existing!.Columns.Any(it => it.Name == ColumnOf(column));
+
+    /// <summary>A column whose new name another still has waits under a name of its own.</summary>
+    protected IEnumerable<MigrationStep> RenamedColumns()
+    {
+        var renamed = migration.Kept.Where(it => ColumnOf(it.Old.Name) != ColumnOf(it.New.Name) && Has(it.Old.Name))
+            .ToList();
+        var waiting = renamed.FindAll(it => renamed.Exists(other => other.Old.Name == it.New.Name));
+        return
+        [
+            .. waiting.Select(it => Renamed(it.Old.Name, $"millrace_{it.Old.Id}")),
+            .. renamed.Except(waiting).Select(it => Renamed(it.Old.Name, it.New.Name)),
+            .. waiting.Select(it => Renamed($"millrace_{it.Old.Id}", it.New.Name)),
+        ];
+
+        MigrationStep Renamed(string from, string to) => new(dialect.RenameColumn(name, ColumnOf(from), ColumnOf(to)));
+    }
 
     /// <summary>Whether an added column is absent once the others are dropped and renamed.</summary>
     protected bool IsMissing(ColumnState added) =>

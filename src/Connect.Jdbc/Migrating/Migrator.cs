@@ -1,7 +1,10 @@
 using System.Data.Common;
+using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Migrations;
+using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
 using Npgsql;
@@ -10,13 +13,14 @@ namespace Millrace.Connect.Jdbc.Migrating;
 
 /// <summary>
 /// Applies migrations to a target, each exactly once. Owned by one task.
-/// 1. In PostgreSQL a migration is part of the transaction that stores its offset. MySQL has its marks.
+/// 1. A migration is part of the transaction that stores its offset, except in MySQL, which has its marks.
 /// 2. No statement commits a part of a source transaction. One that would is run after a rollback, and the transaction
 /// is written again.
 /// 3. No data is dropped without the user's consent.
 /// </summary>
 /// <param name="marks">Holds the <see cref="MigrationMarks"/>.</param>
-internal sealed class Migrator(Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found)
+internal sealed partial class Migrator(
+    Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found)
 {
     private const string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
         + "SET LOCAL TimeZone = 'UTC'; SET CONSTRAINTS ALL IMMEDIATE";
@@ -31,6 +35,8 @@ internal sealed class Migrator(Database database, IOriginStore marks, Action<Not
     /// <exception cref="ConnectorException">The migration cannot be followed.</exception>
     public async Task ApplyAsync(SinkRecord record, Migration migration, TableName name, CancellationToken cancellation)
     {
+        if (database.Settings.AwaitsIndexes)
+            throw new SinkUnavailableException(PipelineProperties.MigrationWaits);
         var former = migration.RenamesTable ? _departed ?? name : name;
         _departed = migration.IsDeparture ? name : null;
         if (migration.IsDeparture || database.Settings.SkippedMigrations.Contains(record.Id))
@@ -45,10 +51,16 @@ internal sealed class Migrator(Database database, IOriginStore marks, Action<Not
             return;
         var existing = await database.DescribeAsync(former, cancellation)
             ?? (former == name ? null : await database.DescribeAsync(name, cancellation));
-        if (database.HasTransactionalDdl)
-            await InPostgresAsync(run, existing, cancellation);
-        else
-            await InMySqlAsync(run, existing, cancellation);
+        if (migration.Before is null && existing is not null && await database.HasRowsAsync(name, cancellation))
+            throw Stopped(run, $"it creates the table, but the target's {name} has rows already",
+                "rename or drop that table, and resume. Or accept that the source's rows replace its own");
+        await RequireSameCascadesAsync(run, former, cancellation);
+        await (database.Settings.Url.Product switch
+        {
+            Product.Postgres => InPostgresAsync(run, existing, cancellation),
+            Product.MySql => InMySqlAsync(run, existing, cancellation),
+            _ => FromEventAsync(run, existing, cancellation),
+        });
     }
 
     private static bool IsDuplicate(DbException refusal) => refusal.SqlState is PostgresErrorCodes.DuplicateTable
@@ -58,6 +70,35 @@ internal sealed class Migrator(Database database, IOriginStore marks, Action<Not
 
     private static SinkUnavailableException Repeated(Run run) =>
         new($"a source transaction is written again, because the migration of {run.Name} needs a commit of its own");
+
+    /// <summary>The sink repeats the cascades of the target's foreign keys, which another product cannot change.
+    /// </summary>
+    private async Task RequireSameCascadesAsync(Run run, TableName table, CancellationToken cancellation)
+    {
+        if (!database.Settings.AppliesCascades || run.Migration.Product == database.Dialect.Product
+            || run.Migration.Statement is not { } sql)
+            return;
+        var mayDropOne = DroppedConstraint().IsMatch(sql)
+            && (await database.CascadedTablesAsync(cancellation)).Contains(table.Name);
+        if (mayDropOne || SchemaPlan.HasCascade(sql))
+            throw Stopped(run, $"cascading foreign keys are not changed in {database.Dialect.Product}: {sql}",
+                "make the whole change in the target yourself");
+    }
+
+    private async Task FromEventAsync(Run run, Table? existing, CancellationToken cancellation)
+    {
+        if (run.Record.ValueSchema?.Fields?.FirstOrDefault(it => it.Name == "after")?.Schema
+            is not { Type: "struct", IsInferred: false } row)
+            throw Stopped(run, "its event has no schema", "make the change in the target yourself");
+        var table = new EventTable(database, run.Name, row, run.Migration.Table.Key);
+        var plan = new EventPlan(run.Migration, run.Name, existing, database.Dialect, table);
+        var steps = await StepsAsync(run, plan, existing, cancellation);
+        RequireConsent(run, steps);
+        if (!database.IsInTransaction)
+            await database.BeginAsync(cancellation);
+        foreach (var step in steps)
+            await RunAsync(run, step, cancellation);
+    }
 
     private async Task InPostgresAsync(Run run, Table? existing, CancellationToken cancellation)
     {
@@ -103,7 +144,7 @@ internal sealed class Migrator(Database database, IOriginStore marks, Action<Not
     {
         var steps = new List<MigrationStep>();
         if (run.Migration.ReplacesKeys && existing is not null && database.Dialect.Quote(existing.Name) is var table
-            && await database.QueryAsync($"SELECT 1 FROM {table} LIMIT 1", cancellation) is [_])
+            && await database.HasRowsAsync(existing.Name, cancellation))
             steps.Add(new($"DELETE FROM {table}") { Drops = "the rows, which follow again with their new keys" });
         foreach (var step in plan.Steps())
         {
@@ -143,8 +184,11 @@ internal sealed class Migrator(Database database, IOriginStore marks, Action<Not
 
     private ConnectorException Stopped(Run run, string problem, string fix) => new(
         $"a migration of {run.Migration.Table.FullName} cannot be followed: {problem}",
-        $"{fix}, and then add {run.Record.Id} to {JdbcProperties.MigrationsSkip.Name} of connector "
-        + database.Settings.Connector);
+        $"{fix}, and then give replicate --skip-migration {run.Record.Id}, or add that id to "
+        + $"{JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}");
+
+    [GeneratedRegex(@"\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex DroppedConstraint();
 
     private sealed record Run(SinkRecord Record, Migration Migration, TableName Name);
 }

@@ -23,7 +23,8 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     public bool IsReplayed(MigrationStep step) => step.Sql == Replayed;
 
     public string SetMode(bool ofSource) =>
-        $"SET SESSION sql_mode = {Dialect.Literal(ofSource ? Migration.SqlMode ?? "" : MySqlDialect.Mode)}";
+        $"SET SESSION sql_mode = {Dialect.Literal(ofSource ? Migration.SqlMode ?? "" : MySqlDialect.Mode)}, "
+        + $"time_zone = {Dialect.Literal((ofSource ? Migration.TimeZone : null) ?? "+00:00")}";
 
     protected override IEnumerable<MigrationStep> Create()
     {

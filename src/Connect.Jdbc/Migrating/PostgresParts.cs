@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using Millrace.Connect.Migrations;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
 /// <summary>The statements that follow a PostgreSQL table's partitions, indexes and constraints.</summary>
-internal static class PostgresParts
+internal static partial class PostgresParts
 {
     public const string Partition = "TABLE";
 
@@ -27,7 +28,13 @@ internal static class PostgresParts
 
     public static IEnumerable<MigrationStep> Added(TableState? before, TableState after) =>
         All(after).ExceptBy(All(before).Select(part => part.Id), part => part.Id)
-            .Select(part => new MigrationStep(part.Sql) { IsOptional = !part.IsRequired });
+            .Select(part => new MigrationStep(part.Sql)
+            {
+                IsOptional = !part.IsRequired,
+
+                // The target keeps the sequence of a former serial column, which has that name.
+                Fallback = part.Kind == "IDENTITY" ? SequenceName().Replace(part.Sql, "") : null,
+            });
 
     private static IEnumerable<PartState> All(TableState? table) => [.. table?.Partitions ?? [], .. table?.Parts ?? []];
 
@@ -51,6 +58,9 @@ internal static class PostgresParts
     };
 
     /// <summary>A name without its schema. A dot within quotes follows an odd number of them.</summary>
-    private static string LastPart(string name) => name[(Enumerable.Range(0, name.Length)
+    public static string LastPart(string name) => name[(Enumerable.Range(0, name.Length)
         .First(at => name[at] == '.' && name.AsSpan(0, at).Count('"') % 2 == 0) + 1)..];
+
+    [GeneratedRegex("SEQUENCE NAME .+ (?=INCREMENT)")]
+    private static partial Regex SequenceName();
 }

@@ -68,23 +68,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             current = current with { Schema = schema };
         }
         if (current.Name != Name.Name)
-            yield return new($"ALTER TABLE {Dialect.Quote(current)} RENAME TO {Dialect.Quote(Name.Name)}");
-    }
-
-    /// <summary>A column whose new name another still has waits under a name of its own.</summary>
-    private IEnumerable<MigrationStep> RenamedColumns()
-    {
-        var renamed = Migration.Kept.Where(it => it.Old.Name != it.New.Name && Has(it.Old.Name)).ToList();
-        var waiting = renamed.FindAll(it => renamed.Exists(other => other.Old.Name == it.New.Name));
-        return
-        [
-            .. waiting.Select(it => Renamed(it.Old.Name, $"millrace_{it.Old.Id}")),
-            .. renamed.Except(waiting).Select(it => Renamed(it.Old.Name, it.New.Name)),
-            .. waiting.Select(it => Renamed($"millrace_{it.Old.Id}", it.New.Name)),
-        ];
-
-        MigrationStep Renamed(string from, string to) =>
-            Altered($"RENAME COLUMN {Dialect.Quote(from)} TO {Dialect.Quote(to)}");
+            yield return new(Dialect.RenameTable(current, Name.Name));
     }
 
     private IEnumerable<MigrationStep> RemovedKey() => !Migration.ChangesKey ? [] :
@@ -100,6 +84,8 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         var isRetyped = type != TypeOf(old, Migration.Before!) || (IsSameProduct && old.Collation != now.Collation);
         if (old.Generated is not null && now.Generated is null && IsSameProduct)
             yield return Altered($"{column} DROP EXPRESSION IF EXISTS");
+        if (now is { Generated: { } clause, IsRewritten: true })
+            yield return Altered($"{column} SET EXPRESSION AS {clause[clause.IndexOf('(')..clause.LastIndexOf(' ')]}");
         if (!isKey && old.NotNull && (!now.NotNull || (isRetyped && now.IsRewritten)))
             yield return Altered($"{column} DROP NOT NULL");
         if (isRetyped)

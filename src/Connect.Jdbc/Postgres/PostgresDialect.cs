@@ -101,8 +101,20 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
                 $"UPDATE {table} t SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = {Given(i)}"))} "
                 + $"FROM {rows} WHERE {matches}",
             Operation.Delete => $"DELETE FROM {table} t USING {rows} WHERE {matches}",
+            Operation.Renumber => Renumber([.. indexes.Where(i => columns[i].IsIdentity)]),
             _ => $"DELETE FROM {table}",
         };
+
+        string Renumber(List<int> identities)
+        {
+            var stored = step.Table.Columns.Where(column => !column.IsComputed).ToList();
+            var values = stored.Select(column =>
+                identities.Where(i => columns[i] == column).Select(Given).FirstOrDefault($"t.{Quote(column.Name)}"));
+            var differs = string.Join(" OR ", identities.Select(i => $"t.{Name(i)} <> {Given(i)}"));
+            return $"WITH moved AS (DELETE FROM {table} t USING {rows} WHERE {matches} AND ({differs}) "
+                + $"RETURNING {string.Join(", ", values)}) "
+                + $"INSERT INTO {table} ({Quote(stored)}) OVERRIDING SYSTEM VALUE SELECT * FROM moved";
+        }
     }
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => PostgresTypes.Named(name, size, scale);

@@ -9,7 +9,8 @@ namespace Millrace.Connect.Jdbc.Redshift;
 
 /// <summary>
 /// Writes to Redshift. Each step is loaded into a temporary table first, by COPY from S3 or else by INSERT. The
-/// transaction that applies them is one request, so a frozen task never holds a lock.
+/// transaction that applies them is one request, so a frozen task holds no lock, except within a source transaction
+/// of several batches.
 /// </summary>
 internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
 {
@@ -19,6 +20,8 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     private StagedFiles? _files;
 
     public override SqlDialect Dialect => _dialect;
+
+    public override bool HasTransactionalDdl => true;
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
@@ -58,6 +61,8 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         ORDER BY a.attnum
         """;
 
+    protected override Savepoint? SavepointOf(string name) => null;
+
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
         await base.ConnectAsync(cancellation);
@@ -73,6 +78,9 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         await RequireSameColumnsAsync(steps, cancellation);
         foreach (var (index, step) in steps.Index().Where(step => step.Item.Operation != Operation.Truncate))
             await StageAsync(index, step, cancellation);
+        var changes = steps.SelectMany((step, index) => _dialect.Statements(index, step));
+        if (IsInTransaction)
+            return await ContinueAsync([.. changes], offsets, cancellation);
 
         // The lock comes before the snapshot, so tasks do not fail each other's serializable transactions. Redshift
         // raises errors only in procedures, so a fenced task divides by zero.
@@ -85,15 +93,13 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         ];
         try
         {
-            var changes = steps.SelectMany((step, index) => _dialect.Statements(index, step));
             await RunAsync(string.Join(";\n", [.. start, .. changes, "COMMIT"]), cancellation);
             return true;
         }
         catch (PostgresException) when (Connection.State == System.Data.ConnectionState.Open)
         {
             await RollBackAsync();
-            if (offsets is not null && offsets.Rows
-                != (await RunAsync($"SELECT 1 FROM {offsets.Table} WHERE {offsets.Condition}", cancellation)).Count)
+            if (offsets is not null && await IsFencedAsync(offsets, cancellation))
                 return false;
             throw;
         }
@@ -112,6 +118,23 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
                 "NULL value", "stl_load_errors", "sys_load_error_detail", "JSON_PARSE", "error converting")
                 ? FailureKind.Poison : FailureKind.Fatal;
     }
+
+    private async Task<bool> ContinueAsync(List<string> changes, OffsetUpdate? offsets, CancellationToken cancellation)
+    {
+        if (offsets is not null)
+        {
+            await RunAsync($"LOCK {offsets.Table}", cancellation);
+            if (await IsFencedAsync(offsets, cancellation))
+                return false;
+            changes.Add(offsets.Sql);
+        }
+        if (changes.Count > 0)
+            await RunAsync(string.Join(";\n", changes), cancellation);
+        return true;
+    }
+
+    private async Task<bool> IsFencedAsync(OffsetUpdate offsets, CancellationToken cancellation) => offsets.Rows
+        != (await RunAsync($"SELECT 1 FROM {offsets.Table} WHERE {offsets.Condition}", cancellation)).Count;
 
     private async Task StageAsync(int index, Step step, CancellationToken cancellation)
     {

@@ -15,6 +15,9 @@ internal sealed record OffsetUpdate(string Table, string Assignment, string Cond
     public string Sql => $"UPDATE {Table} SET {Assignment} WHERE {Condition}";
 }
 
+/// <summary>The statements for one savepoint.</summary>
+internal sealed record Savepoint(string Set, string Undo, string Release);
+
 /// <summary>What an error of the database means for the task.</summary>
 internal enum FailureKind
 {
@@ -121,15 +124,16 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// </summary>
     public Task<DbException?> TryAsync(string sql, CancellationToken cancellation) => GuardAsync(async () =>
     {
+        var point = IsInTransaction ? SavepointOf("ddl") : null;
         try
         {
-            await RunAsync(IsInTransaction ? $"SAVEPOINT ddl; {sql}; RELEASE SAVEPOINT ddl" : sql, cancellation);
+            await RunAsync(point is null ? sql : $"{point.Set}; {sql}; {point.Release}", cancellation);
             return null;
         }
         catch (DbException e) when (e.SqlState is ['4', '2', ..] || Classify(e)?.Kind != FailureKind.Transient)
         {
-            if (IsInTransaction)
-                await RunAsync("ROLLBACK TO SAVEPOINT ddl; RELEASE SAVEPOINT ddl", cancellation);
+            if (point is not null)
+                await RunAsync(point.Undo, cancellation);
             return (DbException?)e;
         }
     });
@@ -155,6 +159,25 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         throw new SinkUnavailableException(
             $"a source transaction is written again, because {Dialect.Product} would commit a part of it at: {sql}");
     }
+
+    /// <summary>The name that the database makes of one that is not quoted. It folds only ASCII.</summary>
+    public string Folded(string name) => settings.KeepsCase || !Dialect.FoldsNames ? name
+        : string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? char.ToLowerInvariant(c) : c));
+
+    /// <summary>The names of the tables that have a foreign key with CASCADE or SET NULL, in PostgreSQL or MySQL.
+    /// </summary>
+    public async Task<HashSet<string>> CascadedTablesAsync(CancellationToken cancellation)
+    {
+        var query = settings.Url.Product == Product.Postgres
+            ? "SELECT relname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid "
+                + "WHERE pg_table_is_visible(c.oid) AND (confdeltype IN ('c', 'n') OR confupdtype IN ('c', 'n'))"
+            : "SELECT table_name FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() "
+                + "AND (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))";
+        return [.. (await QueryAsync(query, cancellation)).Select(row => row[0]!)];
+    }
+
+    public async Task<bool> HasRowsAsync(TableName name, CancellationToken cancellation) => await QueryAsync(
+        $"SELECT CASE WHEN EXISTS (SELECT 1 FROM {Dialect.Quote(name)}) THEN 1 ELSE 0 END", cancellation) is [["1"]];
 
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);
@@ -233,6 +256,10 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         }
     }
 
+    /// <summary>Returns null if the product has no savepoints, so that any error ends the transaction.</summary>
+    protected virtual Savepoint? SavepointOf(string name) => new(
+        $"SAVEPOINT {name}", $"ROLLBACK TO SAVEPOINT {name}; RELEASE SAVEPOINT {name}", $"RELEASE SAVEPOINT {name}");
+
     protected abstract Task ConnectAsync(CancellationToken cancellation);
 
     protected abstract Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation);
@@ -258,24 +285,43 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     {
         if (!IsInTransaction)
             return await action();
-        await RunAsync($"SAVEPOINT {name}", cancellation);
+        if (SavepointOf(name) is not { } point)
+            return await WithoutSavepointAsync(action);
+        await RunAsync(point.Set, cancellation);
         try
         {
             var result = await action();
-            await RunAsync($"RELEASE SAVEPOINT {name}", cancellation);
+            await RunAsync(point.Release, cancellation);
             return result;
         }
         catch (Exception e) when (e is not (OperationCanceledException or SinkUnavailableException)
             && Classify(e)?.Kind != FailureKind.Transient)
         {
-            Task undoing = RunAsync($"ROLLBACK TO SAVEPOINT {name}; RELEASE SAVEPOINT {name}", cancellation);
+            Task undoing = RunAsync(point.Undo, cancellation);
             await undoing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (undoing.IsCompletedSuccessfully)
                 throw;
-            throw new ConnectorException($"{Place} ended the transaction at an error: {e.Message}",
-                "remove the cause and restart the connector", e);
+            throw Ended(e);
         }
     }
+
+    /// <summary>A value that the sink itself refuses is found before anything is written, so that needs no undoing.
+    /// </summary>
+    private async Task<T> WithoutSavepointAsync<T>(Func<Task<T>> action)
+    {
+        try
+        {
+            return await action();
+        }
+        catch (Exception e) when (Classify(e) is { Kind: not FailureKind.Transient })
+        {
+            throw Ended(e);
+        }
+    }
+
+    private ConnectorException Ended(Exception cause) => new(
+        $"{Place} ended the transaction at an error: {cause.Message}",
+        "remove the cause and restart the connector", cause);
 
     private async Task<T> GuardAsync<T>(Func<Task<T>> action, IReadOnlyList<Step>? steps = null)
     {

@@ -86,6 +86,12 @@ internal abstract partial class SqlDialect
     public virtual string AddColumn(TableName table, string name, RecordField field, ValueText text) =>
         $"ALTER TABLE {Quote(table)} {AddKeyword} {Definition(name, field, text, isNewTable: false)}";
 
+    public virtual string RenameTable(TableName table, string name) =>
+        $"ALTER TABLE {Quote(table)} RENAME TO {Quote(name)}";
+
+    public virtual string RenameColumn(TableName table, string column, string name) =>
+        $"ALTER TABLE {Quote(table)} RENAME COLUMN {Quote(column)} TO {Quote(name)}";
+
     /// <summary>The statement after which rows need no value for a column; null if the product has none.</summary>
     public virtual string? DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} DROP NOT NULL";

@@ -16,6 +16,9 @@ internal enum Operation
     Upsert,
     Delete,
     Truncate,
+
+    /// <summary>PostgreSQL: inserts rows again whose identity columns have changed, which UPDATE may not set.</summary>
+    Renumber,
 }
 
 /// <summary>One operation on rows that have the same columns. Except in an insert, no key occurs twice.</summary>

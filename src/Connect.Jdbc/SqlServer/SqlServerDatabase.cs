@@ -15,6 +15,10 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
 
     public override SqlDialect Dialect => _dialect;
 
+    public override bool HasTransactionalDdl => true;
+
+    protected override string BeginStatement => "BEGIN TRANSACTION";
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var quoted = Dialect.Literal(Dialect.Quote(name));
@@ -55,6 +59,11 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
 
     public override ValueTask DisposeAsync() => driver.DisposeAsync();
 
+    /// <summary>With XACT_ABORT, any error would end the transaction. Some do so anyway, and then the undoing fails.
+    /// </summary>
+    protected override Savepoint SavepointOf(string name) => new($"SET XACT_ABORT OFF; SAVE TRANSACTION {name}",
+        $"SET XACT_ABORT ON; ROLLBACK TRANSACTION {name}", "SET XACT_ABORT ON");
+
     protected override string VersionQuery(TableName name) => $"""
         SELECT name, TYPE_NAME(CASE WHEN system_type_id = 240 THEN user_type_id ELSE system_type_id END),
           max_length, precision, scale, is_computed, is_identity, collation_name
@@ -92,12 +101,14 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         }
         try
         {
-            await RunAsync(_dialect.Transaction(steps, offsets), cancellation);
+            var sql = IsInTransaction ? _dialect.Part(steps, offsets) : _dialect.Transaction(steps, offsets);
+            await RunAsync(sql, cancellation);
             return true;
         }
         catch (DriverException e) when (!e.Response.IsLost)
         {
-            await RunAsync(_dialect.Recovery(steps), cancellation);
+            if (_dialect.Recovery(steps, rollsBack: !IsInTransaction) is { Length: > 0 } recovery)
+                await RunAsync(recovery, cancellation);
             if (e.Response.Number == SqlServerDialect.Fenced)
                 return false;
             throw;

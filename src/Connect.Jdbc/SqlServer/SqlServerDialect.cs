@@ -102,10 +102,23 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         base.AddColumn(table, name, field, text) is var sql
         && sql.EndsWith(')') ? sql + " WITH VALUES" : sql; // only a default ends so; without this, old rows stay null
 
+    public override string RenameTable(TableName table, string name) =>
+        $"EXEC sp_rename {Literal(Quote(table))}, {Literal(name)}";
+
+    public override string RenameColumn(TableName table, string column, string name) =>
+        $"EXEC sp_rename {Literal($"{Quote(table)}.{Quote(column)}")}, {Literal(name)}, 'COLUMN'";
+
     /// <summary>The whole transaction as one request, so that a frozen task never holds a lock.</summary>
-    public string Transaction(IReadOnlyList<Step> steps, OffsetUpdate? offsets)
+    public string Transaction(IReadOnlyList<Step> steps, OffsetUpdate? offsets) =>
+        $"BEGIN TRANSACTION;\n{Statements(steps, offsets)}COMMIT;";
+
+    /// <summary>A part of an open transaction, which ends at its first error. A TRY block may not be empty.</summary>
+    public string Part(IReadOnlyList<Step> steps, OffsetUpdate? offsets) =>
+        $"BEGIN TRY\nSET NOCOUNT ON;\n{Statements(steps, offsets)}END TRY BEGIN CATCH THROW; END CATCH;";
+
+    private string Statements(IReadOnlyList<Step> steps, OffsetUpdate? offsets)
     {
-        var sql = new StringBuilder("BEGIN TRANSACTION;\n");
+        var sql = new StringBuilder();
         if (offsets is not null)
             sql.Append($"{offsets.Sql};\nIF @@ROWCOUNT <> {offsets.Rows} THROW {Fenced}, N'The task is fenced.', 1;\n");
         foreach (var (index, step) in steps.Index())
@@ -114,12 +127,13 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
             sql.Append(SetsIdentity(step) ? $"{identityInsert} ON;\n{Statement(index, step)};\n{identityInsert} OFF;\n"
                 : $"{Statement(index, step)};\n");
         }
-        return sql.Append("COMMIT;").ToString();
+        return sql.ToString();
     }
 
     /// <summary>Undoes what a failed <see cref="Transaction"/> has left in the session.</summary>
-    public string Recovery(IReadOnlyList<Step> steps) => "IF @@TRANCOUNT > 0 ROLLBACK;" + string.Concat(
-        steps.Where(SetsIdentity).Select(step => $" SET IDENTITY_INSERT {Quote(step.Table.Name)} OFF;"));
+    public string Recovery(IReadOnlyList<Step> steps, bool rollsBack) =>
+        (rollsBack ? "IF @@TRANCOUNT > 0 ROLLBACK;" : "") + string.Concat(
+            steps.Where(SetsIdentity).Select(step => $" SET IDENTITY_INSERT {Quote(step.Table.Name)} OFF;"));
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => name.Split(' ', '(')[0] switch
     {

@@ -18,7 +18,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     private readonly JdbcSettings _settings = database.Settings;
     private readonly HashSet<ChangeKind> _reported = [];
     private readonly Tombstones? _tombstones = database.Settings is
-    { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue } ? new(log) : null;
+    { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue }
+            ? new(log, topicsNameTables: database.Settings.FollowsMigrations) : null;
     private readonly UnchangedValues _unchanged = new(database);
 
     /// <summary>The tables as the last plan has seen them, even if it was not completed.</summary>
@@ -196,6 +197,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         }
         steps.AddRange(groups.Values.Where(step => step.Operation != Operation.Update || step.Assigned.Any())
             .OrderBy(step => step.Operation switch { Operation.Delete => 0, Operation.Update => 1, _ => 2 }));
+        steps.AddRange(groups.Values.Where(MayRenumber).Select(step => step with { Operation = Operation.Renumber }));
 
         void Add(Operation operation, Row row)
         {
@@ -205,6 +207,12 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             recent.Rows.Add(row);
         }
     }
+
+    /// <summary>Only a copy takes its identities from the source, and no foreign key may see the row's delete.
+    /// </summary>
+    private bool MayRenumber(Step step) => _settings is { FollowsMigrations: true, Url.Product: Product.Postgres }
+        && step is { Operation: Operation.Update or Operation.Upsert, Table.Reactions.Count: 0 }
+        && step.Columns.Skip(step.Layout.Keys.Count).Any(column => column.IsIdentity);
 
     private void ReportSkipped(SinkRecord record)
     {

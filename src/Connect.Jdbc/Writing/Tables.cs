@@ -171,6 +171,10 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         {
             if (Find(table, column) is not null || field.IsKey)
                 continue;
+            if (_settings.FollowsMigrations)
+                throw new SinkRecordException($"table {name} has no such column, and no migration has added it. The "
+                    + "target was altered, or the source before its capture began", field.Name, record)
+                { Remedy = "give the target's table the source's columns" };
             var sql = database.Dialect.AddColumn(name, column, field, Text);
             table = _settings.AddsColumns ? await ChangeAsync(name, sql, t => Find(t, column) is not null, cancellation)
                 : throw new SinkRecordException(
@@ -218,16 +222,14 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             : table.Columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase)));
 
     private string ColumnName(RecordField field, SinkRecord record) =>
-        Folded(_settings.Names.Column(field.Name, field.Schema)) is var name && database.Dialect.Fits(name) ? name
+        database.Folded(_settings.Names.Column(field.Name, field.Schema)) is var name
+        && database.Dialect.Fits(name) ? name
             : throw new SinkRecordException($"{database.Dialect.Product} cannot have a column of this name, which is "
                 + "empty, too long or has a forbidden character. Rename it with ReplaceField", field.Name, record);
 
     private TableName Qualified(TableName name) =>
-        new(name.Schema is null ? _settings.Driver.DefaultSchema : Folded(name.Schema), Folded(name.Name));
-
-    /// <summary>The name that the database makes of one that is not quoted. It folds only ASCII.</summary>
-    private string Folded(string name) => _settings.KeepsCase || !database.Dialect.FoldsNames ? name
-        : string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? char.ToLowerInvariant(c) : c));
+        new(name.Schema is null ? _settings.Driver.DefaultSchema : database.Folded(name.Schema),
+            database.Folded(name.Name));
 
     /// <summary>All that a layout depends on. Converters reuse equal schemas, so their identity is enough.</summary>
     private readonly record struct Shape(TableName Table, string Topic, Operation Operation, Schema? Key, Schema? Row)

@@ -8,9 +8,13 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// Finds the table of a tombstone if the event's source names the tables. Most tombstones follow their delete event,
 /// but those of a resync are alone. Owned by one task.
 /// </summary>
-internal sealed class Tombstones(Action<Notice> log)
+/// <param name="topicsNameTables">Whether each topic ends with the schema and the name of its table.</param>
+internal sealed class Tombstones(Action<Notice> log, bool topicsNameTables)
 {
     private const int MaxTopics = 10_000;
+
+    private static readonly Schema Parts = Schema.Struct(
+        "source", null, [new("table", Schema.String), new("schema", Schema.String), new("db", Schema.String)]);
 
     /// <summary>The source of each topic's events; null for a topic that has several tables.</summary>
     private readonly Dictionary<string, SourceTable?> _sources = [];
@@ -22,12 +26,14 @@ internal sealed class Tombstones(Action<Notice> log)
     {
         var previous = _previous?.Partition == record.Partition ? _previous : null;
         _previous = record;
-        if (record is { Kind: not ChangeKind.Skip, Source: { } source })
+        if (record.Source is { } source && (record.Kind != ChangeKind.Skip || record.IsMigration))
             Remember(record.Topic, source);
         if (!record.IsTombstone || (previous is { Operation: "d" } && previous.Key == record.Key))
             return record;
         if (_sources.GetValueOrDefault(record.Topic) is { } known)
             return record with { Source = known.Source };
+        if (topicsNameTables && record.Partition.Topic.Split('.') is [_, var schema, var table])
+            return record with { Source = new Struct(Parts, [Value.Of(table), Value.Of(schema), Value.Of(schema)]) };
         if (previous is not null && previous.Offset < record.Offset && !_hasReported)
         {
             _hasReported = true;

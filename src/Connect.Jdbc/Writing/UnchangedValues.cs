@@ -2,6 +2,7 @@ using Millrace.Client;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Types;
 
@@ -59,7 +60,8 @@ internal sealed class UnchangedValues(Database database)
     /// <exception cref="SinkRecordException">It lacks one.</exception>
     public async Task RequireAsync(IEnumerable<Row> rows, CancellationToken cancellation)
     {
-        foreach (var some in rows.Chunk(RowsAtOnce))
+        var required = rows.Where(row => row.Record.Raw.Header(Migration.EarlyHeader) is null);
+        foreach (var some in required.Chunk(RowsAtOnce))
         {
             var found = await QueryAsync(
                 string.Join(" UNION ALL ", some.Select((row, i) => Select($"{i}", row))), cancellation);

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Migrations;
@@ -32,15 +33,26 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     public async ValueTask PublishAsync(Statement statement, string sql, StatementContext context,
         Dictionary<TableName, TableDefinition?> before, CancellationToken cancellation)
     {
-        foreach (var (old, now) in ChangesOf(statement, before).Select(it => (Captured(it.Before), Captured(it.After))))
+        foreach (var change in ChangesOf(statement, before))
         {
+            var (old, now) = (Captured(change.Before), Captured(change.After));
+            if (statement is RenameTables && now?.Unknown is not null)
+                now = await tables.Reader.ReadAsync(now.Name, cancellation) ?? now;
+
             // A renamed table without a definition may be a view. If it is not, its first row creates it.
             if (old is null && (now is null || (now.Unknown is not null && statement is RenameTables)))
                 continue;
             var migration = MigrationOf(statement, sql, context, old, now);
+            if (migration.Statement is { } text)
+            {
+                var options = await CharsetAsync(statement, sql, now!, cancellation);
+                migration = migration with { Statement = text + options };
+            }
             _publisher.RequireSameMasks(migration, NamesOf);
             await _publisher.PublishAsync(migration, await SchemaAsync(now ?? old!),
                 migration.RenamesTable ? await SchemaAsync(old!) : null, cancellation);
+            if (old is null && statement is not CreateTable)
+                output.Resync(migration.Table.FullName); // It has rows that the target's new table lacks.
         }
 
         async ValueTask<TableSchema> SchemaAsync(TableDefinition table) =>
@@ -107,6 +119,11 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     private TableDefinition? Captured(TableDefinition? table) =>
         table is { IsSequence: false } && tables.Reader.IsCaptured(table.Name) ? table : null;
 
+    /// <summary>Whether a schema-change tool swaps in a copy that the target lacks, so it must alter its table.
+    /// </summary>
+    private bool IsHiddenSwap(TableName from, TableName to) =>
+        ToolCopies.IsSwap(from, to) && !tables.Reader.IsCaptured(from);
+
     private IEnumerable<TableChange> ChangesOf(Statement statement, Dictionary<TableName, TableDefinition?> before)
     {
         switch (statement)
@@ -117,7 +134,10 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
                 {
                     var old = known.GetValueOrDefault(from);
                     (known[from], known[to]) = (null, old is null ? null : old with { Name = to });
-                    yield return new(old, known[to]);
+                    if (IsHiddenSwap(from, to) && rename.Pairs.Any(pair => pair.From == to))
+                        yield return new(before[to], tables.Catalog.Find(to));
+                    else if (!rename.Pairs.Any(pair => pair.To == from && IsHiddenSwap(pair.From, from)))
+                        yield return new(old, known[to] ?? tables.Catalog.Find(to));
                 }
                 break;
             case AlterTable { Edit.OtherTable: null } alter:
@@ -141,22 +161,28 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     private Migration MigrationOf(
         Statement statement, string sql, StatementContext context, TableDefinition? old, TableDefinition? now)
     {
+        var offset = context.TimeZone is ['+' or '-', ..] ? context.TimeZone : null;
         var formers = (old?.Columns ?? []).Index().ToLookup(it => NameAfter(it.Item, statement), TableDefinition.Names);
         var columns = now?.Columns.Select((column, at) => old is null ? StateOf(column, at + 1)
             : formers[column.Name].ToList() is [var (index, former)] ? StateAfter(column, index + 1, former, sql)
-            : StateAfter(column, old.Columns.Count + at + 1, null, sql));
+            : Added(StateAfter(column, old.Columns.Count + at + 1, null, sql)));
         var isReplayable = now is not null && IsReplayable(statement, old, now);
         var isUnknown = now?.Unknown is not null && statement is not RenameTables;
         return new Migration(context.IsMariaDb ? "MariaDB" : "MySQL",
             old is null ? null : StateOf(old, old.Columns.Select((column, at) => StateOf(column, at + 1))),
             now is null ? null : StateOf(now, columns!))
         {
-            Statement = isReplayable ? Unqualified.Of(sql, now!.Name.Database, context) + CharsetOf(statement, sql, now)
-                : null,
+            Statement = isReplayable ? Unqualified.Of(sql, now!.Name.Database, context) : null,
+            TimeZone = offset,
             SqlMode = isReplayable ? ModeOf(context) : null,
             RemovedRows = (statement as AlterTable)?.Edit.UnloggedRows is { } clause ? $"rows of {clause}" : null,
             Problem = isUnknown ? $"the table's definition is not known after {sql}: {now!.Unknown}" : null,
         };
+
+        // A tool may have filled a column of its copy from any other, and a target may not know a zone by its name.
+        ColumnState Added(ColumnState column) => statement is RenameTables
+            || (offset is null && column.IsFilled && column.Type.StartsWith("timestamp", StringComparison.Ordinal))
+            ? column with { IsRewritten = true } : column;
     }
 
     /// <summary>Whether a statement names only captured tables of one database.</summary>
@@ -169,9 +195,20 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     };
 
     /// <summary>The target's database may have another default. Options cannot follow a list of partitions.</summary>
-    private static string CharsetOf(Statement statement, string sql, TableDefinition table) =>
-        statement is CreateTable { Like: null, Edit.Charset: null } && table.Charset is { } charset
-        && !Mentions(sql, "partition") ? $"\nDEFAULT CHARSET={charset}" : "";
+    private async Task<string> CharsetAsync(
+        Statement statement, string sql, TableDefinition table, CancellationToken cancellation)
+    {
+        if (statement is not CreateTable { Like: null, Edit.Charset: null } || table.Charset is not { } charset
+            || Mentions(sql, "partition"))
+            return "";
+        var collations = await tables.Schemas.Server.QueryAsync("SELECT default_collation_name FROM "
+            + "information_schema.schemata WHERE HEX(schema_name) = "
+            + $"'{Convert.ToHexString(Encoding.UTF8.GetBytes(table.Name.Database))}'", cancellation);
+
+        // MariaDB's uca1400 collations name no character set, so the statement may have one.
+        return $"\nDEFAULT CHARSET={charset}" + (collations is [[{ } collation]] && !Mentions(sql, "uca1400")
+            && DataTypes.CharsetOf(collation) == charset ? $" COLLATE={collation}" : "");
+    }
 
     [GeneratedRegex(@"\bdefault\s*(?!null\b)[(a-z]", RegexOptions.IgnoreCase)]
     private static partial Regex DefaultExpression();

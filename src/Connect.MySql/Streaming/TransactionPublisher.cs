@@ -184,7 +184,8 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             await _effects.ApplyAsync(statement, cancellation);
             if (_migrations is not null)
                 await _migrations.PublishAsync(statement, sql,
-                    server.Session(query.Database) with { SqlMode = query.SqlMode }, before!, cancellation);
+                    server.Session(query.Database) with { SqlMode = query.SqlMode, TimeZone = query.TimeZone },
+                    before!, cancellation);
         }
         foreach (var change in _schemaChanges.IsEnabled ? SchemaChanges.Of(statement, sql, tables.Catalog) : [])
         {

@@ -127,8 +127,10 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     private static ColumnState WithOldRows(ColumnState column, TrackedTable? known, TrackedTable seen, bool isHidden)
     {
         var plain = column with { Fill = null, IsFilled = false, IsRewritten = false };
-        if (known is null || column.Generated is not null)
+        if (known is null)
             return plain;
+        if (column.Generated is not null)
+            return plain with { IsRewritten = HasNewExpression(column, known, seen) };
         var (old, now) = (known.Find(column.Id), seen.Find(column.Id)!);
         var isUncertain = known.IsInferred || seen.IsInferred;
         var hasNewFiles = known.Files != seen.Files;
@@ -145,6 +147,12 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         return hasNewFiles || isUncertain || takesName || lacksValue || (isHidden && column.IsFilled)
             ? plain with { IsRewritten = true } : column;
     }
+
+    /// <summary>An expression's text also changes with the names in it, but then its catalog row stays.</summary>
+    private static bool HasNewExpression(ColumnState column, TrackedTable known, TrackedTable seen) =>
+        known.State.Find(column.Id) is { Generated: { } former } old && former != column.Generated
+        && (old.Name, old.Type) == (column.Name, column.Type)
+        && known.Find(column.Id)!.Stamp != seen.Find(column.Id)!.Stamp;
 
     /// <summary>A table that has no key for a while keeps its old one in the target.</summary>
     private static IReadOnlyList<string> KeyOf(TableState? before, TableState after) =>

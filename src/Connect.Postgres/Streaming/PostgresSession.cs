@@ -67,6 +67,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
             ApplicationName = ApplicationName,
             RowsStored = position => _stream?.Confirm(position),
             TablesChosen = (tables, token) => TrackAsync(state.Offset is null ? null : stored.State, tables, token),
+            FindMigrated = FindMigratedAsync,
         };
         if (await _start.RunAsync(state, cancellation) is not { } start)
             return null;
@@ -108,6 +109,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
                 : null,
             Rows = Rows,
             Migrations = _migrations,
+            EarlyUpdates = _migrations is null ? null : new EarlyUpdates(_sql, _config, output),
         };
         await new ChangeStream(stream, _transactions, inProgress, _requests, context.Progress)
         {
@@ -259,6 +261,14 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         _migrated = TrackedTables.Parse(stored) ?? TrackedTables.Of(await catalog.InTransactionAsync(
             () => catalog.TablesAsync([.. tables.Select(table => table.Oid)], cancellation), cancellation));
         context.Output.PositionState = new CaptureState(_migrated, null);
+    }
+
+    private async Task<HashSet<uint>> FindMigratedAsync(CancellationToken cancellation)
+    {
+        if (_migrated?.Tables is not { } known)
+            return [];
+        var now = await new Definitions(_sql, _filter).FingerprintsAsync([.. known.Keys], cancellation);
+        return [.. known.Keys.Where(oid => known[oid].Fingerprint != now.GetValueOrDefault(oid))];
     }
 
     /// <summary>

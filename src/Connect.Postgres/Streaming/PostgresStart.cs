@@ -43,6 +43,10 @@ internal sealed class PostgresStart(
     /// <summary>Called with the captured tables, before any position is stored.</summary>
     public required Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesChosen { get; init; }
 
+    /// <summary>Finds the chosen tables that have changed since, and whose migrations must precede their rows.
+    /// </summary>
+    public required Func<CancellationToken, Task<HashSet<uint>>> FindMigrated { get; init; }
+
     /// <summary>Names the connector's sessions in pg_stat_activity.</summary>
     public required string ApplicationName { get; init; }
 
@@ -128,9 +132,18 @@ internal sealed class PostgresStart(
             return start!;
         }
         await Task.Delay(_config[SnapshotProperties.DelayMs], cancellation);
+        var included = Tables.Where<TableDescription>(SnapshotSelect.Included(_config)).ToList();
+
+        // The creation of the slot waits for running transactions, so it ends just after any migration among them.
+        if (start is not null && await FindMigrated(cancellation) is { Count: > 0 } migrated)
+        {
+            var later = included.Where(t => migrated.Contains(t.Oid)).Select(t => new UnreadTable(t) { IsNew = true });
+            start = start with { Queue = NewTables.Queued(start.Queue, [.. later], _config) };
+            included.RemoveAll(t => migrated.Contains(t.Oid));
+        }
         await using var ranges = new PageRanges(reads, start, context.Log)
         {
-            Tables = [.. Tables.Where<TableDescription>(SnapshotSelect.Included(_config)).Select(
+            Tables = [.. included.Select(
                 t => new SnapshotTable(t, SnapshotSelect.Override(_config, t)) { IsKept = reads.Filter.KeepsRows(t) })],
             Rows = slots.ExportedSnapshot is null ? null : Rows,
         };

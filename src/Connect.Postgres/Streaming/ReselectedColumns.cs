@@ -68,6 +68,10 @@ internal sealed class ReselectedColumns
         return reselected is { IsOn: true } ? reselected : null;
     }
 
+    /// <summary>Returns a processor with the default options, which reselects every missing value.</summary>
+    public static ReselectedColumns All(ConnectorConfig config) =>
+        new(config, new TransformOptions("", new Dictionary<string, string>(), _ => { }));
+
     /// <summary>Whether a key is an option of a post-processor that the properties name.</summary>
     public static bool Owns(IReadOnlyDictionary<string, string> properties, string key) => properties
         .GetValueOrDefault("post.processors", "").Split(',', StringSplitOptions.TrimEntries)

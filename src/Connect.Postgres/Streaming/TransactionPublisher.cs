@@ -46,6 +46,9 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     /// <summary>Null unless migrations are published.</summary>
     public TableMigrations? Migrations { get; init; }
 
+    /// <summary>Null unless migrations are published.</summary>
+    public EarlyUpdates? EarlyUpdates { get; init; }
+
     /// <summary>Whether the stream is replaying transactions that may already be in the topics.</summary>
     public bool IsBehind => Rows is not null && Rows.Reached < _published;
 
@@ -158,10 +161,12 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
         _wal.Lsn = start.Value;
         _source.At = _wal;
         cursor.Relation = relation;
-        if (Migrations?.IsChecked(relation, table) == false)
-            await Migrations.CheckAsync(tables.MessageOf(relation), table, cancellation);
+        if (Migrations?.IsChecked(relation, table, change) == false)
+            await Migrations.CheckAsync(tables.MessageOf(relation), table, change, cancellation);
         if (Complete is not null && output.Publishes(table, change))
             await Complete(table, relation, change, _wal.TransactionId, cancellation);
+        change.MayPrecedeRow = EarlyUpdates?.Includes(table, change) == true
+            && !await EarlyUpdates.TryCompleteAsync(table, relation, change, _wal.TransactionId, cancellation);
         await output.PublishAsync(table, change, cancellation);
     }
 

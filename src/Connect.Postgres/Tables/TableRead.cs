@@ -58,6 +58,15 @@ internal sealed record TableRead(TableDescription Table, TableSchema Schema, Tab
     /// <summary>The line break ends a comment at the end of the statement.</summary>
     public static string SourceOf(string select) => $"({select.TrimEnd().TrimEnd(';')}\n) AS source";
 
+    /// <summary>
+    /// Tests whether the names of a table and its columns still mean what they did in the snapshot. Queries resolve
+    /// names in the latest catalog, as these functions do.
+    /// </summary>
+    public static string HasSameNamesSql(TableDescription table) =>
+        $"SELECT to_regclass({PostgresEndpoint.Literal(table.QuotedName)})::oid = {table.Oid} AND bool_and(attname = "
+        + "(pg_identify_object_as_address('pg_class'::regclass, attrelid, attnum)).object_names[3]) IS NOT FALSE "
+        + $"FROM pg_attribute WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped";
+
     public static string Column(string name) => $"source.{PostgresEndpoint.Quoted(name)}";
 
     public string ColumnsOf(IReadOnlySet<string> columns) =>

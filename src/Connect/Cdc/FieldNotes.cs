@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;
@@ -17,8 +18,11 @@ internal sealed class FieldNotes(ConnectorConfig config)
     private readonly bool _keepsFields = config.HasOnlyTransforms(
         "ExtractNewRecordState", "RegexRouter", "TimestampRouter", "ByLogicalTableRouter");
 
-    /// <summary>A sink looks for placeholders only among a row's own fields, which these transforms replace.</summary>
-    private readonly bool _listsAll = config.Family("transforms.")
+    /// <summary>
+    /// A sink looks for placeholders only among a row's own fields, which these transforms replace. A pipeline's sink
+    /// looks for none, so that the placeholder's text can be data.
+    /// </summary>
+    private readonly bool _listsAll = MigrationProperties.AreProvided(config.All) || config.Family("transforms.")
         .Any(property => property.Value.Trim().Split('.')[^1] is "HoistField$Value" or "ExtractField$Value");
 
     private readonly JsonOutput _header = new();
@@ -32,6 +36,8 @@ internal sealed class FieldNotes(ConnectorConfig config)
     {
         if (change.Operation == Operation.Update && ListUnchanged(table, change))
             headers = [.. headers, Header(ChangeReader.UnchangedHeader)];
+        if (change.MayPrecedeRow)
+            headers = [.. headers, RecordHeader.Text(Migration.EarlyHeader, "true")];
         if (_isExact && isInexact && ListVerbatim(table, change))
             headers = [.. headers, Header(ChangeReader.VerbatimHeader)];
         return headers;
@@ -43,10 +49,12 @@ internal sealed class FieldNotes(ConnectorConfig config)
     private bool ListUnchanged(TableSchema table, RowChange change)
     {
         _header.Clear();
-        var columns = _listsAll ? [.. table.Columns.Where(it => it.Constant is null)] : table.WithoutPlaceholder;
-        foreach (var column in columns)
+        IReadOnlyList<TableColumn> columns = _listsAll ? table.Columns : table.WithoutPlaceholder;
+        for (var i = 0; i < columns.Count; i++)
         {
-            if (change.RowWithNewValue(column.Index).Kind(column.Index) != ValueKind.Unchanged)
+            var column = columns[i];
+            if (column.Constant is not null
+                || change.RowWithNewValue(column.Index).Kind(column.Index) != ValueKind.Unchanged)
                 continue;
             _header.Raw(_header.Length == 0 ? "["u8 : ","u8);
             _header.String(column.FieldName);

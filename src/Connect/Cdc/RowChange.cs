@@ -42,6 +42,9 @@ internal sealed class RowChange
     /// <summary>Whether the event is to say that the change was made with foreign keys off.</summary>
     public bool IsUnchecked { get; set; }
 
+    /// <summary>Whether an update lacks values of a row that a snapshot may not have published yet.</summary>
+    public bool MayPrecedeRow { get; set; }
+
     /// <summary>Set for <see cref="Operation.Migration"/>, which has no rows.</summary>
     public Migration? Migration { get; init; }
 

@@ -14,6 +14,10 @@ internal static class MigrationProperties
         "When a migration has the table's rows read again. needed: if a database of the same product cannot derive "
         + "them; always: whenever old rows change, for other targets", Among("needed", "always"));
 
+    /// <param name="properties">Those of any source, which need not know migrations.</param>
+    public static bool AreProvided(IReadOnlyDictionary<string, string> properties) =>
+        bool.TryParse(properties.GetValueOrDefault(Provide.Name), out var isOn) && isOn;
+
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
         if (!config[Provide])

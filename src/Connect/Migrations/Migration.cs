@@ -14,6 +14,12 @@ internal sealed record Migration(string Product, TableState? Before, TableState?
 {
     public const string Header = "__millrace.migration";
 
+    /// <summary>
+    /// Marks an update that lacks values, of a row that a snapshot may not have published yet. A target without the row
+    /// skips it: the row arrives whole later, unless it is deleted first.
+    /// </summary>
+    public const string EarlyHeader = "__millrace.early";
+
     /// <summary>Marks the last event in the topic of a table's old name. The next event renames it.</summary>
     public bool IsDeparture { get; init; }
 
@@ -25,6 +31,9 @@ internal sealed record Migration(string Product, TableState? Before, TableState?
 
     /// <summary>MySQL: the sql_mode that the statement needs.</summary>
     public string? SqlMode { get; init; }
+
+    /// <summary>MySQL: the offset from UTC in which the statement's times are meant; null if it is not known.</summary>
+    public string? TimeZone { get; init; }
 
     /// <summary>What removes rows without events, such as "partition p1".</summary>
     public string? RemovedRows { get; init; }
@@ -71,7 +80,20 @@ internal sealed record Migration(string Product, TableState? Before, TableState?
 
     /// <summary>Whether even a database of the source's product needs the rows again.</summary>
     [JsonIgnore]
-    public bool RewritesRows => ReplacesKeys || After?.Columns.Any(column => column.IsRewritten) == true;
+    public bool RewritesRows => MayRemoveKeys || After?.Columns.Any(column => column.IsRewritten) == true
+        || ReusesLabels;
+
+    /// <summary>Whether an enum's label takes the name that another had.</summary>
+    [JsonIgnore]
+    public bool ReusesLabels => RenamedLabels.Any(
+        label => Before!.Labels!.Any(old => (old.Type, old.Text) == (label.Old.Type, label.New.Text)));
+
+    /// <summary>Whether keys may be gone without events: USING can compute others, and a partition has a new file after
+    /// its truncate.</summary>
+    [JsonIgnore]
+    public bool MayRemoveKeys => ReplacesKeys || Kept.Any(it => it.New.IsRewritten && Table.Key.Contains(it.New.Name))
+        || (Before?.Partitions ?? []).Join(After?.Partitions ?? [], old => old.Id, now => now.Id,
+            (old, now) => old.File != now.File).Contains(true);
 
     /// <summary>Whether old rows change in a way that a database of another product cannot derive.</summary>
     [JsonIgnore]

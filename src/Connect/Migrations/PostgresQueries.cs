@@ -126,10 +126,14 @@ internal static class PostgresQueries
         ORDER BY 1, 2
         """;
 
-    /// <summary>Each sequence, the full name of the table that owns it, that table's column, and the direction.
-    /// </summary>
+    /// <summary>Each sequence, the full name of the table that owns it, that table's column, the direction, and the
+    /// sequence's options and schema.</summary>
     public const string Sequences = """
-        SELECT seqrelid::regclass, nspname || '.' || relname, attname, sign(seqincrement::numeric) FROM pg_sequence
+        SELECT seqrelid::regclass, nspname || '.' || relname, attname, sign(seqincrement::numeric),
+          format('AS %s INCREMENT %s MINVALUE %s MAXVALUE %s START %s %s CYCLE', seqtypid::regtype, seqincrement,
+            seqmin, seqmax, seqstart, CASE WHEN NOT seqcycle THEN 'NO' END),
+          (SELECT p.nspname FROM pg_class s JOIN pg_namespace p ON p.oid = s.relnamespace WHERE s.oid = seqrelid)
+        FROM pg_sequence
           LEFT JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = seqrelid AND refclassid = classid
             AND deptype IN ('a', 'i')
           LEFT JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid

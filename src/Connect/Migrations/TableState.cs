@@ -72,6 +72,9 @@ internal sealed record PartState(string Id, string Kind, string Name, string Sql
 {
     /// <summary>Whether rows would be lost if a target continued without it.</summary>
     public bool IsRequired { get; init; }
+
+    /// <summary>A partition's relfilenode.</summary>
+    public string? File { get; init; }
 }
 
 /// <param name="Id">Stays the same when the label is renamed.</param>

@@ -1,6 +1,4 @@
-using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Rules;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Connect.Pipelines.PipelineProperties;
@@ -76,8 +74,7 @@ public sealed class CaptureControl(IConnectors connectors)
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
-        PipelineException.ThrowIf(await connectors.DeleteAsync(capture, dropSlot: true));
-        await new PipelineControl(connectors).DeleteRemainsAsync(source);
+        await new PipelineControl(connectors).DeleteCaptureAsync(source);
     }
 
     /// <summary>
@@ -88,8 +85,7 @@ public sealed class CaptureControl(IConnectors connectors)
     {
         var lacksCascades = !request.IgnoreCascades && connectors.States.Any(
             report => report.Name == capture && report.Findings.Any(finding => finding.Name == "foreign_key_cascade"));
-        return !lacksCascades && ((await connectors.OffsetsAsync(capture)).Value is not [{ Offset: { } offset }]
-            || !SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).HasMigrated);
+        return !lacksCascades && !(await PipelinePosition.QueueOfAsync(connectors, capture)).HasMigrated;
     }
 
     /// <summary>A view cannot repeat what a migration does to old rows, so it needs them again.</summary>

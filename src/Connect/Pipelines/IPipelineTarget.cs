@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 
@@ -39,8 +40,24 @@ public interface IRelationalCopier : ISchemaCopier
     /// <summary>Compares the tables' columns, and their rows by checksums, while both databases change.</summary>
     Task<Comparison> CompareAsync(DatabasePair pair, IPipelineFlow flow, bool repairs, CancellationToken cancellation);
 
-    /// <summary>Moves the target's sequences to the source's values, and returns how many there are.</summary>
-    Task<int> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation);
+    /// <summary>Compares the tables that the target's cascades change, unless they were equal after the same reads.
+    /// </summary>
+    /// <param name="reads">How many tables the source has read beside its stream.</param>
+    Task<Comparison> CompareCascadedAsync(
+        DatabasePair pair, IPipelineFlow flow, long reads, bool repairs, CancellationToken cancellation);
+
+    /// <summary>The statements for the missing tables of a pair whose definitions cannot be copied.</summary>
+    /// <param name="tables">With their topics as the sink's transforms name them.</param>
+    Task<List<string>> PlanFromEventsAsync(
+        ConnectorConfig target, IEnumerable<TableShape> tables, CancellationToken cancellation);
+
+    /// <summary>Runs <see cref="SchemaPlan.After"/> while rows may be missing. Returns what has to run after them.
+    /// </summary>
+    Task<List<string>> FinishEarlyAsync(
+        ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation);
+
+    /// <summary>Moves the target's sequences to the source's values.</summary>
+    Task<AdvancedSequences> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation);
 
     /// <summary>Drops a publication of PostgreSQL.</summary>
     Task DropPublicationAsync(ConnectorConfig source, string name, CancellationToken cancellation);
@@ -64,6 +81,9 @@ public interface IPipelineFlow
 /// <param name="IsComplete">False if there are columns that checksums cannot compare.</param>
 public sealed record Comparison(long Differences, IReadOnlyList<string> Report, bool IsComplete);
 
+/// <param name="Missing">The columns that only the source counts.</param>
+public sealed record AdvancedSequences(int Count, IReadOnlyList<string> Missing);
+
 public sealed record DatabasePair(ConnectorConfig Source, ConnectorConfig Target, TableSelection Selection)
 {
     /// <summary>A table's name in a target of another product.</summary>
@@ -71,7 +91,7 @@ public sealed record DatabasePair(ConnectorConfig Source, ConnectorConfig Target
         Target.Given[PipelineProperties.TableFormat] == PipelineProperties.WithSchema ? $"{schema}_{table}" : table;
 }
 
-public sealed class SchemaPlan
+public sealed partial class SchemaPlan
 {
     /// <summary>The statements that create the tables.</summary>
     public List<string> Before { get; } = [];
@@ -80,4 +100,13 @@ public sealed class SchemaPlan
     public List<string> After { get; } = [];
 
     public List<Finding> Findings { get; } = [];
+
+    /// <summary>How many foreign keys of the source's selected tables cascade.</summary>
+    public int SourceCascades { get; set; }
+
+    /// <summary>Whether a statement adds a foreign key with CASCADE or SET NULL.</summary>
+    public static bool HasCascade(string sql) => Cascade().IsMatch(sql);
+
+    [GeneratedRegex(@"\bON\s+(DELETE|UPDATE)\s+(CASCADE|SET\s+NULL)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Cascade();
 }

@@ -68,12 +68,22 @@ public sealed class PipelineControl(IConnectors connectors)
         if (!isQuiet || !verdict.IsEqual)
             return new PipelineVerdict(false, [.. verdict.Report, isQuiet ? "Do not switch: the target differs."
                 : "Do not switch: the source is still being written. Stop its writers, and run the cutover again."]);
+        if (source.Given.ContainsKey(TableSelection.MaskProperty))
+            return new PipelineVerdict(false, [.. verdict.Report, "Do not switch: the target has masked columns."]);
         var sink = await connectors.ConfigAsync(name, cancellation);
-        var advanced = !HasCatalogs(sink.Given) ? "sequences are not copied between these databases"
-            : "sequences advanced: " + await RelationalCopierOf(connectors.Plugins, sink)
-                .AdvanceSequencesAsync(PairOf(connectors.Plugins, source, sink), cancellation);
-        return new PipelineVerdict(true, [.. verdict.Report, advanced,
-            "It is safe to switch: the target has every row of the source."]);
+        var sequences = !HasCatalogs(sink.Given) ? null : await RelationalCopierOf(connectors.Plugins, sink)
+            .AdvanceSequencesAsync(PairOf(connectors.Plugins, source, sink), cancellation);
+        List<string> report =
+        [
+            .. verdict.Report,
+            .. Status(name).Warnings.Select(warning => $"warning: {warning}"),
+            "views, triggers, procedures and grants are not copied",
+            sequences is null ? "sequences are not copied between these databases"
+                : $"sequences advanced: {sequences.Count}",
+            .. (sequences?.Missing ?? []).Select(column => $"warning: the target does not count {column}. "
+                + "Fix: make it an identity or AUTO_INCREMENT column, and run the cutover again"),
+        ];
+        return new PipelineVerdict(true, [.. report, "It is safe to switch: the target has every row of the source."]);
 
         async Task<(PipelineVerdict, bool)> CompareAsync()
         {
@@ -97,30 +107,46 @@ public sealed class PipelineControl(IConnectors connectors)
         var isShared = connectors.States.Any(other => other.Name != name && other.Type == ConnectorType.Sink
             && connectors.Properties(other.Name)?.GetValueOrDefault(Capture) == capture);
         var isUnused = connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) == false;
-        var source = keepsCapture || isShared || !isUnused ? null
-            : await connectors.ConfigAsync(capture, cancellation);
-
-        // The source goes first: if its database is unreachable, the pipeline stays and the request can be repeated.
-        if (source is not null)
-            PipelineException.ThrowIf(await connectors.DeleteAsync(capture, dropSlot: true));
+        if (keepsCapture || isShared || !isUnused)
+        {
+            await DeleteSinkAsync();
+            return;
+        }
+        var written = connectors.States.Where(it => it.Name == name).SelectMany(it => it.ActiveTopics).ToHashSet();
+        if (connectors.States.FirstOrDefault(other => other.Name != name && other.Type == ConnectorType.Sink
+            && written.Overlaps(other.ActiveTopics)) is { } reader)
+            throw new PipelineException(RefusalKind.Conflict, $"connector {reader.Name} reads the topics of {name}",
+                "delete that connector first, or give --keep-capture");
+        await DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), DeleteSinkAsync);
 
         // A target that is gone must not keep its pipeline alive.
-        if (await connectors.DeleteAsync(name, dropSlot: true) is not null)
-            PipelineException.ThrowIf(await connectors.DeleteAsync(name, dropSlot: false));
-        if (source is not null)
-            await DeleteRemainsAsync(source);
+        async Task DeleteSinkAsync()
+        {
+            if (await connectors.DeleteAsync(name, dropSlot: true) is not null)
+                PipelineException.ThrowIf(await connectors.DeleteAsync(name, dropSlot: false));
+        }
     }
 
-    /// <summary>Removes the publication and the topics of a source connector that has been deleted.</summary>
-    internal async Task DeleteRemainsAsync(ConnectorConfig source)
+    /// <summary>
+    /// Deletes a source connector with its publication, slot and topics. What the database may refuse comes first, so
+    /// that the request can be repeated.
+    /// </summary>
+    /// <param name="deleteReader">Runs while the topics still exist.</param>
+    internal async Task DeleteCaptureAsync(ConnectorConfig source, Func<Task>? deleteReader = null)
     {
+        IEnumerable<string> schemas = [SourceUrl(source.Given).Database];
         if (source.Given.TryGetValue("publication.name", out var publication))
         {
+            var tables = await connectors.Plugins.Of(source.Given).TablesAsync(source, CancellationToken.None);
+            schemas = tables.Select(table => table.Name.Split('.')[0]).Append("public").Distinct();
             var session = SessionOf(connectors.Plugins, source);
+            PipelineException.ThrowIf(await connectors.TargetAsync(source.Name, TargetState.Stopped));
             await RelationalCopierOf(connectors.Plugins, session)
                 .DropPublicationAsync(session, publication, CancellationToken.None);
         }
+        PipelineException.ThrowIf(await connectors.DeleteAsync(source.Name, dropSlot: true));
+        await (deleteReader?.Invoke() ?? Task.CompletedTask);
         using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        await topics.DeleteAsync(CancellationToken.None);
+        await topics.DeleteAsync(await topics.OwnAsync(schemas, CancellationToken.None), CancellationToken.None);
     }
 }

@@ -8,6 +8,7 @@ namespace Millrace.Connect.Pipelines;
 /// Ends the initial copy of the pipelines whose sinks this node owns: once the target has every row, it creates the
 /// indexes and foreign keys. The stage is in the sink's properties, so a restart or another node continues it. Each
 /// change of the stage restarts the sink, and that start begins the next stage.
+/// The statements name the tables as they were at the start, so a migration that comes first makes them run early.
 /// </summary>
 public sealed class PipelineFinisher : IAsyncDisposable
 {
@@ -38,7 +39,8 @@ public sealed class PipelineFinisher : IAsyncDisposable
 
     private void Follow(object? sender, ConnectorStart sink)
     {
-        if (!sink.Properties.ContainsKey(Stage) || sink.Properties.ContainsKey(Refused))
+        var hasWork = sink.Properties.ContainsKey(Stage) || CascadeCheck.IsNeeded(sink.Properties);
+        if (!hasWork || sink.Properties.ContainsKey(Refused))
             return;
         lock (_running)
         {
@@ -52,24 +54,28 @@ public sealed class PipelineFinisher : IAsyncDisposable
     private async Task RunAsync(ConnectorStart sink)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(sink.Stopped, _stop.Token);
-        var name = sink.Name;
+        var (name, stage) = (sink.Name, sink.Properties.GetValueOrDefault(Stage));
 
         // In a cluster, the other parts of this node learn of the start a moment later.
         do
             await Task.Delay(Interval, ended.Token);
-        while (_connectors.Properties(name)?.GetValueOrDefault(Stage) != sink.Properties[Stage]);
+        while (_connectors.Properties(name)?.GetValueOrDefault(Stage) != stage);
         for (var failures = 0; ; failures++)
         {
             try
             {
-                await (sink.Properties[Stage] == Copying ? AwaitRowsAsync(name, sink.Properties, ended.Token)
-                    : IndexAsync(name, ended.Token));
+                await (stage switch
+                {
+                    Copying => AwaitRowsAsync(name, sink.Properties, ended.Token),
+                    null => WatchCascadesAsync(name, ended.Token),
+                    _ => IndexAsync(name, isEarly: false, ended.Token),
+                });
                 return;
             }
             catch (Exception e) when (!ended.IsCancellationRequested) // Each driver has its own exceptions.
             {
-                _host.Log($"pipeline {name.As("pipeline")} cannot finish its initial copy yet: "
-                    + $"{e.Message.As("reason")}");
+                var step = stage is null ? "check its cascades" : "finish its initial copy";
+                _host.Log($"pipeline {name.As("pipeline")} cannot {step.As("step")} yet: {e.Message.As("reason")}");
             }
             await Task.Delay(TimeSpan.FromMilliseconds(Retries.DelayMs(failures)), ended.Token);
         }
@@ -82,34 +88,56 @@ public sealed class PipelineFinisher : IAsyncDisposable
     private async Task AwaitRowsAsync(
         string name, IReadOnlyDictionary<string, string> sink, CancellationToken cancellation)
     {
-        var position = new PipelinePosition(_connectors, name, sink[Capture]);
-        await position.AwaitSnapshotsAsync(cancellation);
-        await position.AwaitTargetAsync(cancellation);
-        await (sink.GetValueOrDefault(Statements) is null or "[]" ? FinishAsync(name)
-            : PatchAsync(name, new() { [Stage] = Indexing }));
+        var position = new PipelinePosition(_connectors, name, sink[Capture])
+        {
+            GivesUp = () => AwaitsIndexes(sink)
+                && _connectors.States.Any(report => report.Name == name && report.Trace == MigrationWaits),
+        };
+        if (!await position.AwaitSnapshotsAsync(cancellation) || !await position.AwaitTargetAsync(cancellation))
+            await IndexAsync(name, isEarly: true, cancellation);
+        else if (HasStatements(sink))
+            await PatchAsync(name, new() { [Stage] = Indexing });
+        else if (CascadeCheck.IsNeeded(sink)
+            && await new CascadeCheck(_connectors, name).RepairAsync(cancellation) is { } problem)
+            await FailAsync(name, problem);
+        else
+            await FinishAsync(name);
     }
 
-    private async Task IndexAsync(string name, CancellationToken cancellation)
+    private async Task WatchCascadesAsync(string name, CancellationToken cancellation) =>
+        await FailAsync(name, await new CascadeCheck(_connectors, name).WatchAsync(cancellation));
+
+    private async Task IndexAsync(string name, bool isEarly, CancellationToken cancellation)
     {
         var sink = await _connectors.ConfigAsync(name, cancellation);
         try
         {
+            if (isEarly)
+            {
+                var late = await RelationalCopierOf(_connectors.Plugins, sink)
+                    .FinishEarlyAsync(sink, StatementsOf(sink), cancellation);
+                await PatchAsync(name, new() { [Statements] = Encode(late), [IndexedEarly] = "true" });
+                return;
+            }
             await CopierOf(_connectors.Plugins, sink).FinishAsync(sink, StatementsOf(sink), cancellation);
+            await FinishAsync(name);
         }
         catch (ConnectorException refused) when (!cancellation.IsCancellationRequested)
         {
-            var problem = refused.Message.Replace("${", "$ {", StringComparison.Ordinal);
-            _host.Log(Notice.Error($"pipeline {name.As("pipeline")} failed: {problem.As("problem")}"));
-            await PatchAsync(name, new() { [Refused] = problem });
-            return;
+            await FailAsync(name, refused.Message);
         }
-        await FinishAsync(name);
+    }
+
+    private Task FailAsync(string name, string problem)
+    {
+        _host.Log(Notice.Error($"pipeline {name.As("pipeline")} failed: {problem.As("problem")}"));
+        return PatchAsync(name, new() { [Refused] = problem.Replace("${", "$ {", StringComparison.Ordinal) });
     }
 
     private async Task FinishAsync(string name)
     {
-        await PatchAsync(
-            name, new() { [Stage] = null, [Rows] = null, [PipelineTables.Property] = null, [Statements] = null });
+        string[] ofCopy = [Stage, Rows, PipelineTables.Property, Statements, IndexedEarly];
+        await PatchAsync(name, ofCopy.ToDictionary(property => property, string? (_) => null));
         _host.Log(Notice.Info($"pipeline {name.As("pipeline")} has finished its initial copy"));
     }
 

@@ -1,23 +1,26 @@
-using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Pipelines;
 
 /// <summary>Sets a pipeline up for what changes its source's tables without events of rows: migrations and cascades.
 /// </summary>
-internal sealed partial class PipelineMigrations(
+internal sealed class PipelineMigrations(
     IConnectors connectors, DatabaseUrl source, DatabaseUrl target, PipelineRequest request)
 {
     public const string Enabled = "migrations.enabled";
+    public const string Cascades = "cascades.enabled";
+
+    /// <summary>Stands for the rest of the DDL after the initial copy, among the migrations to skip.</summary>
+    private const string Indexes = "indexes";
+    private const string Skip = "migrations.skip";
     private const string DropEnabled = "migrations.drop.enabled";
     private const string CascadeFinding = "foreign_key_cascade";
 
-    private bool IsFollowed => source.HasCatalog && target.HasCatalog;
+    private bool IsFollowed => source.HasCatalog && target.IsRelational;
 
-    private bool AppliesCascades => IsFollowed && !source.IsPostgres;
+    private bool AppliesCascades => source.IsMySql && target.HasCatalog;
 
     /// <summary>The source connector's properties that this target needs. A shared one gets them too.</summary>
     public Dictionary<string, string> OfSource()
@@ -27,6 +30,8 @@ internal sealed partial class PipelineMigrations(
             properties[MigrationProperties.Provide.Name] = "true";
         if (source.HasCatalog && source.Scheme != target.Scheme)
             properties[MigrationProperties.Backfill.Name] = "always";
+        if (source.IsPostgres)
+            properties["gap.check.interval.ms"] = "2000"; // A new table has no rows in the target until this check.
         return properties;
     }
 
@@ -34,25 +39,32 @@ internal sealed partial class PipelineMigrations(
     public Dictionary<string, string> OfSink()
     {
         if (request.AllowDrops && !IsFollowed)
-            throw new ConnectorException("--allow-drops has no effect: migrations change only the tables of "
-                + "PostgreSQL, MySQL and MariaDB, and only from these", "remove the option");
+            throw new ConnectorException("--allow-drops has no effect: migrations change only relational "
+                + "targets, and only from PostgreSQL, MySQL and MariaDB", "remove the option");
         (string Name, bool IsSet)[] flags =
-            [(Enabled, IsFollowed), (DropEnabled, request.AllowDrops), ("cascades.enabled", AppliesCascades)];
-        return flags.Where(flag => flag.IsSet).ToDictionary(flag => flag.Name, _ => "true");
+            [(Enabled, IsFollowed), (DropEnabled, request.AllowDrops), (Cascades, AppliesCascades)];
+        var properties = flags.Where(flag => flag.IsSet).ToDictionary(flag => flag.Name, _ => "true");
+
+        // Such a source names unchanged values in a header, so no text needs to stand for one.
+        if (source.HasCatalog)
+            properties[SinkProperties.Placeholder] = "";
+        return properties;
     }
 
     /// <summary>
     /// Whether a new target can read a capture's topics from their start. After a migration their old events have other
-    /// columns than the target's tables, and cascades need every transaction in its order.
+    /// columns than the target's tables, and cascades need every transaction in its order. A capture that does not
+    /// publish migrations may have had any.
     /// </summary>
-    public async Task<bool> CanShareAsync(string capture)
+    public async Task<bool> CanShareAsync(string capture, CancellationToken cancellation)
     {
-        if (!IsFollowed)
+        if (!source.HasCatalog)
             return true;
-        var hasCascades = connectors.States.Any(
+        var hasCascades = AppliesCascades && connectors.States.Any(
             report => report.Name == capture && report.Findings.Any(finding => finding.Name == CascadeFinding));
-        return !hasCascades && ((await connectors.OffsetsAsync(capture)).Value is not [{ Offset: { } offset }]
-            || !SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).HasMigrated);
+        return !hasCascades && MigrationProperties.AreProvided(connectors.Properties(capture)!)
+            && !(await PipelinePosition.QueueOfAsync(connectors, capture)).HasMigrated
+            && !(source.IsPostgres && await MayLackValuesAsync(capture, cancellation));
     }
 
     /// <summary>Gives a connector the properties that it lacks.</summary>
@@ -65,8 +77,17 @@ internal sealed partial class PipelineMigrations(
             PipelineException.ThrowIf(await connectors.PatchAsync(connector, missing, []));
     }
 
-    public Task AllowDropsAsync(string pipeline) => AddAsync(
-        pipeline, OfSink().Where(property => property.Key == DropEnabled).ToDictionary());
+    /// <summary>Gives a pipeline that exists what the request allows and skips.</summary>
+    public Task UpdateAsync(string pipeline)
+    {
+        var changes = OfSink().Where(property => property.Key == DropEnabled).ToDictionary();
+        var present = connectors.Properties(pipeline)!;
+        if (request.SkipMigrations.Contains(Indexes) && PipelineProperties.HasStatements(present))
+            changes[PipelineProperties.Statements] = PipelineProperties.Encode([]);
+        if (request.SkipMigrations.Except([Indexes]).ToList() is [_, ..] ids)
+            changes[Skip] = string.Join(',', (present.GetValueOrDefault(Skip)?.Split(',') ?? []).Union(ids));
+        return AddAsync(pipeline, changes);
+    }
 
     /// <summary>
     /// The sink carries out the cascades of the target's foreign keys, so these must exist before the first change.
@@ -74,17 +95,22 @@ internal sealed partial class PipelineMigrations(
     /// </summary>
     public void PlanCascades(SchemaPlan schema, List<Finding> found)
     {
-        var tables = schema.After.Select(sql => Cascade().Match(sql)).Where(match => match.Success)
-            .Select(match => match.Groups["table"].Value).Distinct().Count();
-        if (!AppliesCascades || tables == 0)
+        var cascades = schema.After.Count(SchemaPlan.HasCascade);
+        if (!AppliesCascades || cascades == 0)
             return;
         schema.Before.AddRange(schema.After);
         schema.After.Clear();
-        if (tables >= found.Count(it => it.Name == CascadeFinding)
-            && !found.Exists(it => it.Name == "constraint_left_out"))
+        if (cascades == schema.SourceCascades)
             found.RemoveAll(finding => finding.Name == CascadeFinding);
     }
 
-    [GeneratedRegex(@"\AALTER TABLE (?<table>.+?) ADD CONSTRAINT .* ON (DELETE|UPDATE) (CASCADE|SET NULL)")]
-    private static partial Regex Cascade();
+    /// <summary>Whether compaction may have left, of some row, only an update without its large values.</summary>
+    private async Task<bool> MayLackValuesAsync(string capture, CancellationToken cancellation)
+    {
+        var config = await connectors.ConfigAsync(capture, cancellation);
+        using var topics = new PipelineTopics(config, connectors.BootstrapServers);
+        return await topics.MayBeCompactedAsync(cancellation)
+            && (await connectors.Plugins.Of(config.Given)
+                .PreflightAsync(config, connectors.BootstrapServers, cancellation)).Any(it => it.Name == "toast");
+    }
 }

@@ -12,15 +12,29 @@ internal sealed class PipelinePosition(IConnectors connectors, string name, stri
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Runs before each pause, and throws if the wait is in vain.</summary>
-    public Action? Check { get; init; }
+    /// <summary>Runs before each pause. If it returns true, the wait returns false.</summary>
+    public Func<bool>? GivesUp { get; init; }
 
     /// <summary>Waits until no snapshot has rows left to read.</summary>
-    public async Task AwaitSnapshotsAsync(CancellationToken cancellation)
+    public async Task<bool> AwaitSnapshotsAsync(CancellationToken cancellation)
     {
         while ((await connectors.OffsetsAsync(capture)).Value is not [{ Offset: { } offset }]
             || !HasReadAllRows(offset))
-            await PauseAsync(cancellation);
+        {
+            if (GivesUp?.Invoke() == true)
+                return false;
+            await Task.Delay(Interval, cancellation);
+        }
+        return true;
+    }
+
+    /// <summary>Reads the snapshots that a source has stored with its position.</summary>
+    public static async Task<SnapshotQueue> QueueOfAsync(IConnectors connectors, string capture)
+    {
+        var (offsets, refusal) = await connectors.OffsetsAsync(capture);
+        PipelineException.ThrowIf(refusal);
+        var stored = offsets is [{ Offset: { } offset }] ? offset["incremental_snapshot"] : null;
+        return SnapshotQueue.FromJson(stored as JsonObject);
     }
 
     /// <summary>Waits for the snapshots, and until the topics have all that the database has committed so far.
@@ -34,7 +48,7 @@ internal sealed class PipelinePosition(IConnectors connectors, string name, stri
     }
 
     /// <summary>Waits until the sink has passed the present ends of the tables' topics.</summary>
-    public async Task AwaitTargetAsync(CancellationToken cancellation)
+    public async Task<bool> AwaitTargetAsync(CancellationToken cancellation)
     {
         var source = await connectors.ConfigAsync(capture, cancellation);
         using var topics = new PipelineTopics(source, connectors.BootstrapServers);
@@ -45,8 +59,10 @@ internal sealed class PipelinePosition(IConnectors connectors, string name, stri
                 at => new TopicPartition($"{at.Partition["kafka_topic"]}", (int)at.Partition["kafka_partition"]!),
                 at => (long)at.Offset!["kafka_offset"]!);
             if (ends.All(end => written.GetValueOrDefault(end.Key) >= end.Value))
-                return;
-            await PauseAsync(cancellation);
+                return true;
+            if (GivesUp?.Invoke() == true)
+                return false;
+            await Task.Delay(Interval, cancellation);
         }
     }
 
@@ -54,10 +70,4 @@ internal sealed class PipelinePosition(IConnectors connectors, string name, stri
     public static bool HasReadAllRows(JsonObject offset) => offset["snapshot_completed"]?.GetValue<bool>() != false
         && offset["resync"] is null
         && SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).Tables.Count == 0;
-
-    private Task PauseAsync(CancellationToken cancellation)
-    {
-        Check?.Invoke();
-        return Task.Delay(Interval, cancellation);
-    }
 }

@@ -21,6 +21,7 @@ internal static partial class PipelineProperties
     {
         var properties = OfSession(name, target);
         properties[SinkProperties.TopicsRegex] = $@"{prefix}\.[^.]+\.(.+)";
+        properties.TryAdd(SinkProperties.RetryDelayMaxMs.Name, MaxRetryDelayMs);
         if (target.IsRelational)
             AddRelational(properties, target);
         if (target.IsMongo)

@@ -28,6 +28,7 @@ internal static partial class PipelineProperties
             [CaptureProperties.ConnectorClass] = Classes[url.IsMongo ? "mongodb" : url.Scheme],
             [CaptureProperties.TopicPrefix] = prefix,
             ["event.profile"] = "exact",
+            [CaptureProperties.ErrorsRetryDelayMaxMs.Name] = MaxRetryDelayMs,
             [KafkaProperties.DefaultPartitions] = "1", // A truncate is ordered only within its partition.
             [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
             [CaptureProperties.MaxQueueSizeInBytes] = $"{8 << 20}", // The sink, not this queue, limits the rate.

@@ -20,7 +20,13 @@ internal static partial class PipelineProperties
     /// <summary>The DDL that is due after the initial copy, as a JSON array.</summary>
     public const string Statements = "pipeline.statements";
 
-    /// <summary>Why that DDL has failed.</summary>
+    /// <summary>Set once a migration has made that DDL run early. Only what had to wait is left of it.</summary>
+    public const string IndexedEarly = "pipeline.indexed";
+
+    /// <summary>What the sink reports while it needs that.</summary>
+    public const string MigrationWaits = "a migration waits until the target has its indexes and foreign keys";
+
+    /// <summary>Why that DDL, or the check of cascades, has failed.</summary>
     public const string Refused = "pipeline.problem";
     public const string Copying = "copying";
     public const string Indexing = "indexing";
@@ -28,6 +34,9 @@ internal static partial class PipelineProperties
     /// <summary>The URLs of the two databases, without their logins.</summary>
     public const string From = "pipeline.from";
     public const string To = "pipeline.to";
+
+    /// <summary>A copy is to continue soon after its database is back.</summary>
+    private const string MaxRetryDelayMs = "2000";
 
     private static readonly Dictionary<string, string> MySqlTlsModes = new()
     {
@@ -44,6 +53,12 @@ internal static partial class PipelineProperties
     public static bool HasCatalogs(IReadOnlyDictionary<string, string> sink) =>
         DatabaseUrl.HasCatalogOf(sink.GetValueOrDefault(From, ""))
         && DatabaseUrl.HasCatalogOf(sink.GetValueOrDefault(To, ""));
+
+    public static bool HasStatements(IReadOnlyDictionary<string, string> sink) =>
+        sink.GetValueOrDefault(Statements) is not (null or "[]");
+
+    public static bool AwaitsIndexes(IReadOnlyDictionary<string, string> sink) =>
+        HasStatements(sink) && !sink.ContainsKey(IndexedEarly);
 
     public static DatabasePair PairOf(ConnectorPlugins plugins, ConnectorConfig source, ConnectorConfig sink) =>
         new(SessionOf(plugins, source), sink, new TableSelection(source));

@@ -26,6 +26,9 @@ public sealed record PipelineRequest(string Source, string Target)
     /// <summary>Lets migrations drop tables, columns and partitions in the target.</summary>
     public bool AllowDrops { get; init; }
 
+    /// <summary>For a pipeline that exists, the ids of the migrations that the user has made in the target.</summary>
+    public IReadOnlyList<string> SkipMigrations { get; init; } = [];
+
     /// <summary>A record would print the passwords.</summary>
     public override string ToString() => nameof(PipelineRequest);
 }
@@ -72,6 +75,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     public long? EstimatedRows { get; init; }
 
     public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
+
+    /// <summary>After the initial copy, the progress of a table that is being read, whose rows the target may lack.
+    /// </summary>
+    public string? Snapshot { get; init; }
 
     /// <summary>Why it retries or has failed.</summary>
     public string? Problem { get; init; }

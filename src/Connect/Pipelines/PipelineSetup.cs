@@ -29,14 +29,16 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         if (!isDryRun)
         {
             await UpdatePasswordsAsync(existing, cancellation);
-            await Migrations.AllowDropsAsync(existing.Name);
+            await Migrations.UpdateAsync(existing.Name);
         }
         return new PipelinePlan(existing.Name, Exists: true);
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun, CancellationToken cancellation)
     {
-        var shared = await Captures.FindSameAsync(Migrations.CanShareAsync, cancellation);
+        if (request.SkipMigrations.Count > 0)
+            throw new ConnectorException("a new pipeline has no migration to skip", "remove --skip-migration");
+        var shared = await Captures.FindSameAsync(it => Migrations.CanShareAsync(it, cancellation), cancellation);
         var name = ChooseName(needsCapture: shared is null);
         var prefix = shared?.TopicPrefix ?? name;
         var source = OfSource(prefix, _source, request).Concat(Migrations.OfSource()).ToDictionary();
@@ -53,6 +55,9 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
                 : await Captures.CheckSharedAsync(sourceConfig, cancellation),
         ];
         Migrations.PlanCascades(schema, found);
+        if (!CopiesSchema && _target.IsRelational && !_source.IsMongo
+            && found.TrueForAll(finding => finding.Severity == Severity.Hint))
+            schema.Before.AddRange(await PlanFromEventsAsync(sourceConfig, sinkConfig, survey.Selected, cancellation));
         var plan = new PipelinePlan(name, Exists: false)
         {
             Findings = found.ConvertAll(
@@ -70,7 +75,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         var rows = survey.Selected.ToDictionary(table => table.FullName, table => table.EstimatedRows);
         (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{rows.Values.Sum()}", Encode(schema.After));
         sink[PipelineTables.Property] = PipelineTables.Encode(rows);
-        if (CopiesSchema)
+        if (schema.Before.Count > 0)
             await CopierOf(connectors.Plugins, sinkConfig)
                 .CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
         if (shared is null)
@@ -112,6 +117,17 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             plan.Findings.AddRange(await checks.CheckEmptyAsync(
                 plugin.Sink, sink, table => RoutedName(_target, table, hasSchemas), cancellation));
         return plan;
+    }
+
+    private async Task<List<string>> PlanFromEventsAsync(
+        ConnectorConfig source, ConnectorConfig sink, List<SurveyedTable> tables, CancellationToken cancellation)
+    {
+        var hasSchemas = HasSchemas(tables);
+        var qualifier = _source.HasCatalog ? 0 : _source.Database.Length + 1; // SQL Server's names have three parts.
+        var routed = (await new CaptureProbe(connectors, source).TablesAsync(cancellation)).Join(
+            tables, shape => shape.FullName[qualifier..], table => table.FullName,
+            (shape, table) => shape with { Topic = RoutedName(_target, table, hasSchemas) });
+        return await RelationalCopierOf(connectors.Plugins, sink).PlanFromEventsAsync(sink, routed, cancellation);
     }
 
     /// <summary>The pipeline that the request continues; null if the request is for a new one.</summary>

@@ -12,11 +12,11 @@ public sealed class PipelineStates(IConnectors connectors)
     [
         "table_new", "column_added", "column_changed", "column_no_longer_hidden", "key_changed", "key_not_sent",
         "old_key_not_sent", "snapshot_failed", "rows_left_behind", "definition_changed", "target_shared",
-        "migration_incomplete",
+        "migration_incomplete", "foreign_key_cascade", "truncate_skipped", "row_security",
     ];
 
     /// <summary>Those of them that concern only the topics if the target follows migrations.</summary>
-    private static readonly string[] Migrated = ["table_new", "key_changed", "rows_left_behind"];
+    private static readonly string[] Migrated = ["key_changed", "rows_left_behind"];
 
     private readonly IReadOnlyList<ConnectorReport> _reports = connectors.States;
 
@@ -43,12 +43,16 @@ public sealed class PipelineStates(IConnectors connectors)
             Array.Find(both, it => it.State == "FAILED") is { } failed ? ("failed", failed.Trace)
             : properties.TryGetValue(Refused, out var refusal) ? ("failed", refusal)
             : isPaused ? ("paused", null)
-            : Array.Find(both, it => it.State == "RESTARTING") is { } retrying ? ("retrying", retrying.Trace)
+            : Array.Find(both, it => it is { State: "RESTARTING", Trace: not MigrationWaits }) is { } retrying
+                ? ("retrying", retrying.Trace)
             : (stage ?? "following", null);
         var (from, to) = (properties.GetValueOrDefault(From, ""), properties.GetValueOrDefault(To, ""));
         return new PipelineStatus(sink.Name, state, from, to, capture)
         {
-            Problem = problem,
+            // A copy that skipped records would differ from its source.
+            Problem = problem?.Replace(
+                $"restart the task, or set errors.tolerance=all and {SinkProperties.DeadLetters}",
+                "resume the pipeline", StringComparison.Ordinal),
             LagSeconds = source.LagSeconds is { } lag && stage != Copying
                 ? Math.Round(Math.Max(lag, sink.LagSeconds ?? 0), 1) : null,
             CopiedRows = stage != Copying ? null : sink.Topics
@@ -56,9 +60,11 @@ public sealed class PipelineStates(IConnectors connectors)
                 .Sum(it => it.Committed),
             EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
                 ? rows : null,
+            Snapshot = stage == Copying ? null : source.Snapshot,
             Tables = PipelineTables.Of(source, sink, properties),
             Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name)
-                    && !(Migrated.Contains(finding.Name) && properties.ContainsKey(PipelineMigrations.Enabled)))
+                    && !(Migrated.Contains(finding.Name) && properties.ContainsKey(PipelineMigrations.Enabled))
+                    && !(finding.Name == "foreign_key_cascade" && CascadeCheck.IsNeeded(properties)))
                 .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
         };
     }

@@ -11,6 +11,9 @@ namespace Millrace.Connect.Pipelines;
 /// <summary>The topics of a pipeline's source, as its connector may see them.</summary>
 internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapServers) : IDisposable
 {
+    /// <summary>A day less than the topics' min.compaction.lag.ms, which leaves a new reader that day.</summary>
+    private static readonly TimeSpan Uncompacted = TimeSpan.FromDays(6);
+
     private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
     private readonly string _prefix = source.Given[CaptureProperties.TopicPrefix] + ".";
 
@@ -23,9 +26,26 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
             (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0),
             OffsetSpec.Latest, cancellation)).ToDictionary();
 
-    public async Task DeleteAsync(CancellationToken cancellation)
+    /// <summary>Whether a table's topic has records that are old enough for compaction.</summary>
+    public async Task<bool> MayBeCompactedAsync(CancellationToken cancellation)
     {
-        if (await NamesAsync(cancellation) is not [_, ..] names)
+        var written = (await EndsAsync(cancellation)).Where(end => end.Value > 0).Select(end => end.Key).ToList();
+        var recent = OffsetSpec.At(DateTimeOffset.UtcNow - Uncompacted);
+        return (await _router.AllOffsetsAsync(written, recent, cancellation)).Any(first => first.Value != 0);
+    }
+
+    /// <summary>The topics that the source has written. Those of applications may have its prefix too.</summary>
+    /// <param name="schemas">The names that follow the prefix in the topics of its tables.</param>
+    public async Task<List<string>> OwnAsync(IEnumerable<string> schemas, CancellationToken cancellation)
+    {
+        var starts = schemas.Select(schema => TopicCharacters.Sanitised($"{_prefix}{schema}.")).ToList();
+        return (await NamesAsync(cancellation)).FindAll(topic => topic[_prefix.Length..] is "transaction" or "message"
+            || starts.Exists(start => topic.StartsWith(start, StringComparison.Ordinal)));
+    }
+
+    public async Task DeleteAsync(List<string> names, CancellationToken cancellation)
+    {
+        if (names.Count == 0)
             return;
         var request = new DeleteTopicsRequest { TopicNames = names, TimeoutMs = RequestRouter.ControllerTimeoutMs };
         var response = await _router.ControllerAsync(new Request<DeleteTopicsResponse>(ApiKey.DeleteTopics, request, 5,

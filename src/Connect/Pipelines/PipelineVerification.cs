@@ -28,16 +28,29 @@ internal sealed class PipelineVerification(IConnectors connectors, PipelineStatu
         return new PipelineVerdict(differences == 0 && !_isStalled, _report);
     }
 
+    /// <param name="reads">How many tables the source has read beside its stream.</param>
+    /// <exception cref="TimeoutException">The pipeline stands still, so a difference means nothing.</exception>
+    public async Task<Comparison> CompareCascadedAsync(long reads, bool repairs, CancellationToken cancellation)
+    {
+        var source = await connectors.ConfigAsync(pipeline.Capture, cancellation);
+        var sink = await connectors.ConfigAsync(pipeline.Name, cancellation);
+        var result = await RelationalCopierOf(connectors.Plugins, sink)
+            .CompareCascadedAsync(PairOf(connectors.Plugins, source, sink), this, reads, repairs, cancellation);
+        return _isStalled ? throw new TimeoutException(_report[0]) : result;
+    }
+
     public async Task<bool> CatchUpAsync(CancellationToken cancellation)
     {
         if (_isStalled)
             return false;
-        var position = new PipelinePosition(connectors, pipeline.Name, pipeline.Capture) { Check = RequireRunning };
+        var position = new PipelinePosition(connectors, pipeline.Name, pipeline.Capture) { GivesUp = IsStopped };
         try
         {
             await position.AwaitTopicsAsync(cancellation);
-            await position.AwaitTargetAsync(cancellation);
-            return true;
+            if (await position.AwaitTargetAsync(cancellation))
+                return true;
+            var now = new PipelineStates(connectors).Of(pipeline.Name);
+            throw new TimeoutException($"the pipeline's state is {now.State}. {now.Problem}".TrimEnd());
         }
         catch (TimeoutException stalled)
         {
@@ -81,12 +94,14 @@ internal sealed class PipelineVerification(IConnectors connectors, PipelineStatu
         }
     }
 
-    private void RequireRunning()
+    /// <summary>It looks at the connectors, because they keep running when a pipeline has failed a check.</summary>
+    private bool IsStopped()
     {
-        var now = new PipelineStates(connectors).Of(pipeline.Name);
-        if (now.State != "retrying")
+        var states = connectors.States.Where(it => it.Name == pipeline.Name || it.Name == pipeline.Capture)
+            .Select(it => it.State).ToList();
+        if (states is ["RUNNING", "RUNNING"])
             _lastRunningAt = Stopwatch.GetTimestamp();
-        if (now.State is "paused" or "failed" || Stopwatch.GetElapsedTime(_lastRunningAt) > RetryTimeout)
-            throw new TimeoutException($"the pipeline's state is {now.State}. {now.Problem}".TrimEnd());
+        return states.Exists(state => state is "PAUSED" or "FAILED")
+            || Stopwatch.GetElapsedTime(_lastRunningAt) > RetryTimeout;
     }
 }

@@ -4,7 +4,7 @@ using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Pipelines;
 
-/// <summary>The checks of a pair for which the sink creates the tables, from the first record of each.</summary>
+/// <summary>The checks of a pair whose tables get the types that the sink gives to their events.</summary>
 internal sealed class SinkTables(DatabaseUrl source, DatabaseUrl target, IReadOnlyList<SurveyedTable> tables)
 {
     /// <summary>The digits of the target's decimals; null for no limit.</summary>
@@ -55,8 +55,8 @@ internal sealed class SinkTables(DatabaseUrl source, DatabaseUrl target, IReadOn
             yield return new Finding("target_appends", "Snowflake gets a row for each change, and not the tables' "
                 + "present rows", "derive those with a dynamic table or a MERGE task");
         if (target.IsRelational)
-            yield return new Finding("tables_from_records", "the target gets each table with its first row, and "
-                + "without defaults, indexes and foreign keys", "to choose those, create the empty tables first");
+            yield return new Finding("tables_from_records", "the target's tables get no defaults, indexes and "
+                + "foreign keys", "to choose those, create the empty tables first");
     }
 
     private IEnumerable<string> Unheld(DataType type)

@@ -34,7 +34,8 @@ internal sealed class SourceFindings(
             yield return new("table_not_supported", $"table {name} {table.Obstacle}, so it cannot be copied", exclude);
         else if (!table.HasKey)
             yield return new("table_without_key", $"table {name} has no primary key, or only a deferrable one, so its "
-                + "changes cannot be applied", $"ALTER TABLE {table.Quoted} ADD PRIMARY KEY (...); or {exclude}");
+                + "changes cannot be applied", "give it one that is not deferrable: "
+                + $"ALTER TABLE {table.Quoted} ADD PRIMARY KEY (...); or {exclude}");
         foreach (var column in table.Columns.Where(column => selection.Masks(name, column.Name)))
         {
             var holdsMask = column is { IsRestricted: false, Type: { Kind: LogicalKind.String, Subtype: null } }

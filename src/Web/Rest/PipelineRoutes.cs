@@ -17,7 +17,7 @@ internal static class PipelineRoutes
 {
     private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
         + "may also have name, source_password, target_password, ignore_cascades, allow_drops, "
-        + "and the lists tables, exclude and mask";
+        + "and the lists tables, exclude, mask and skip_migrations";
 
     public static void Map(IEndpointRouteBuilder routes, IConnectors connectors)
     {

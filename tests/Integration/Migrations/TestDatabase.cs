@@ -12,6 +12,7 @@ namespace Millrace.Integration.Migrations;
 internal sealed partial class TestDatabase(string product, int port, string name, Func<DbConnection> connect)
 {
     private const string PostgresTables = "SELECT relname, oid::regclass::text FROM pg_class WHERE oid >= 16384 "
+        + "AND relpersistence <> 't' "
         + "AND relkind IN ('r', 'p') AND NOT relispartition AND relname <> 'millrace_sink_offsets'";
 
     private const string MySqlTables = "SELECT table_name, concat('`', table_name, '`') FROM information_schema.tables "

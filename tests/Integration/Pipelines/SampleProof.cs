@@ -104,6 +104,7 @@ public sealed partial class SampleProof : IDisposable
             await AwaitProgressAsync(workload);
             while (migrations.Count > migrationsPerKill * (Kills * kills.Length - done - 1))
                 await source.QueryAsync(migrations.Dequeue());
+            TestContext.Current.TestOutputHelper!.WriteLine($"{DateTime.UtcNow:HH:mm:ss.f} kill {done + 1}");
             await kills[done % kills.Length]();
         }
         await AwaitProgressAsync(workload);
@@ -127,7 +128,7 @@ public sealed partial class SampleProof : IDisposable
     {
         await (_millrace?.DisposeAsync() ?? ValueTask.CompletedTask);
         _millrace =
-            MillraceServer.Run("replicate", source.Url, target.Url, "--ignore-cascades", "--data", _data.FullName);
+            MillraceServer.Run("replicate", source.Url, target.Url, "--data", _data.FullName);
         await Poll.Until(
             () => Task.FromResult(_millrace.Errors.Contains(until, StringComparison.Ordinal) || HasStopped()),
             () => _millrace.Errors, Timeout);

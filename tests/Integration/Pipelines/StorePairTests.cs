@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks.Objects;
 using Millrace.Integration.Sinks.Stores;
+using Millrace.Integration.Sinks.Warehouses;
 using Millrace.Shared;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -96,13 +97,46 @@ public sealed class StorePairTests(Servers servers)
     }
 
     [Fact(Explicit = true)]
-    public async Task PostgresIsCopiedToOpenSearch()
+    public async Task PostgresIsCopiedToTheStandInsOfBigQueryAndSnowflake()
+    {
+        await CreateOrdersAsync();
+        await using var bigQuery = new FakeBigQuery();
+        await using var snowflake = new FakeSnowflake();
+        await Task.WhenAll(bigQuery.StartAsync(), snowflake.StartAsync());
+        await using var server = await MillraceServer.Start();
+        await server.RunAsync(0, "replicate", PostgresUrl,
+            $"bigquery://:{Uri.EscapeDataString(bigQuery.Properties["keyfile"])}@shop-1/data"
+            + $"?bigquery.endpoint={bigQuery.Url}&mergeIntervalMs=100");
+        await server.RunAsync(0, "replicate", PostgresUrl,
+            $"snowflake://loader:{Uri.EscapeDataString(FakeCloud.PrivateKey)}@{new Uri(snowflake.Url).Authority}"
+            + $"/shop/data?snowflake.url.name={snowflake.Url}");
+        await Postgres.SqlAsync(_name, Change);
+        await server.RunAsync(0, "pipeline", "verify", _name);
+
+        await using var table = new BigQueryTarget(Sinks.Delivery.Keyed, bigQuery.Properties, bigQuery);
+        Assert.Single(await table.ReadAsync("orders"));
+        await Poll.Until(() => Operations() == "rrud", () => Operations() + server.Errors);
+        await server.RunAsync(0, "pipeline", "delete", _name);
+        await server.RunAsync(0, "pipeline", "delete", $"{_name}-2");
+
+        string Operations()
+        {
+            lock (snowflake.Gate)
+                return string.Concat(snowflake.Tables["ORDERS"].Rows.Select(row => row["RECORD_CONTENT"]?["op"]));
+        }
+    }
+
+    /// <summary>OpenSearch stands in for Elasticsearch.</summary>
+    [Theory(Explicit = true)]
+    [InlineData("opensearch")]
+    [InlineData("elasticsearch")]
+    public async Task PostgresIsCopiedToOpenSearch(string scheme)
     {
         await CreateOrdersAsync();
         await using var search = await StoreTarget.StartAsync(new SearchTarget());
         await using var server = await MillraceServer.Start();
 
-        await CopyAndChangeAsync(server, $"opensearch://127.0.0.1:{search.Port}/shop?sslmode=disable");
+        await CopyAndChangeAsync(server, $"{scheme}://127.0.0.1:{search.Port}/shop?sslmode=disable");
         await search.SendAsync(HttpMethod.Post, "shop_orders/_refresh");
         var found = await search.SendAsync(HttpMethod.Get, "shop_orders/_search");
         var hit = Assert.Single(found["hits"]!["hits"]!.AsArray());

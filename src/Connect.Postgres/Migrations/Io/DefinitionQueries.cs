@@ -94,12 +94,12 @@ internal static class DefinitionQueries
         ORDER BY 2
         """;
 
-    /// <summary>As <see cref="Parts"/>, with the OID as id.</summary>
+    /// <summary>As <see cref="Parts"/>, with the OID as id, and then the file.</summary>
     public const string Partitions = $"""
         {Tree}
         SELECT root, member, 'TABLE', member::regclass, format('CREATE TABLE %s PARTITION OF %s %s', member::regclass,
             inhparent::regclass, pg_get_expr(relpartbound, member))
-          || coalesce(' PARTITION BY ' || pg_get_partkeydef(member), '')
+          || coalesce(' PARTITION BY ' || pg_get_partkeydef(member), ''), relfilenode
         FROM tree JOIN pg_class ON oid = member JOIN pg_inherits ON inhrelid = member WHERE depth > 0
         ORDER BY depth, 2
         """;

@@ -41,12 +41,19 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         filter.Captured(await new Catalog(sql).NamesAsync(oids, cancellation));
 
     /// <summary>Those of the tables that the user may read, and so lock.</summary>
+    /// <exception cref="ConnectorException">The user may read only columns of one, so its snapshots would wait forever.
+    /// </exception>
     public async Task<List<TableDescription>> ReadableAsync(
         List<TableDescription> tables, CancellationToken cancellation)
     {
-        var readable = tables.Count == 0 ? [] : await QueryAsync("SELECT oid FROM pg_class WHERE oid = ANY ($1) "
-            + "AND has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')",
+        var readable = tables.Count == 0 ? [] : await QueryAsync(
+            "SELECT oid, has_table_privilege(oid, 'SELECT'), oid::regclass FROM pg_class WHERE oid = ANY ($1) "
+            + "AND has_any_column_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')",
             [tables.Select(table => table.Oid).ToArray()], cancellation);
+        if (readable.Find(row => row[1] == "f") is [_, _, var name])
+            throw new ConnectorException(
+                $"a migration of {name} cannot be followed, because the user may read only single columns of it",
+                $"GRANT SELECT ON {name} TO the source's user; and resume");
         return [.. tables.IntersectBy(readable.Select(row => Oid(row[0])), table => table.Oid)];
     }
 
@@ -126,7 +133,8 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
     private static List<PartState> PartsOf(IEnumerable<string?[]> rows) =>
-        [.. rows.Select(row => new PartState(row[1]!, row[2]!, row[3]!, row[4] ?? ""))];
+        [.. rows.Select(
+            row => new PartState(row[1]!, row[2]!, row[3]!, row[4] ?? "") { File = row.ElementAtOrDefault(5) })];
 
     private static TrackedColumn TrackedOf(string?[] row) =>
         new(Number(row[1]), Oid(row[5]), Number(row[6]), Oid(row[7]));

@@ -23,6 +23,7 @@ internal sealed class TableMigrations(
 {
     private readonly MigrationPublisher _publisher = new(config, output);
     private readonly Dictionary<uint, TableSchema> _checked = [];
+    private readonly Dictionary<uint, LabelRenames> _renames = [];
     private volatile TrackedTables _tracked = start;
     private volatile WatchRound? _round;
 
@@ -34,13 +35,17 @@ internal sealed class TableMigrations(
     /// <summary>Called by the watch before it reads the catalog.</summary>
     public WatchRound BeginRound() => _round = new WatchRound();
 
-    /// <summary>Whether a table's schema is the one that <see cref="CheckAsync"/> has seen last.</summary>
-    public bool IsChecked(uint table, TableSchema schema) => ReferenceEquals(_checked.GetValueOrDefault(table), schema);
+    /// <summary>Whether a change fits what <see cref="CheckAsync"/> has seen last of its table.</summary>
+    public bool IsChecked(uint table, TableSchema schema, RowChange change) =>
+        ReferenceEquals(_checked.GetValueOrDefault(table), schema)
+        && _renames.GetValueOrDefault(table)?.IsReachedBy(change) != true;
 
     /// <summary>Publishes what must precede a change that follows a Relation message.</summary>
-    public async Task CheckAsync(Relation relation, TableSchema schema, CancellationToken cancellation)
+    public async Task CheckAsync(
+        Relation relation, TableSchema schema, RowChange change, CancellationToken cancellation)
     {
         _checked[relation.Id] = schema;
+        _renames.Remove(relation.Id);
         var known = Tables.GetValueOrDefault(relation.Id);
         var columns = relation.Columns.Select(column => (column.Name, column.TypeOid, column.TypMod));
         if (known?.Fits($"{relation.Schema}.{relation.Name}", columns) == true
@@ -50,7 +55,8 @@ internal sealed class TableMigrations(
             TableStep.AtMessage(known, (await catalog.TablesAsync([relation.Id], cancellation)).FirstOrDefault(),
                 relation, await catalog.ColumnsAsync(relation, cancellation), [.. schema.Keys.Select(key => key.Name)]),
             await catalog.ObjectsAsync(cancellation)), cancellation);
-        await StepAsync(new Description(seen, schema, objects), Tightening.None, cancellation);
+        var renames = _renames[relation.Id] = new(new(TableStep.Product, known?.State, seen.State), relation, change);
+        await StepAsync(new Description(renames.Undo(seen), schema, objects), Tightening.None, cancellation);
         _round?.Superseded.Add(relation.Id);
     }
 
@@ -71,6 +77,8 @@ internal sealed class TableMigrations(
             foreach (var described in round.Tables.Where(it => !round.Superseded.Contains(it.Table.Oid)))
                 await StepAsync(described, IsReading ? Tightening.None : tightening, cancellation);
         }
+        foreach (var oid in round.Tables.Select(it => it.Table.Oid).Concat(round.Gone).Except(round.Superseded))
+            _renames.Remove(oid);
         _round = null;
         round.Done.SetResult();
     }

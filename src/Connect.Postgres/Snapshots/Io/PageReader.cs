@@ -36,7 +36,7 @@ internal sealed class PageReader(ReplicationConnection sql, TablePages range) : 
                 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
                 SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot)};
                 {TableRead.Lock(range.Read.Table, range.Read.Access)} {range.Read.Access.Settings}
-                {TableRead.IsCurrentSql(range.Read.Table)};
+                SELECT ({TableRead.IsCurrentSql(range.Read.Table)}) AND ({TableRead.HasSameNamesSql(range.Read.Table)});
                 """, cancellation);
             if (isCurrent is [["f"]])
                 throw await RollBackAsync(cancellation);

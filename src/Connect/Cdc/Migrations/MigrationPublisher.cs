@@ -37,7 +37,7 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
 
         // A table without a key cannot be read in chunks, and a target has none of its rows.
         var isRead = isBackfilled && migration.Table.Key.Count > 0;
-        if (isRead && migration.RemovedRows is not null)
+        if (isRead && (migration.RemovedRows is not null || migration.MayRemoveKeys))
             output.Resync(migration.Table.FullName);
         else if (isRead)
             output.Backfill(migration.Table.FullName);

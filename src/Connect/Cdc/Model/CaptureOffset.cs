@@ -45,7 +45,7 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     {
         var json = Log.ToJson();
         var isBlank = Queue is { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null }
-            && !Queue.HasMigrated;
+            && Queue is { HasMigrated: false, FinishedReads: 0 };
         if (!isBlank)
             json[QueueMember] = Queue.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(json);

@@ -161,6 +161,9 @@ internal interface IChangeOutput
     /// <summary>Whether incremental snapshots have rows left to read. Any task may ask.</summary>
     bool HasPendingReads { get; }
 
+    /// <summary>Whether an incremental snapshot has rows of a table left to read.</summary>
+    bool HasPendingReadOf(string table);
+
     /// <summary>Reports in the open transaction that a table is dropped, so a resync need not find it.</summary>
     void Dropped(string table);
 

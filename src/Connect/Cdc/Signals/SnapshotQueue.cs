@@ -28,6 +28,9 @@ internal sealed record SnapshotQueue
     /// <summary>Whether a migration has been published, so that older events may not fit their tables.</summary>
     public bool HasMigrated { get; init; }
 
+    /// <summary>How many whole tables have been read beside the stream. Counted only with migrations.</summary>
+    public long FinishedReads { get; init; }
+
     /// <summary>The next offset to read from the signal topic; null before it is first read.</summary>
     public long? SignalOffset { get; init; }
 

@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
 using Millrace.Protocol;
 
@@ -173,6 +174,8 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
         if (status is not null)
         {
             await context.Notices.TableCompletedAsync(head.Queue, status, cancellation);
+            if (head.Queue.Tables[0].Filter is null && MigrationProperties.AreProvided(context.Config.All))
+                head.Queue = head.Queue with { FinishedReads = head.Queue.FinishedReads + 1 };
             head.Queue = head.Queue.WithoutFirst();
         }
 

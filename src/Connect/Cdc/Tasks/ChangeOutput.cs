@@ -53,6 +53,8 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public string MetadataId { set => _position.Transaction = _withMetadata ? value : null; }
 
+    public bool HasPendingReadOf(string table) => _head.Queue.Tables.Any(read => read.Table == table && !read.IsRead);
+
     public bool Publishes(TableSchema table, RowChange change) => _publisher.EventsOf(table, change) > 0;
 
     public async ValueTask BeginAsync(string? id, long commitMicros, CancellationToken cancellation)
@@ -132,7 +134,8 @@ internal sealed class ChangeOutput : IChangeOutput
     public void Dropped(string table)
     {
         _context.Notices.ClearFailure(table);
-        if (_head.Queue.Tables.Any(read => read.Table == table && read.IsRequired))
+        if (_head.Queue.Tables.Any(read => read.Table == table
+            && (read.IsRequired || read.Signal == TableSnapshot.InitialSignal)))
             _head.Dropped.Add(table);
     }
 

@@ -148,6 +148,9 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
         var isOtherTable = other.Table is not null && origin.Table is not null && other.Table != origin.Table;
         if (truncate is not null && (isOtherTopic || isOtherTable))
             throw Refusal(truncate, target, $"{other}");
+        if (isOtherTopic && context.Config.Family("pipeline.").Any())
+            throw new ConnectorException($"{other} and {origin} would both be copied to {target.Stored}",
+                "delete the pipeline, and create it again with an empty target. It then names tables SCHEMA_TABLE");
         if (isOtherTopic && _isKeyed && _reported.Count < MaxOrigins && _reported.Add(target.Stored))
             context.Found?.Invoke(new Finding("target_shared",
                 $"topics {other.Topic} and {origin.Topic} both write to {target.Stored}. They have no common order, so "

@@ -91,7 +91,7 @@ internal static class SinkConfig
             return;
         else if (sink.IsFamily(key) || key.Split('.', 3)
             is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _]
-            or ["pipeline", "source" or "from" or "to" or "stage" or "rows" or "estimates" or "statements"
+            or ["pipeline", "source" or "from" or "to" or "stage" or "rows" or "estimates" or "statements" or "indexed"
                 or "problem"])
             values[key] = text;
         else if (KafkaProperties.IsNeedless(overridden ?? key)
@@ -111,7 +111,7 @@ internal static class SinkConfig
     {
         if (!sink.HoldsTransactions(config))
             report.Add(SinkProperties.Transactions, topic,
-                "needs a PostgreSQL, MySQL or MariaDB target with an offsets.table, or a MongoDB "
+                "needs a relational target with an offsets.table, or a MongoDB "
                 + "target that takes _id from the key");
         if (!topic.Contains('.', StringComparison.Ordinal))
             report.Add(SinkProperties.Transactions, topic,

@@ -167,7 +167,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     private static IEnumerable<Finding> Inexact(NearbySource source, string placeholder)
     {
         var settings = source.Differences.ToList();
-        if (source.Placeholder != placeholder)
+        var listsUnchangedFields = MigrationProperties.AreProvided(source.Properties);
+        if (source.Placeholder != placeholder && !listsUnchangedFields)
             settings.Add(new("unavailable.value.placeholder", placeholder, "its placeholder is written as data"));
         if (settings.Count == 0)
             yield break;

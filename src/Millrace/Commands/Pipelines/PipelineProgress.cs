@@ -18,7 +18,8 @@ internal sealed class PipelineProgress(RestCall call, string name)
     {
         if (status is not { State: "copying", CopiedRows: { } rows })
             return status.State == "indexing" ? "indexing: creating indexes and foreign keys"
-                : status.State + (status.LagSeconds is { } lag ? $", lag {lag:0.0} s" : "");
+                : status.State + (status.LagSeconds is { } lag ? $", lag {lag:0.0} s" : "")
+                    + (status.Snapshot is { } snapshot ? $", reading {snapshot}" : "");
         var left = (status.EstimatedRows ?? 0) - rows;
         var time = TimeSpan.FromSeconds(rowsPerSecond >= 1 && left > 0 ? left / rowsPerSecond : 0);
         return $"copying: {rows:N0}{(left > 0 ? $" of about {status.EstimatedRows:N0}" : "")} rows"

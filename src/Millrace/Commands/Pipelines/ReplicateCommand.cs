@@ -50,6 +50,12 @@ internal sealed class ReplicateCommand
         Description = "Let the source's migrations drop tables, columns and partitions in the target.",
     };
 
+    private readonly Option<string[]> _skipped = new("--skip-migration")
+    {
+        Description = "Continue past a migration that has stopped the pipeline, after you have made it in the target.",
+        HelpName = "ID,...",
+    };
+
     public static Command Create() => new ReplicateCommand().Build();
 
     /// <summary>The items of an option that may be repeated, and may have several between commas.</summary>
@@ -101,7 +107,7 @@ internal sealed class ReplicateCommand
         {
             _source, _target, _tables, _exclude, _mask, _name, _dryRun, _sourcePassword, _targetPassword,
             _ignoreCascades,
-            _allowDrops,
+            _allowDrops, _skipped,
         };
         _server.AddTo(command);
         command.SetAction((result, _) => Failure.RunAsync(() => RunAsync(result)));
@@ -139,6 +145,7 @@ internal sealed class ReplicateCommand
             TargetPassword = Password("target", result.GetValue(_targetPassword)),
             IgnoreCascades = result.GetValue(_ignoreCascades),
             AllowDrops = result.GetValue(_allowDrops),
+            SkipMigrations = Items(result.GetValue(_skipped)),
         };
         if (request.Tables.Concat(request.Exclude).Concat(request.Mask).Contains(""))
             throw new UsageException("A name in --tables, --exclude or --mask is empty.");

@@ -11,7 +11,9 @@ namespace Millrace.Integration.Sinks.Jdbc;
 internal sealed class SqlServerStandIn : ISqlServerDriver
 {
     private readonly Dictionary<string, List<string?[]>> _catalog = [];
-    private string?[]? _offset;
+
+    /// <summary>The session of each connector, topic and partition in the offsets table.</summary>
+    private readonly Dictionary<(string Connector, string Topic, string Partition), string> _owners = [];
 
     public List<string> Batches { get; } = [];
 
@@ -31,6 +33,12 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
     }
 
     public Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation)
+    {
+        lock (Batches)
+            return RespondAsync(request);
+    }
+
+    private Task<DriverResponse> RespondAsync(DriverRequest request)
     {
         if (request.Table is { } stage)
         {
@@ -76,13 +84,30 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
                 return _catalog.GetValueOrDefault(literals[0][1..^1].Replace("]]", "]", StringComparison.Ordinal), []);
             case UpdateStatement when table == "millrace_sink_offsets"
                 && literals[0].StartsWith("millrace-", StringComparison.Ordinal):
-                _offset = [literals[2], "0", null, literals[0]];
+                foreach (var (topic, partition) in PartitionsOf(statement))
+                    _owners[(literals[1], topic, partition)] = literals[0];
                 break;
-            case SelectStatement when table == "millrace_sink_offsets" && _offset is not null:
-                return [_offset];
+            case SelectStatement when table == "millrace_sink_offsets":
+                return [.. from it in PartitionsOf(statement)
+                           let session = _owners.GetValueOrDefault((literals[0], it.Topic, it.Partition))
+                           where session is not null
+                           select new[] { it.Topic, it.Partition, null, session }];
+            case ExecuteStatement when literals is [var path, var name, "COLUMN"]
+                && path[1..^1].Split("].[") is [var owner, var column]:
+                _catalog[owner].Single(row => row[0] == column)[0] = name;
+                break;
+            case SelectStatement when Find<FunctionCall>(statement) is [{ FunctionName.Value: "COUNT" }]:
+                return [["0"]];
         }
         return [];
     }
+
+    private static IEnumerable<(string Topic, string Partition)> PartitionsOf(TSqlStatement statement) =>
+        from both in Find<BooleanBinaryExpression>(statement)
+        let topic = (both.FirstExpression as BooleanComparisonExpression)?.SecondExpression as StringLiteral
+        let partition = (both.SecondExpression as BooleanComparisonExpression)?.SecondExpression as IntegerLiteral
+        where topic is not null && partition is not null
+        select (topic.Value, partition.Value);
 
     /// <summary>The row of sys.columns for a column.</summary>
     private static string?[] Describe(ColumnDefinition column)

@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using Millrace.Admin.Connectors;
+using Millrace.Connect.Config;
+using Millrace.Connect.Jdbc;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Pipelines;
+using Millrace.Connect.Postgres;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Integration.Capture.SqlServer;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Migrations;
+using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Shared;
+using Millrace.Testing;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>Pipelines from and to the stand-ins of SQL Server, which only a worker in this process can reach.</summary>
+public sealed class SqlServerPipelineTests(Servers servers)
+{
+    private const string SqlServerUrl = "sqlserver://sa@127.0.0.1/shop";
+
+    private readonly string _name = "q" + Guid.NewGuid().ToString("N")[..8];
+    private readonly ConcurrentQueue<string> _log = [];
+    private readonly SqlServerStandIn _target = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task ItsTablesAndTransactionsAreCopiedToPostgres()
+    {
+        servers.Require();
+        var copy = await TestDatabase.CreateAsync(servers.Postgres, _name);
+        await using var source = new FakeSqlServer();
+        await source.CreateAsync("orders");
+        await source.CreateAsync("lines");
+        source.Shop.Commit(transaction => transaction.Put("orders", 1L, "a"));
+        var plugin = new InstalledPlugin(source.Properties("")["connector.class"], "sqlserver", () => source.Plugin);
+        await RunAsync(plugin, new PipelineRequest(SqlServerUrl, copy.Url), async () =>
+        {
+            Assert.Empty(await copy.LinesAsync("TABLE lines"));
+            source.Shop.Commit(transaction =>
+            {
+                transaction.Put("orders", 1L, "b");
+                transaction.Put("lines", 2L, "c");
+            });
+            await UntilAsync(async () => await copy.LinesAsync(
+                "SELECT orders.v, lines.v, orders.xmin = lines.xmin FROM orders, lines") is ["b|c|t"]);
+        });
+    }
+
+    /// <summary>The stand-in has no rows, so this shows only that Microsoft's parser takes the statements, in order.
+    /// </summary>
+    [Fact]
+    public async Task ItGetsAMigrationAndItsRowsInOneTransaction()
+    {
+        servers.Require();
+        var source = await TestDatabase.CreateAsync(servers.Postgres, _name);
+        await source.RunAsync("CREATE TABLE t (id int PRIMARY KEY, v text, n int); INSERT INTO t VALUES (1, 'a', 1)");
+        var plugin = new InstalledPlugin(
+            source.CaptureProperties()["connector.class"], "postgres", () => new PostgresPlugin());
+        await RunAsync(plugin, new PipelineRequest(source.Url, SqlServerUrl), async () =>
+        {
+            await source.RunAsync("UPDATE t SET n = 2; ALTER TABLE t RENAME v TO w; "
+                + "ALTER TABLE t ALTER n TYPE bigint; UPDATE t SET n = 5000000000");
+            await UntilAsync(() => Task.FromResult(Migrating() is not null));
+            Assert.Matches(@"(?s)BEGIN TRANSACTION.*MERGE.*\[v\].*sp_rename N'\[t\].\[v\]', N'w'.*ADD \[n\] bigint"
+                + @".*DROP COLUMN.*MERGE.*\[w\].*CONVERT\(bigint", Migrating());
+        });
+
+        string? Migrating()
+        {
+            lock (_target.Batches)
+                return string.Join('\n', _target.Batches).Split("COMMIT")[..^1]
+                    .FirstOrDefault(sql => sql.Contains("sp_rename", StringComparison.Ordinal));
+        }
+    }
+
+    /// <param name="check">Runs after the initial copy.</param>
+    private async Task RunAsync(InstalledPlugin source, PipelineRequest request, Func<Task> check)
+    {
+        await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
+        var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
+        var plugins = new ConnectorPlugins(
+            [source, InstalledPlugin.Sink(SqlTarget.Debezium, () => new SinkPlugin(sink))]);
+        var host = new ConnectorHost(plugins, broker.BootstrapServers, notice => _log.Enqueue(notice.Text));
+        using var store = new TopicConnectorStore(broker.BootstrapServers);
+        await using var worker = new Connectors([], host, new ConfigProviders([], plugins.Validate), store);
+        await using var finisher = new PipelineFinisher(worker, host);
+        var control = new PipelineControl(worker);
+        var plan = await control.CreateAsync(request, isDryRun: false, Token);
+        Assert.DoesNotContain(plan.Findings, finding => finding.IsError);
+        await UntilAsync(() => Task.FromResult(control.Status(plan.Name).State == "following"));
+        await check();
+        await control.DeleteAsync(plan.Name, keepsCapture: false, Token);
+    }
+
+    private Task UntilAsync(Func<Task<bool>> condition) =>
+        Poll.Until(condition, () => string.Join('\n', _log), TimeSpan.FromSeconds(20));
+}
