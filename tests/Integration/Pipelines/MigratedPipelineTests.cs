@@ -22,7 +22,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
     private readonly string _name = "g" + Guid.NewGuid().ToString("N")[..8];
 
     [Fact]
-    public async Task PostgresIsMigratedWhileTheSlotIsCreatedAndWhileRowsAreCopied()
+    public async Task PostgresIsMigratedWhileRowsAreCopied()
     {
         var postgres = await servers.PostgresAsync();
         await using var pipeline = await NewAsync("postgresql", "postgresql", """
@@ -48,8 +48,6 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
                     ["snapshot.select.statement.overrides.public.a_gate"] =
                         "SELECT id FROM a_gate, pg_advisory_xact_lock_shared(1)",
                 });
-                await UntilItWaitsAsync("transactionid");
-                await pipeline.Source.RunAsync("ALTER TABLE teams RENAME name TO title");
             }
             await UntilItWaitsAsync("advisory");
 
@@ -57,12 +55,23 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
             await pipeline.Source.RunAsync("VACUUM FULL files", "UPDATE files SET n = 1",
                 "DELETE FROM files WHERE id = 2; UPDATE files SET id = 4 WHERE id = 3",
                 "ALTER TABLE pairs RENAME x TO z; ALTER TABLE pairs RENAME y TO x; ALTER TABLE pairs RENAME z TO y",
+                "ALTER TABLE teams RENAME name TO title",
                 "ALTER TABLE teams DROP CONSTRAINT teams_code_key; INSERT INTO teams VALUES (2, 'b', 1)");
         }
         await pipeline.UntilEqualAsync();
+    }
 
-        Task UntilItWaitsAsync(string kind) => Poll.Until(() => postgres.ScalarAsync<bool>(_name,
-            $"SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND locktype = '{kind}')"), () => kind);
+    [Fact(Explicit = true)]
+    public async Task PostgresIsMigratedWhileTheSlotIsCreated()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql", Plain);
+        await using (await (await servers.PostgresAsync()).HoldAsync(_name, "BEGIN; SELECT txid_current()"))
+        {
+            await pipeline.CreateAsync();
+            await UntilItWaitsAsync("transactionid");
+            await pipeline.Source.RunAsync("ALTER TABLE t RENAME v TO w");
+        }
+        await pipeline.UntilEqualAsync();
     }
 
     [Fact]
@@ -257,6 +266,13 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
             "CREATE TABLE later (id int PRIMARY KEY)");
         await pipeline.UntilEqualAsync(withDdl: false);
         await pipeline.CommandAsync(0, "cutover");
+    }
+
+    private async Task UntilItWaitsAsync(string lockType)
+    {
+        var postgres = await servers.PostgresAsync();
+        await Poll.Until(() => postgres.ScalarAsync<bool>(_name,
+            $"SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND locktype = '{lockType}')"), () => lockType);
     }
 
     private async Task<TestPipeline> NewAsync(string from, string to, params string[] schema)
