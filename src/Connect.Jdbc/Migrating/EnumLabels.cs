@@ -6,10 +6,11 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// <summary>Gives a PostgreSQL target's enums the labels of the source's.</summary>
 internal static class EnumLabels
 {
-    /// <summary>
-    /// The statements for what the target lacks. A new label cannot be used before it is committed, so they run outside
-    /// the transaction of the rows. An enum that the target lacks altogether is created with its table or column.
-    /// </summary>
+    /// <summary>A new label cannot be used before it is committed. A rename belongs between the rows.</summary>
+    public static bool NeedsCommit(string statement) =>
+        statement.Contains(" ADD VALUE IF NOT EXISTS ", StringComparison.Ordinal);
+
+    /// <summary>The statements for what the target lacks. A whole enum is created with its table or column.</summary>
     public static async Task<List<string>> StatementsAsync(
         Database database, Migration migration, CancellationToken cancellation)
     {
@@ -41,7 +42,8 @@ internal static class EnumLabels
             var labels = type.Select(label => label.Text).ToList();
 
             // A label that the table had before is missing only if another table's migration has renamed it.
-            var added = type.Except(migration.Before?.Labels ?? []).Select(it => it.Text).Except(present).ToList();
+            var added = type.ExceptBy((migration.Before?.Labels ?? []).Select(old => old.Id), now => now.Id)
+                .Select(label => label.Text).Except(present).ToList();
             foreach (var (index, label) in labels.Index().Where(label => added.Contains(label.Item)))
                 statements.Add($"ALTER TYPE {type.Key} ADD VALUE IF NOT EXISTS {dialect.Literal(label)}"
                     + (labels.Skip(index).FirstOrDefault(present.Contains) is { } next

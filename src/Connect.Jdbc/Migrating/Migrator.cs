@@ -102,16 +102,19 @@ internal sealed partial class Migrator(
 
     private async Task InPostgresAsync(Run run, Table? existing, CancellationToken cancellation)
     {
-        if (await EnumLabels.StatementsAsync(database, run.Migration, cancellation) is [_, ..] labels)
+        var labels = await EnumLabels.StatementsAsync(database, run.Migration, cancellation);
+        if (labels.Exists(EnumLabels.NeedsCommit))
         {
             var wasOpen = await database.AbortAsync(cancellation);
             foreach (var sql in labels)
                 await RunAsync(run, new MigrationStep(sql), cancellation);
             if (wasOpen)
                 throw Repeated(run);
+            labels.Clear();
         }
         var steps = await StepsAsync(
             run, new PostgresPlan(run.Migration, run.Name, existing, database.Dialect), existing, cancellation);
+        steps.InsertRange(0, labels.Select(sql => new MigrationStep(sql)));
         RequireConsent(run, steps);
         if (!database.IsInTransaction)
             await database.BeginAsync(cancellation);

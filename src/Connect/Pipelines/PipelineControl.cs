@@ -77,12 +77,15 @@ public sealed class PipelineControl(IConnectors connectors)
         [
             .. verdict.Report,
             .. Status(name).Warnings.Select(warning => $"warning: {warning}"),
-            "views, triggers, procedures and grants are not copied",
+            "not copied: views, triggers, procedures and grants; between products, also the defaults, indexes and "
+                + "constraints that migrations have added",
             sequences is null ? "sequences are not copied between these databases"
                 : $"sequences advanced: {sequences.Count}",
-            .. (sequences?.Missing ?? []).Select(column => $"warning: the target does not count {column}. "
-                + "Fix: make it an identity or AUTO_INCREMENT column, and run the cutover again"),
+            .. (sequences?.Missing ?? []).Select(column => $"the target does not count {column}. "
+                + "Fix: make it an identity or AUTO_INCREMENT column"),
         ];
+        if (sequences is { Missing.Count: > 0 })
+            return new PipelineVerdict(false, [.. report, "Do not switch: inserts would fail in the target."]);
         return new PipelineVerdict(true, [.. report, "It is safe to switch: the target has every row of the source."]);
 
         async Task<(PipelineVerdict, bool)> CompareAsync()

@@ -97,5 +97,5 @@ public sealed class SqlServerPipelineTests(Servers servers)
     }
 
     private Task UntilAsync(Func<Task<bool>> condition) =>
-        Poll.Until(condition, () => string.Join('\n', _log), TimeSpan.FromSeconds(20));
+        Poll.Until(condition, () => string.Join('\n', _log));
 }

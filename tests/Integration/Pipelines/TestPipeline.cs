@@ -65,7 +65,7 @@ internal sealed class TestPipeline(MillraceServer server, string name, TestDatab
             status = await SendAsync(HttpMethod.Get, $"pipelines/{name}");
             isMet = await condition(status);
             return isMet || status.Contains("\"failed\"", StringComparison.Ordinal);
-        }, State, TimeSpan.FromSeconds(20));
+        }, State);
         Assert.True(isMet, State());
         return status;
 

@@ -61,9 +61,16 @@ internal sealed class TableMigrations(
     }
 
     /// <summary>Whether rows that were read from a table since the last migration have its published columns.</summary>
-    public async Task<bool> IsCurrentAsync(TableSchema rows, CancellationToken cancellation) =>
-        Tables.Values.FirstOrDefault(it => (it.State.Schema, it.State.Name) == (rows.Schema, rows.Table)) is { } known
-        && await IsUnchangedAsync(known, cancellation);
+    /// <exception cref="UnreadableTableException">The table has become a partition, so they never will.</exception>
+    public async Task<bool> IsCurrentAsync(TableSchema rows, CancellationToken cancellation)
+    {
+        var name = (rows.Schema, rows.Table);
+        if (Tables.Values.FirstOrDefault(it => (it.State.Schema, it.State.Name) == name) is { } known)
+            return await IsUnchangedAsync(known, cancellation);
+        if ((await catalog.CapturedAsync(null, cancellation)).All(it => (it.Schema, it.Name) != name))
+            throw UnreadableTableException.Missing("table.include.list");
+        return false;
+    }
 
     /// <summary>Publishes the watch's descriptions at its message. Those of earlier runs are ignored.</summary>
     public async Task ApplyAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)

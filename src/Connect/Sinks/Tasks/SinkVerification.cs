@@ -148,7 +148,10 @@ internal sealed class SinkVerification(
 
     private int ReportTopicsWithoutTable(IReadOnlyList<SourceComparison> sources)
     {
-        List<string> topics = sources.Count == 0 ? [] : [.. _rows.Topics.Values
+        // A sink that follows migrations has renamed or dropped the table of such a topic.
+        if (sources.Count == 0 || sink.FollowsMigrations(config))
+            return 0;
+        List<string> topics = [.. _rows.Topics.Values
             .SelectMany(topic => topic.Keys.Values, (_, last) => last.Partition.Topic)
             .Except(sources.SelectMany(source => source.Scanned.Concat(source.Failed)))];
         foreach (var topic in topics)
