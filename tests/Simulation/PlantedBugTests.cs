@@ -39,7 +39,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("LocalRetentionIgnoresStore", "deleted before they are uploaded", 1)]
-    [InlineData("ManifestsAreOverwritten", "is overwritten", 1)]
+    [InlineData("ManifestsAreOverwritten", "is overwritten", 3)]
     [InlineData("FormerLeaderSweeps", "in use is deleted", 1)]
     [InlineData("OrphansAreKept", "an orphan stays", 1)]
     [InlineData("OnlyRolledSegmentsAreUploaded", "is not uploaded", 1)]

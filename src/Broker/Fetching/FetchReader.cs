@@ -1,5 +1,4 @@
 using Millrace.Broker.Partitions;
-using Millrace.Core.Log;
 using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Core.Replication;

@@ -1,4 +1,3 @@
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
