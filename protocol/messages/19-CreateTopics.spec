@@ -12,6 +12,8 @@ request 2-7 flexible 5
     Configs                  []CreatableTopicConfig
       Name                   string
       Value                  string?
+    RestoredId               uuid 7 tag 10000
+    RestoredEpoch            int32 7 tag 10001
   TimeoutMs                  int32 = 60000
   ValidateOnly               bool
 

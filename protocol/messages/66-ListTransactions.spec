@@ -6,6 +6,8 @@ request 0-2 flexible 0
   ProducerIdFilters          []int64
   DurationFilter             int64 1.. = -1
   TransactionalIdPattern     string? 2 = null
+  BackupStep                 int8 2 tag 10000
+  PauseId                    int64 2 tag 10001
 
 response 0-2 flexible 0
   ThrottleTimeMs             int32
@@ -15,3 +17,5 @@ response 0-2 flexible 0
     TransactionalId          string
     ProducerId               int64
     TransactionState         string
+  PausedPartitions           []int32 2 tag 10000
+  MetadataOffset             int64 2 tag 10001

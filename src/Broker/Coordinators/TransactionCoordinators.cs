@@ -24,6 +24,8 @@ internal sealed class TransactionCoordinators(ShardSetup setup, BrokerSettings s
 
     private readonly Dictionary<string, List<Action>> _waiting = []; // by transactional id; its own lock
 
+    public CommitPause Pause { get; } = new();
+
     /// <summary>
     /// Adds partitions to a transaction, or only verifies that they are in it. Calls back once, on any thread, when the
     /// result is committed, with each partition's error in their order.

@@ -186,6 +186,8 @@ public sealed class Node : IDisposable
     /// <summary>Whether this node's metadata has the topic.</summary>
     public bool HasTopic(string name) => _parts.Metadata.Image.Find(name) is not null;
 
+    internal BrokerParts Parts => _parts;
+
     internal bool HasScramUsers => !_parts.Metadata.Image.Scram.Credentials.IsEmpty;
 
     /// <summary>Completes once the node serves. Until then a cluster member has no metrics.</summary>

@@ -174,8 +174,10 @@ internal sealed class ApiTable
             },
             [ApiKey.DescribeTransactions] =
                 new DescribeTransactionsHandler(Transactions) { Rule = ByHandler("Describe on each transactional id") },
-            [ApiKey.ListTransactions] =
-                new ListTransactionsHandler(Transactions) { Rule = ByHandler("Describe on each transactional id") },
+            [ApiKey.ListTransactions] = new ListTransactionsHandler(Transactions, Topics, Metadata)
+            {
+                Rule = ByHandler("Describe on each transactional id"),
+            },
             [ApiKey.DescribeProducers] = new DescribeProducersHandler(Topics) { Rule = EachTopic(Read) },
         };
     }

@@ -17,6 +17,9 @@ public readonly record struct OffsetSpec
 
     public static OffsetSpec Earliest => new() { Timestamp = -2 };
 
+    /// <summary>The highest offset in remote storage; -1 if there is none (KIP-1005).</summary>
+    public static OffsetSpec LatestTiered => new() { Timestamp = -5 };
+
     /// <summary>The end: the offset that the next record gets.</summary>
     public static OffsetSpec Latest => new() { Timestamp = -1 };
 

@@ -67,7 +67,7 @@ internal static class EncryptionRules
         return null;
     }
 
-    private static bool IsSecret(string name) =>
+    public static bool IsSecret(string name) =>
         (BrokerConfigs.Find(name) ?? KafkaConfigs.Find(name) ?? KafkaConfigs.OfListener(name)) is { } known
             ? known.Type == ConfigType.Password
             : SecretWords.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));

@@ -103,7 +103,10 @@ internal sealed class TopicChanges(
                 $"One request may create at most {MaxPartitionsPerRequest} partitions.");
         }
 
-        var id = randomness.NewUuid();
+        var isRestored = !topic.RestoredId.IsZero;
+        if (isRestored && !IsRestorable(topic, records))
+            return new ApiError(ErrorCode.InvalidRequest, "The restored topic's id is taken, or its epoch is invalid.");
+        var id = isRestored ? topic.RestoredId : randomness.NewUuid();
         var configs = topic.Configs.GroupBy(config => config.Name)
             .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!);
         result.TopicId = id;
@@ -125,8 +128,16 @@ internal sealed class TopicChanges(
 
         AddPartitions(
             new TopicImage(topic.Name, id, [], configs), assigned.Count > 0 ? assigned : Place(count, factor), records);
+
+        // A leader in an unclean epoch compares itself with remote storage, and so continues what a restore put there.
+        foreach (var partition in isRestored ? records.TakeLast(count).Cast<PartitionRecord>() : [])
+            partition.LeaderEpoch = partition.UncleanLeaderEpoch = topic.RestoredEpoch;
         return ApiError.None;
     }
+
+    private bool IsRestorable(CreateTopicsRequest.CreatableTopic topic, List<IMessage> records) =>
+        topic.RestoredEpoch > 0 && topic.RestoredId.High != 0 && image.Find(topic.RestoredId) is null
+        && !records.OfType<TopicRecord>().Any(created => created.TopicId == topic.RestoredId);
 
     private ApiError CreatePartitions(
         CreatePartitionsRequest.CreatePartitionsTopic topic, bool validateOnly, List<IMessage> records)
@@ -187,6 +198,8 @@ internal sealed class TopicChanges(
                 ? (short)Math.Min(factor, short.MaxValue)
                 : topic.ReplicationFactor,
             Configs = configs,
+            RestoredId = topic.RestoredId,
+            RestoredEpoch = topic.RestoredEpoch,
         };
     }
 

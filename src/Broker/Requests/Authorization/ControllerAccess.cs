@@ -66,7 +66,7 @@ internal static class ControllerAccess
     private static Action<IMessage> CreateTopics(Access access, CreateTopicsRequest request)
     {
         var addDenied = Removing(
-            request.Topics, topic => access.AllowsOnTopicOrCluster(AclOperation.Create, topic.Name) ? null : Denied,
+            request.Topics, topic => MayCreate(topic) ? null : Denied,
             (response, topic, error) => ((CreateTopicsResponse)response).Topics.Add(
                 new() { Name = topic.Name, ErrorCode = error, ErrorMessage = Denials.Message }));
         return response =>
@@ -80,6 +80,11 @@ internal static class ControllerAccess
 
             addDenied(response);
         };
+
+        // A given id attaches whatever remote storage has under it.
+        bool MayCreate(CreateTopicsRequest.CreatableTopic topic) =>
+            access.AllowsOnTopicOrCluster(AclOperation.Create, topic.Name)
+            && (topic.RestoredId.IsZero || access.Allows(AclOperation.Alter, ResourceType.Cluster, Access.Cluster));
     }
 
     /// <summary>Only a client that may describe a topic learns whether it exists, or the name for its id.</summary>

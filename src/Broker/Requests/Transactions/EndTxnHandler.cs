@@ -17,6 +17,7 @@ internal sealed class EndTxnHandler(ProducerIds producerIds, TransactionCoordina
     : RequestHandler<EndTxnRequest>
 {
     private const short FirstVersionWithEpochs = 5;
+    private const int PauseCheckMs = 2;
 
     protected override void Handle(PendingRequest pending, EndTxnRequest request) =>
         Decide(pending, request, newProducerId: -1);
@@ -26,9 +27,11 @@ internal sealed class EndTxnHandler(ProducerIds producerIds, TransactionCoordina
         var response = new EndTxnResponse();
         var raisesEpoch = pending.Version >= FirstVersionWithEpochs;
         var isDecided = true;
+        var isPaused = false;
         var isServed = coordinators.Find(request.TransactionalId)?.Run((core, now, effects) =>
         {
-            isDecided = core.EndTransaction(request, response, raisesEpoch, newProducerId, now, effects);
+            isPaused = request.Committed && coordinators.Pause.IsPaused(pending.Loop.Steady);
+            isDecided = !isPaused && core.EndTransaction(request, response, raisesEpoch, newProducerId, now, effects);
             if (isDecided)
                 effects.Reply(new CoordinatorRequest(_ => Reply(pending, response)), response, afterCommit: true);
         });
@@ -36,6 +39,9 @@ internal sealed class EndTxnHandler(ProducerIds producerIds, TransactionCoordina
             Refuse(pending, request.TransactionalId.Length == 0
                 ? ErrorCode.InvalidRequest
                 : coordinators.ErrorFor(request.TransactionalId));
+        else if (isPaused)
+            pending.Loop.Post(() => pending.Loop.Schedule(
+                pending.Loop.Steady + PauseCheckMs, () => Decide(pending, request, newProducerId)));
         else if (!isDecided)
             producerIds.Next((id, _) =>
             {

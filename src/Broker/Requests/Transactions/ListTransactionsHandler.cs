@@ -1,5 +1,7 @@
+using Millrace.Broker.Cluster;
 using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
+using Millrace.Broker.Partitions;
 using Millrace.Core.Authorization;
 using Millrace.Core.Model;
 using Millrace.Core.Transactions;
@@ -13,9 +15,10 @@ namespace Millrace.Broker.Requests.Transactions;
 /// id, duration (version 1) and a pattern that the whole id must match (version 2).
 /// Ids are matched outside the shards' locks, in linear time like Kafka's RE2, and in slices between which the loop
 /// serves other clients. An invalid or oversized pattern (<see cref="LinearPattern"/>) gets INVALID_REGULAR_EXPRESSION.
-/// Unknown state filters are reported and match nothing.
+/// Unknown state filters are reported and match nothing. A <see cref="BackupStep"/> needs ClusterAction.
 /// </summary>
-internal sealed class ListTransactionsHandler(TransactionCoordinators coordinators)
+internal sealed class ListTransactionsHandler(
+    TransactionCoordinators coordinators, LocalReplicas replicas, NodeMetadata metadata)
     : RequestHandler<ListTransactionsRequest>
 {
     /// <summary>Characters that are matched before the loop serves others.</summary>
@@ -31,20 +34,38 @@ internal sealed class ListTransactionsHandler(TransactionCoordinators coordinato
             return;
         }
 
+        if (request.BackupStep != (sbyte)BackupStep.None
+            && !pending.Access.Allows(AclOperation.ClusterAction, ResourceType.Cluster, Access.Cluster))
+        {
+            pending.Reply(new ListTransactionsResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
+            return;
+        }
+
+        var isPaused = TakeStep(request, pending.Loop.Steady);
         if (coordinators.ListingError is var error and not ErrorCode.None)
         {
             pending.Reply(new ListTransactionsResponse { ErrorCode = error });
             return;
         }
 
-        var found = coordinators.Shards.SelectMany(
-            shard => shard.Read(core => core.List(request, pending.Loop.Now).ToList()) ?? []).ToList();
+        List<ListTransactionsResponse.TransactionStateData> found = [];
+        List<int> listed = [];
+        foreach (var shard in coordinators.Shards)
+        {
+            if (shard.Read(core => core.List(request, pending.Loop.Now).ToList()) is not { } ofShard)
+                continue;
+            found.AddRange(ofShard);
+            listed.Add(shard.Partition.Id.Partition);
+        }
+
         found.RemoveAll(
             it => !pending.Access.Permits(AclOperation.Describe, ResourceType.TransactionalId, it.TransactionalId));
         var response = new ListTransactionsResponse
         {
             UnknownStateFilters = request.StateFilters.FindAll(
                 name => !Enum.GetNames<TransactionStatus>().Contains(name)),
+            PausedPartitions = isPaused ? listed : [],
+            MetadataOffset = isPaused ? metadata.EndOffset.Value : 0,
         };
         if (pattern is not null)
         {
@@ -54,6 +75,24 @@ internal sealed class ListTransactionsHandler(TransactionCoordinators coordinato
 
         response.TransactionStates = found;
         pending.Reply(response);
+    }
+
+    /// <summary>Returns whether no commit was decided since the request's pause began.</summary>
+    private bool TakeStep(ListTransactionsRequest request, Instant steady)
+    {
+        switch ((BackupStep)request.BackupStep)
+        {
+            case BackupStep.Pause:
+                return coordinators.Pause.Begin(request.PauseId, steady);
+            case BackupStep.Resume:
+                return coordinators.Pause.End(request.PauseId);
+            case BackupStep.Upload:
+                foreach (var replica in replicas.All)
+                    replica.Remote?.UploadSoon();
+                return false;
+            default:
+                return false;
+        }
     }
 
     /// <summary>Matches one slice of the transactions, then posts the next slice or responds.</summary>

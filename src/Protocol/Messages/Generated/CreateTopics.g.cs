@@ -57,6 +57,10 @@ public sealed class CreateTopicsRequest : IMessage
 
         public List<CreatableTopicConfig> Configs { get; set; } = [];
 
+        public Uuid RestoredId { get; set; }
+
+        public int RestoredEpoch { get; set; }
+
         public void Read(ref WireReader reader, short version)
         {
             var flexible = version >= 5;
@@ -73,7 +77,21 @@ public sealed class CreateTopicsRequest : IMessage
                 Configs.Add(reader.Struct<CreatableTopicConfig>(version));
             if (flexible)
             {
-                reader.SkipTags();
+                for (var tags = reader.TagCount(); tags > 0; tags--)
+                {
+                    switch (reader.Tag(out var size))
+                    {
+                        case 10000 when version == 7:
+                            RestoredId = reader.Uuid();
+                            break;
+                        case 10001 when version == 7:
+                            RestoredEpoch = reader.Int32();
+                            break;
+                        default:
+                            reader.Skip(size);
+                            break;
+                    }
+                }
             }
         }
 
@@ -91,7 +109,21 @@ public sealed class CreateTopicsRequest : IMessage
                 Configs[i].Write(writer, version);
             if (flexible)
             {
-                writer.UnsignedVarint(0);
+                var hasRestoredId = version == 7 && RestoredId != default;
+                var hasRestoredEpoch = version == 7 && RestoredEpoch != 0;
+                writer.UnsignedVarint((hasRestoredId ? 1u : 0u) + (hasRestoredEpoch ? 1u : 0u));
+                if (hasRestoredId)
+                {
+                    var start = writer.BeginTag(10000);
+                    writer.Uuid(RestoredId);
+                    writer.EndTag(start);
+                }
+                if (hasRestoredEpoch)
+                {
+                    var start = writer.BeginTag(10001);
+                    writer.Int32(RestoredEpoch);
+                    writer.EndTag(start);
+                }
             }
         }
     }

@@ -18,6 +18,10 @@ public sealed class ListTransactionsRequest : IMessage
 
     public string? TransactionalIdPattern { get; set; }
 
+    public sbyte BackupStep { get; set; }
+
+    public long PauseId { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         var countStateFilters = reader.ArrayCount(true, false);
@@ -36,7 +40,21 @@ public sealed class ListTransactionsRequest : IMessage
         {
             TransactionalIdPattern = reader.NullableString(true, true);
         }
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000 when version == 2:
+                    BackupStep = reader.Int8();
+                    break;
+                case 10001 when version == 2:
+                    PauseId = reader.Int64();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -55,7 +73,21 @@ public sealed class ListTransactionsRequest : IMessage
         {
             writer.NullableString(TransactionalIdPattern, true);
         }
-        writer.UnsignedVarint(0);
+        var hasBackupStep = version == 2 && BackupStep != 0;
+        var hasPauseId = version == 2 && PauseId != 0;
+        writer.UnsignedVarint((hasBackupStep ? 1u : 0u) + (hasPauseId ? 1u : 0u));
+        if (hasBackupStep)
+        {
+            var start = writer.BeginTag(10000);
+            writer.Int8(BackupStep);
+            writer.EndTag(start);
+        }
+        if (hasPauseId)
+        {
+            var start = writer.BeginTag(10001);
+            writer.Int64(PauseId);
+            writer.EndTag(start);
+        }
     }
 }
 
@@ -73,6 +105,10 @@ public sealed class ListTransactionsResponse : IMessage, IThrottled
 
     public List<TransactionStateData> TransactionStates { get; set; } = [];
 
+    public List<int> PausedPartitions { get; set; } = [];
+
+    public long MetadataOffset { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         ThrottleTimeMs = reader.Int32();
@@ -85,7 +121,24 @@ public sealed class ListTransactionsResponse : IMessage, IThrottled
         TransactionStates = new(Math.Min(countTransactionStates, WireReader.PreallocatedElements));
         for (var i = 0; i < countTransactionStates; i++)
             TransactionStates.Add(reader.Struct<TransactionStateData>(version));
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000 when version == 2:
+                    var countPausedPartitions = reader.ArrayCount(true, false);
+                    PausedPartitions = new(Math.Min(countPausedPartitions, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countPausedPartitions; i++)
+                        PausedPartitions.Add(reader.Int32());
+                    break;
+                case 10001 when version == 2:
+                    MetadataOffset = reader.Int64();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -98,7 +151,23 @@ public sealed class ListTransactionsResponse : IMessage, IThrottled
         writer.ArrayCount(TransactionStates.Count, true);
         for (var i = 0; i < TransactionStates.Count; i++)
             TransactionStates[i].Write(writer, version);
-        writer.UnsignedVarint(0);
+        var hasPausedPartitions = version == 2 && PausedPartitions.Count > 0;
+        var hasMetadataOffset = version == 2 && MetadataOffset != 0;
+        writer.UnsignedVarint((hasPausedPartitions ? 1u : 0u) + (hasMetadataOffset ? 1u : 0u));
+        if (hasPausedPartitions)
+        {
+            var start = writer.BeginTag(10000);
+            writer.ArrayCount(PausedPartitions.Count, true);
+            for (var i = 0; i < PausedPartitions.Count; i++)
+                writer.Int32(PausedPartitions[i]);
+            writer.EndTag(start);
+        }
+        if (hasMetadataOffset)
+        {
+            var start = writer.BeginTag(10001);
+            writer.Int64(MetadataOffset);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class TransactionStateData : IMessage
