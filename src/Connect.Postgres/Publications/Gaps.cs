@@ -11,6 +11,8 @@ namespace Millrace.Connect.Postgres.Publications;
 /// </summary>
 internal static class Gaps
 {
+    private const string Restored = " (a cluster that was restored from a backup finds this too)";
+
     /// <param name="stored">The offset stored in Kafka.</param>
     /// <param name="slot">The slot; null if there is none.</param>
     /// <param name="server">The server's identity.</param>
@@ -28,9 +30,9 @@ internal static class Gaps
         if (slot.ConfirmedFlush > stored.End)
             return slot.RestartLsn >= stored.End
                 ? Lost("slot_recreated", $"replication slot {slotName} was dropped and created again at "
-                    + $"{slot.ConfirmedFlush}, or advanced by another client: {missing}")
+                    + $"{slot.ConfirmedFlush}, or advanced by another client: {missing}{Restored}")
                 : Lost("slot_advanced", $"replication slot {slotName} was advanced by another client to "
-                    + $"{slot.ConfirmedFlush}: {missing}");
+                    + $"{slot.ConfirmedFlush}: {missing}{Restored}");
         var left = server.SwitchPoint(stored.Timeline);
         var read = stored.LastCommit == default ? stored.End : stored.LastCommit;
         if (left >= read)

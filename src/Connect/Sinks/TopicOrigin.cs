@@ -20,9 +20,11 @@ internal sealed record TopicOrigin(string Cluster, string TopicId, int Partition
             ? new TopicOrigin(cluster, id, partitions, number)
             : null;
 
-    /// <summary>Topic ids are unique across clusters, so the cluster decides only where one is missing.</summary>
+    /// <summary>A restored topic keeps its id in a new cluster, where its last offsets have other records.</summary>
     public bool IsSameTopic(TopicOrigin other) =>
-        TopicId == NoId || other.TopicId == NoId ? Cluster == other.Cluster : TopicId == other.TopicId;
+        Cluster == other.Cluster && (TopicId == other.TopicId || TopicId == NoId || other.TopicId == NoId);
+
+    public bool IsRestoredAs(TopicOrigin now) => TopicId != NoId && TopicId == now.TopicId && Cluster != now.Cluster;
 
     public override string ToString() => $"topic {TopicId} partitions {Partitions} epoch {Epoch} cluster {Cluster}";
 }

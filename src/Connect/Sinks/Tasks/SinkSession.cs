@@ -53,6 +53,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         await ConfirmAsync(ended);
         var origins = StartOffsets.OriginsOf(context.Config, Topics);
         var task = await sink.OpenAsync(context with { Origins = origins }, ended);
+        Task<string> MoveBackAsync(string topic, string origin) =>
+            RestoredOffsets.MoveBackAsync(sink, context with { Origins = origins }, router, topic, origin, ended);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(ended);
         var feeding = Task.CompletedTask;
         try
@@ -61,7 +63,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var followsTransactions = context.Config.TransactionTopic is not null; // their order spans partitions
             _grown = Guards.Grown is null || followsTransactions ? []
                 : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
-            var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, ended);
+            var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, MoveBackAsync, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
             await CommitAsync(ended);

@@ -41,11 +41,12 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
             it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config[SinkProperties.VersionEpoch])));
 
     /// <summary>Takes the partitions over in the target, and returns where each continues.</summary>
+    /// <param name="moveBack">Takes a topic and its stored origin: see <see cref="RestoredOffsets"/>.</param>
     public async Task<Dictionary<TopicPartition, StartOffset>> FindAsync(ISinkTask task,
         OriginCheck origins, IReadOnlyList<TopicPartition> partitions, IReadOnlyList<SubscribedTopic> topics,
-        CancellationToken cancellation)
+        Func<string, string, Task<string>> moveBack, CancellationToken cancellation)
     {
-        var named = await CheckOriginsAsync(task, origins, partitions, cancellation);
+        var named = await CheckOriginsAsync(task, origins, partitions, moveBack, cancellation);
         var stored = await task.StoredOffsetsAsync(cancellation);
         var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);
         var unproven = stored
@@ -85,17 +86,18 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
 
     /// <summary>Returns the origins that the target has, if they allow the task to continue.</summary>
     private async Task<Dictionary<string, string>> CheckOriginsAsync(
-        ISinkTask task, OriginCheck origins, IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation)
+        ISinkTask task, OriginCheck origins, IReadOnlyList<TopicPartition> partitions,
+        Func<string, string, Task<string>> moveBack, CancellationToken cancellation)
     {
         if (task.Origins is not { } store || partitions.Count == 0)
             return [];
         var named = await store.ReadOriginsAsync([.. partitions.Select(id => id.Topic).Distinct()], cancellation);
-        foreach (var (topic, origin) in named)
+        foreach (var (topic, origin) in named.ToList())
         {
             if (usesVersions)
                 origins.RequireForVersions(topic, origin, "the target");
             else
-                origins.RequireForOffsets(topic, origin, ResetRemedy);
+                origins.RequireForOffsets(topic, named[topic] = await moveBack(topic, origin), ResetRemedy);
         }
         return named.Where(it => TopicOrigin.Parse(it.Value) is not null).ToDictionary();
     }

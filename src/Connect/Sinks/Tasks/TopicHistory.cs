@@ -72,13 +72,12 @@ internal sealed class TopicHistory(
                 _exists = true;
             }
             var producer = new PlainProducer(router, TimeProvider.System) { MayRepeat = true };
-            foreach (var some in identities.Select(RecordOf).Chunk(RecordsAtOnce))
+            foreach (var some in identities.Select(it => RecordOf(it.Key, _group, it.Value)).Chunk(RecordsAtOnce))
                 await producer.AppendAsync(Partition, some, cancellation);
         });
 
-    private PlainRecord RecordOf(KeyValuePair<string, TopicIdentity?> identity) => new(
-        Encoding.UTF8.GetBytes($"{identity.Key} {_group}"),
-        identity.Value is null ? null : Encoding.UTF8.GetBytes($"{identity.Value}"));
+    public static PlainRecord RecordOf(string topic, string group, TopicIdentity? identity) => new(
+        Encoding.UTF8.GetBytes($"{topic} {group}"), identity is null ? null : Encoding.UTF8.GetBytes($"{identity}"));
 
     private async Task TryAsync(Func<Task> access)
     {
