@@ -13,6 +13,7 @@ using Millrace.Commands.Groups;
 using Millrace.Commands.Logs;
 using Millrace.Commands.Pipelines;
 using Millrace.Commands.Records;
+using Millrace.Commands.Restore;
 using Millrace.Commands.Security;
 using Millrace.Commands.Server;
 using Millrace.Commands.Sql;
@@ -30,7 +31,7 @@ public static class Program
     [
         "server", "demo", "topic", "produce", "consume", "group", "config", "acl", "audit", "user", "quota", "cluster",
         "transaction", "security", "doctor", "verify", "cdc", "connect", "connector", "log", "bench", "schema",
-        "sql", "replicate", "pipeline", "completion", "version",
+        "sql", "replicate", "pipeline", "restore", "completion", "version",
     ];
 
     /// <summary>Commands share options, and each option has a list of its commands that is not thread-safe.</summary>
@@ -104,6 +105,7 @@ public static class Program
         "demo" => DemoCommand.Create(),
         "replicate" => ReplicateCommand.Create(),
         "pipeline" => PipelineCommand.Create(),
+        "restore" => RestoreCommand.Create(),
         "topic" => TopicCommand.Create(),
         "produce" => ProduceCommand.Create(),
         "consume" => ConsumeCommand.Create(),

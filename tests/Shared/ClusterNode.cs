@@ -43,6 +43,13 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>What all of the node's processes have logged.</summary>
     public string AllErrors => _former + _process?.Errors;
 
+    /// <summary>Writes the configuration file, and returns its path.</summary>
+    public async Task<string> WriteSettings()
+    {
+        await File.WriteAllLinesAsync(_file, Settings.Select(it => $"{it.Key}={it.Value}"));
+        return _file;
+    }
+
     /// <summary>Starts the node and waits until it is ready, for which the cluster needs a quorum.</summary>
     public async Task Start()
     {
@@ -55,8 +62,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         (IsRunning, _former) = (true, AllErrors);
         await DisposeAsync();
-        await File.WriteAllLinesAsync(_file, Settings.Select(it => $"{it.Key}={it.Value}"));
-        string[] command = [.. Launcher, Program, "server", "--config", _file, "--http", Http];
+        string[] command = [.. Launcher, Program, "server", "--config", await WriteSettings(), "--http", Http];
         _process = ChildProcess.Start(command[0], [.. command[1..], .. Arguments]);
         using var deadline = ChildProcess.Deadline();
         try

@@ -17,7 +17,7 @@ namespace Millrace.Admin.Connectors;
 /// <param name="secrets">Encrypts the secrets; null to store them as they are.</param>
 public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secrets = null)
 {
-    private const string Connector = "connector-";
+    internal const string Connector = "connector-";
     private const string Target = "target-state-";
     private const int CompactionLagMs = 100;
 
@@ -84,8 +84,14 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         await WriteAsync(name, connector.Target);
     }
 
-    /// <summary>Writes the target state. Workers before 3.5 lack STOPPED, and read state instead of state.v2.</summary>
-    public Task WriteAsync(string name, TargetState target) => AppendAsync(Target + name,
+    public Task WriteAsync(string name, TargetState target)
+    {
+        var (key, value) = RecordOf(name, target);
+        return AppendAsync(key, value);
+    }
+
+    /// <summary>Workers before 3.5 lack STOPPED, and read state instead of state.v2.</summary>
+    internal static (string Key, byte[] Value) RecordOf(string name, TargetState target) => (Target + name,
         JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string>
         {
             ["state"] = target == TargetState.Started ? "STARTED" : "PAUSED",

@@ -1,4 +1,4 @@
-using Millrace.Core.Tiering;
+using Millrace.Backups;
 using Millrace.Protocol;
 
 namespace Millrace.Tiering;
@@ -7,12 +7,12 @@ namespace Millrace.Tiering;
 internal static class ServerStore
 {
     /// <summary>Checks the store in the background, because a server must start while its store is down.</summary>
-    public static IRemoteStore Open(RemoteLocation location, Action<Notice> log)
+    public static OwnedStore Open(RemoteLocation location, Action<Notice> log)
     {
         var store = location.Open();
         store.Check(failure => log(failure is null
             ? Notice.Info($"tiered storage uses {store.Url.As("url")}")
             : Notice.Error($"Tiered storage cannot write to its store: {failure.Message.As("failure_message")}")));
-        return store;
+        return new OwnedStore(store);
     }
 }

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting.Systemd;
 using Millrace.Admin.Connectors;
+using Millrace.Backups;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
@@ -22,6 +23,7 @@ using Millrace.Core.Configs;
 using Millrace.Logging;
 using Millrace.Logins;
 using Millrace.Protocol;
+using Millrace.Restoring;
 using Millrace.Tiering;
 using Millrace.Web;
 using Millrace.Web.Metrics;
@@ -85,6 +87,7 @@ internal static class ServerCommand
     {
         var (listeners, data) = (settings.Listeners, settings.Broker[LogDirConfigs.Directories]);
         using var stop = new StopSignal();
+        RestoredDirectory.RefuseIncomplete(settings.Broker);
         SecuredStart.CreateDataDirectories(settings);
         var validation = new SchemaValidation();
         using var remoteStore = settings.Remote is { } location ? ServerStore.Open(location, Log.Line) : null;
@@ -125,7 +128,8 @@ internal static class ServerCommand
         using (node)
         {
             return node.Ready.IsCompleted
-                ? ServeAsync(node, settings, validation, stop, work).GetAwaiter().GetResult() : Outcome(node);
+                ? ServeAsync(node, settings, validation, remoteStore, stop, work).GetAwaiter().GetResult()
+                : Outcome(node);
         }
     }
 
@@ -167,9 +171,11 @@ internal static class ServerCommand
     [MethodImpl(MethodImplOptions.NoInlining)]
     [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
     private static async Task<int> ServeAsync(Node node, ServerSettings settings, SchemaValidation validation,
-        StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
+        OwnedStore? remoteStore, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
     {
         var data = settings.Broker[LogDirConfigs.Directories];
+        await using var backup = remoteStore is null || settings.Cluster is { IsBroker: false } ? null
+            : new ClusterBackup(node, settings.Broker, remoteStore);
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
         var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry));
@@ -199,6 +205,7 @@ internal static class ServerCommand
             own?.Start(hasStored: node.HasTopic(IConnectors.Topic));
             shared?.Start();
             sql.Start();
+            backup?.Start(sql);
             _ = secrets.ShareAsync(store, stop.Requested);
             Log.Line(Notice.Info($"serving {data.As("data")}; connectors from files: "
                 + $"{settings.Connectors.Count.As("settings_connectors_count")}"));

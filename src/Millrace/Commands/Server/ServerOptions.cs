@@ -49,6 +49,16 @@ internal sealed class ServerOptions
         Named("logging.format", "FORMAT", "--log-format"),
     ];
 
+    public Option Data => _named[0].Option;
+
+    /// <summary>For a command that works on a node's directories, and opens no port.</summary>
+    public void AddDirectoriesTo(Command command)
+    {
+        command.Add(Data);
+        command.Add(_config);
+        command.Add(_set);
+    }
+
     public void AddTo(Command command)
     {
         foreach (var named in _named)

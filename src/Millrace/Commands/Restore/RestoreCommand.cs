@@ -1,0 +1,172 @@
+using System.CommandLine;
+using System.Globalization;
+using Millrace.Backups;
+using Millrace.Broker.Io.Disk;
+using Millrace.Commands.Answers;
+using Millrace.Commands.Server;
+using Millrace.Configuration;
+using Millrace.Core.Configs;
+using Millrace.Core.Tiering;
+using Millrace.Restoring;
+using Millrace.Tiering;
+
+namespace Millrace.Commands.Restore;
+
+/// <summary><c>millrace restore</c>: a node, or one topic, from tiered storage.</summary>
+internal sealed class RestoreCommand
+{
+    private readonly ServerOptions _server = new();
+
+    private readonly Argument<string> _url = new("url")
+    {
+        Description = "The remote.log.storage.url of the cluster to restore.",
+    };
+
+    private readonly Option<string?> _brokers = new("--brokers")
+    {
+        Description = "The ids of all brokers of the new cluster; by default the voters.",
+        HelpName = "ID,...",
+    };
+
+    private readonly Option<string?> _topic = new("--topic")
+    {
+        Description = "Copies only this topic, into the running cluster of --bootstrap.",
+        HelpName = "TOPIC",
+    };
+
+    private readonly Option<string?> _as = new("--as")
+    {
+        Description = "With --topic: its new name.",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<string?> _into = new("--into")
+    {
+        Description = "With --topic: the running cluster's store; by default that of --config, or else the same.",
+        HelpName = "URL",
+    };
+
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Checks the backup and shows what it would restore. Its cluster may be running.",
+    };
+
+    private readonly Option<bool> _allowMissing = new("--allow-missing")
+    {
+        Description = "Restores although objects or a recent restore point are missing, and gives those records up.",
+    };
+
+    private readonly Option<bool> _adopt = new("--adopt")
+    {
+        Description = "Restores nothing, but lets a moved or copied data directory write to its cluster's store.",
+    };
+
+    public static Command Create()
+    {
+        var it = new RestoreCommand();
+        var command = new ClusterCommand("restore", "Make a node's data directory, or one topic, from tiered storage.",
+            "millrace restore s3://logs/prod --data ./data",
+            "millrace restore s3://logs/prod --config server.properties",
+            "millrace restore s3://logs/prod --topic orders --into s3://logs/staging")
+        {
+            it._url, it._brokers, it._topic, it._as, it._into, it._dryRun, it._allowMissing, it._adopt,
+        };
+        it._server.AddDirectoriesTo(command);
+        return command.Runs(async run =>
+        {
+            try
+            {
+                await it.RunAsync(run);
+            }
+            catch (DataDirectoryException wrong)
+            {
+                throw new UsageException(wrong.Message);
+            }
+            catch (RemoteStoreException failure)
+            {
+                throw new IOException($"{failure.Message.TrimEnd('.')}. Check the URL, the store and the credentials, "
+                    + "and run the command again.");
+            }
+        });
+    }
+
+    private static RemoteLocation Locate(string url)
+    {
+        try
+        {
+            return RemoteLocation.Parse(url);
+        }
+        catch (FormatException wrong)
+        {
+            throw new UsageException($"The store's URL: {wrong.Message}.");
+        }
+    }
+
+    private async Task RunAsync(ClusterRun run)
+    {
+        RefuseWithoutEffect(run);
+        var settings = _server.Read(run.Arguments);
+        var keys = settings.Broker.MasterKeys = MasterKeySource.Read(settings.Broker);
+        var configured = settings.Broker[RemoteStoreConfigs.Url] is { Length: > 0 } url ? url : null;
+        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing));
+        using var remote = Locate(run.Get(_url)).Open();
+        var store = new BackupStore(new RemoteObjects(remote), keys);
+        if (run.Get(_topic) is { } topic)
+        {
+            using var into = Locate(run.Get(_into) ?? configured ?? run.Get(_url)).Open();
+            var restore = new TopicRestore(store, new(new RemoteObjects(into), keys), run.Cluster.Router, options);
+            Show(run, await restore.RunAsync(topic, run.Get(_as) ?? topic, run.Cancelled), next: null);
+        }
+        else if (configured is not null && Locate(configured).Url != remote.Url && !options.IsDryRun)
+        {
+            throw new UsageException($"{RemoteStoreConfigs.Url} is {Locate(configured).Url}, but the node's history "
+                + $"stays in {remote.Url}. Give the same URL in both places.");
+        }
+        else if (run.Get(_adopt))
+        {
+            run.Answer.Did("adopted", await Takeover.AdoptAsync(store, DataDirectories.MetadataPath(settings.Broker)));
+        }
+        else
+        {
+            var report = await new ClusterRestore(store, settings, options) { Brokers = BrokersOf(run) }.RunAsync();
+            var start = settings.Cluster is null ? "Start the server" : "Restore the other nodes too. Then start all";
+            Show(run, report, $"Restored as cluster {report.ClusterId}. {start} with "
+                + $"{TieringConfigs.SystemEnable}=true and {RemoteStoreConfigs.Url}={remote.Url}.");
+        }
+    }
+
+    private void RefuseWithoutEffect(ClusterRun run)
+    {
+        if (run.Get(_adopt))
+            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing);
+        if (run.Get(_topic) is null)
+            Refuse("without --topic", _as, _into);
+        else
+            Refuse("with --topic", _brokers, _server.Data);
+
+        void Refuse(string when, params Option[] options)
+        {
+            if (Array.Find(options, option => run.Arguments.GetResult(option) is { Implicit: false }) is { } given)
+                throw new UsageException($"{given.Name} has no effect {when}: leave it out.");
+        }
+    }
+
+    private int[] BrokersOf(ClusterRun run) =>
+    [
+        .. (run.Get(_brokers)?.Split(',') ?? []).Select(text =>
+            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id
+                : throw new UsageException($"--brokers {run.Get(_brokers)}: give node ids, such as 1,2,3.")),
+    ];
+
+    private void Show(ClusterRun run, RestoreReport report, string? next) => run.Answer.Show(report, output =>
+    {
+        new Answer(AnswerForm.Table, output).Show(report.Topics);
+        if (report.EmptyTopics.Count > 0)
+            output.WriteLine($"These topics were not tiered, and are empty: {string.Join(", ", report.EmptyTopics)}.");
+        foreach (var (group, topic, partition, from, to) in report.Moved)
+            output.WriteLine($"Group {group} is moved back from offset {from} to {to} of {topic}-{partition}.");
+        report.Notes.ForEach(output.WriteLine);
+        if ((run.Get(_dryRun) ? "Nothing was changed, because this is a dry run." : next) is { } last)
+            output.WriteLine(last);
+    });
+}

@@ -1,0 +1,134 @@
+using Millrace.Backups;
+using Millrace.Broker.Io;
+using Millrace.Configuration;
+using Millrace.Core.Controller;
+using Millrace.Core.Model;
+using Millrace.Core.Tiering;
+
+namespace Millrace.Restoring;
+
+/// <summary>
+/// Makes one node's data directory from the store.
+/// 1. Nothing is changed before the whole backup has been checked.
+/// 2. The first node stores a plan, from which every node and every later attempt derives the same metadata and logs.
+/// 3. The cluster gets a new id, and epochs and producer ids above any that the former one can have used.
+/// </summary>
+internal sealed class ClusterRestore(BackupStore store, ServerSettings settings, RestoreOptions options)
+{
+    private const int MaxAttempts = 5;
+
+    /// <summary>The brokers that get replicas; empty for the default.</summary>
+    public int[] Brokers { get; init; } = [];
+
+    public async Task<RestoreReport> RunAsync()
+    {
+        using var directory = new RestoredDirectory(settings);
+        if (!options.IsDryRun)
+            directory.RequireEmpty();
+        var backup = await Backup.ReadAsync(store);
+        var layout = LayoutOf(backup.Root.Restore);
+        if (!options.IsDryRun)
+            await Takeover.AwaitSilenceAsync(store, backup.Root);
+        var partitions = await StoredPartition.InspectAsync(backup, backup.Image.Topics.Values.Where(backup.IsRemote));
+        if (!options.AllowsMissing)
+            StoredPartition.RequireIntact(partitions);
+        if (!options.AllowsMissing && backup.Root.Restore is null)
+            partitions.ForEach(partition => partition.RequireRecentPoint());
+        var root = layout.Fits(backup.Root.Restore) ? backup.Root : Planned(backup, layout, partitions);
+        if (!options.IsDryRun)
+        {
+            directory.Begin();
+            if (root != backup.Root)
+                root = await store.TryCommitAsync(root) ?? await PlanOfOtherNodeAsync(backup.Root, layout);
+            await Task.Delay(Ownership.Validity);
+            await StoredPartition.EachAsync(partitions, partition => CutAsync(partition, root.Restore!));
+        }
+
+        var metadata = new RestoredMetadata(backup, root);
+        var tables = new RestoredTables(backup, metadata, partitions);
+        if (!options.IsDryRun)
+            directory.Write(metadata, tables.Rows);
+        return RestoreReport.OfCluster(backup, options.IsDryRun ? backup.Root : root, partitions, tables);
+    }
+
+    private static StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions)
+    {
+        var (root, now) = (backup.Root, Clock.Machine.Now);
+        var highestEpoch = partitions.Select(partition => partition.Manifest.LeaderEpoch)
+            .Concat([Rebuild.HighestEpoch(backup.Image), root.Restore?.Counters.Epoch ?? 0]).Max();
+        var changedAt = new Instant(root.Definitions!.Time.ToUnixTimeMilliseconds());
+        var counters = Rebuild.Beyond(highestEpoch, endOffset: 0, backup.Image.NextProducerId, changedAt, now);
+        var former = root.Restore?.FormerClusterId ?? root.ClusterId;
+        return root with
+        {
+            ClusterId = $"{Randomness.Machine.NewUuid()}",
+            Writers = [],
+            HeartbeatMs = 0,
+            Restore = new RestorePlan(former, now.Milliseconds, counters, layout.Brokers, layout.Voters),
+        };
+    }
+
+    /// <summary>Another node's restore, or a former leader's last write, can commit first.</summary>
+    private static async Task CutAsync(StoredPartition partition, RestorePlan plan)
+    {
+        var epoch = plan.Counters.Epoch;
+        for (var attempt = 1; partition.Restored is null; attempt++)
+        {
+            if (partition.Manifest.LeaderEpoch > epoch)
+            {
+                throw new IOException("The restored cluster has started meanwhile, or another restore has replaced "
+                    + "this one. A node joins a running cluster with an empty directory.");
+            }
+
+            try
+            {
+                var cut = new PartitionCut(partition.Log, partition.Manifest, epoch, new Instant(plan.TimeMs));
+                partition.Restored = partition.Manifest.LeaderEpoch == epoch
+                    ? partition.Manifest
+                    : await cut.CommitAsync(partition.Cut);
+            }
+            catch (RemoteStoreException lost) when (lost.Error == RemoteError.AlreadyExists && attempt < MaxAttempts)
+            {
+                await partition.InspectAsync();
+            }
+        }
+    }
+
+    private async Task<StoreRoot> PlanOfOtherNodeAsync(StoreRoot read, Layout layout) =>
+        await store.ReadRootAsync() is { } now && layout.Fits(now.Restore)
+        && (now.Point, now.Definitions) == (read.Point, read.Definitions)
+            ? now
+            : throw Takeover.Running(store, read);
+
+    private Layout LayoutOf(RestorePlan? begun)
+    {
+        if (settings.Cluster is not { } cluster)
+        {
+            return Brokers.Length == 0 ? new Layout([settings.Broker.NodeId], [])
+                : throw new UsageException("--brokers is for a cluster: give this node's settings with --config.");
+        }
+
+        int[] voters = [.. cluster.Voters.Select(voter => voter.Id).Order()];
+        if (voters.Length == 0)
+            throw new UsageException("A restored cluster forms from controller.quorum.voters: set it on every node.");
+        int[] brokers = Brokers.Length > 0 ? [.. Brokers.Distinct().Order()]
+            : begun is not null && begun.Voters.SequenceEqual(voters) ? begun.Brokers
+            : voters;
+        if (brokers.Contains(cluster.NodeId) != cluster.IsBroker)
+        {
+            throw new UsageException($"The replicas would go to the nodes {string.Join(',', brokers)}, but node "
+                + $"{cluster.NodeId} is {(cluster.IsBroker ? "a broker too" : "no broker")}. Run the restore on every "
+                + "node with the ids of all brokers in --brokers.");
+        }
+
+        return new Layout(brokers, voters);
+    }
+
+    private sealed record Layout(int[] Brokers, int[] Voters)
+    {
+        public bool Fits(RestorePlan? plan) =>
+            plan is not null && plan.Brokers.SequenceEqual(Brokers) && plan.Voters.SequenceEqual(Voters);
+    }
+}
+
+internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing);

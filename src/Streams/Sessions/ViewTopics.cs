@@ -1,0 +1,32 @@
+namespace Millrace.Streams.Sessions;
+
+/// <summary>The topics that one continuous query reads and writes.</summary>
+/// <param name="OwnsOutput">False if the query inserts into a topic that others may write too.</param>
+public sealed record ViewTopics(IReadOnlyList<string> Inputs, string Output, string Changelog, bool OwnsOutput);
+
+public static class ViewTopicListing
+{
+    /// <summary>Lists the queries of the latest catalog, with the definitions that they replace.</summary>
+    public static async Task<List<ViewTopics>> ViewTopicsAsync(this SqlEngine engine, CancellationToken cancellation)
+    {
+        var catalog = await engine.CatalogAsync(cancellation);
+        var views = new List<ViewTopics>();
+        foreach (var entry in catalog.Entries.Values.Where(entry => entry.IsContinuous))
+        {
+            try
+            {
+                var view = catalog.RelationOf(entry);
+                List<string> inputs = [.. view.Plan!.Inputs.Select(input => input.Topic!)];
+                views.Add(new(inputs, view.OutputTopic!, entry.Changelog, OwnsOutput: view.Insertion is null));
+                if (entry.Previous is { } previous)
+                    views.Add(views[^1] with { Changelog = previous.Changelog });
+            }
+            catch (Values.SqlException)
+            {
+                // A query that cannot be planned does not run, and its status says why.
+            }
+        }
+
+        return views;
+    }
+}
