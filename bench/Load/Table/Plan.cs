@@ -28,7 +28,7 @@ internal static class Plan
     /// <summary>The rows that the part replicate copies. Its other sizes follow from this.</summary>
     public static int Rows { get; } = (int)Number("BENCH_ROWS", 1_000_000);
 
-    /// <summary>The history of the replica that the part tiering adds. A replay reads a fifth of it.</summary>
+    /// <summary>The history of the replica that the part tiering adds.</summary>
     public static long HistoryBytes { get; } = (long)(Number("BENCH_GIGABYTES", 10) * 1e9);
 
     /// <summary>Whether Kafka and Debezium are measured too.</summary>

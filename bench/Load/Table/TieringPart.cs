@@ -19,6 +19,9 @@ internal static class TieringPart
     private const string Seconds = "s";
     private const string Uploaded = "MB/s uploaded";
 
+    /// <summary>More than the default cache, so that each replay downloads everything again.</summary>
+    private const long ReplayBytes = 1_300_000_000;
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public static async Task RunAsync(Report report)
@@ -76,36 +79,38 @@ internal static class TieringPart
 
         Figure[] Measure(string kind)
         {
-            var before = UploadedBytes();
+            var before = Transferred(server, "put");
             var figures = side.Produce(
                 Side.Load(Side.Small, 4, Side.All), configs: [("remote.storage.enable", $"{kind == Tiered}")]);
-            return [.. figures, new(Uploaded, (UploadedBytes() - before) / 1e6 / Plan.Duration.TotalSeconds)];
+            var uploaded = Transferred(server, "put") - before;
+            return [.. figures, new(Uploaded, uploaded / 1e6 / Plan.Duration.TotalSeconds)];
         }
-
-        double UploadedBytes() => Scrape.Of(server).Result["""millrace_remote_bytes_total{operation="put"}"""];
     }
 
     private static async Task ReplayAsync(Report report, PrivateMinio minio, MillraceServer server)
     {
-        using var filling = SideOf(server);
-        var topic = await FillAsync(filling.Cluster, server.Bootstrap, Tiered, Plan.HistoryBytes / 5, localBytes: 0);
-        var end = filling.Cluster.EndOffset(topic, topic.Partitions[0]);
+        using var side = SideOf(server);
+        var topic = await FillAsync(side.Cluster, server.Bootstrap, Tiered, ReplayBytes, localBytes: 0);
+        var end = side.Cluster.EndOffset(topic, topic.Partitions[0]);
+        Fetch(); // This compiles the code and fills the cache, as in a long replay.
         var results = report.Alternate(
-            ["replay", "GETs"], kind => (kind == "replay" ? FetchAsync() : GetAllAsync(minio)).Result);
+            ["replay", "GETs"], kind => kind == "replay" ? Fetch() : GetAllAsync(minio).Result);
         var row = Row.Of("Replay from the store, beside one GET after another, MB/s", results, Results.Rate);
         report.Add(row with { AtLeast = 0.6 });
 
-        async Task<Figure[]> FetchAsync()
+        Figure[] Fetch()
         {
-            await server.Terminate(); // A start empties the cache.
-            await server.StartAgain();
-            using var side = SideOf(server);
-            Read(side.Cluster, topic, end: 1);
+            var downloaded = Transferred(server, "get");
             var (cpu, watch) = (side.CpuSeconds, Stopwatch.StartNew());
             var bytes = Read(side.Cluster, topic, end);
-            return [Rate(bytes, watch), new(Results.Cpu, (side.CpuSeconds - cpu) / (bytes / 1e9))];
+            Figure[] figures = [Rate(bytes, watch), new(Results.Cpu, (side.CpuSeconds - cpu) / (bytes / 1e9))];
+            Assert.True(Transferred(server, "get") - downloaded > 0.95 * bytes, "The replay came from the cache.");
+            return figures;
         }
     }
+
+    private static double Transferred(MillraceServer server, string operation) =>
+        Scrape.Of(server).Result[$"millrace_remote_bytes_total{{operation=\"{operation}\"}}"];
 
     private static async Task<Figure[]> GetAllAsync(PrivateMinio minio)
     {
