@@ -15,6 +15,7 @@ request 2-3 flexible 2
         BrokerEpoch          int64 = -1
       LeaderRecoveryState    int8
       PartitionEpoch         int32
+      StaysInSync            bool 3 tag 10000
 
 response 2-3 flexible 2
   ThrottleTimeMs             int32

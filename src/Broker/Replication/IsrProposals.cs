@@ -52,6 +52,7 @@ internal sealed class IsrProposals(
                 PartitionIndex = leader.Id.Partition,
                 LeaderEpoch = proposal.LeaderEpoch.Value,
                 PartitionEpoch = proposal.PartitionEpoch,
+                StaysInSync = proposal.Resignation == Resignation.DiskFull,
                 NewIsrWithEpochs =
                 [
                     .. proposal.Isr.Select(it => new AlterPartitionRequest.BrokerState

@@ -6,7 +6,8 @@ namespace Millrace.Core.Controller.Partitions;
 
 /// <summary>
 /// Handles what brokers report about their replicas. Every accepted AlterPartition raises the partition epoch, which
-/// lets a leader fence its own earlier request of unknown fate. A new ISR without the leader is a resignation.
+/// lets a leader fence its own earlier request of unknown fate. A new ISR without the leader is a resignation. A
+/// leader whose log is whole only hands over, and stays in the ISR: its successor may be dead without anyone knowing.
 /// </summary>
 internal static class IsrChanges
 {
@@ -32,7 +33,7 @@ internal static class IsrChanges
                     : decision.Find(topic, change.PartitionIndex) is not { } current ? ErrorCode.UnknownTopicOrPartition
                     : Validate(request.BrokerId, change, members, current, decision.Image.Brokers);
                 result.Partitions.Add(error == ErrorCode.None
-                    ? Apply(topic!, change.PartitionIndex, members.ConvertAll(member => member.Item1), decision)
+                    ? Apply(topic!, change, members.ConvertAll(member => member.Item1), decision)
                     : new() { PartitionIndex = change.PartitionIndex, ErrorCode = error });
             }
         }
@@ -96,9 +97,8 @@ internal static class IsrChanges
             return ErrorCode.InvalidRequest;
         if (!members.Exists(member => member.Id == sender))
         {
-            return current.Replicas.Count(current.MayLead) > 1
-                ? ErrorCode.None
-                : ErrorCode.EligibleLeadersNotAvailable;
+            var candidates = change.StaysInSync ? current.Isr.Length : current.Replicas.Count(current.MayLead);
+            return candidates > 1 ? ErrorCode.None : ErrorCode.EligibleLeadersNotAvailable;
         }
 
         return members.TrueForAll(member => member.Id == sender
@@ -109,11 +109,12 @@ internal static class IsrChanges
     }
 
     private static AlterPartitionResponse.PartitionData Apply(
-        TopicImage topic, int index, List<int> isr, Decision decision)
+        TopicImage topic, AlterPartitionRequest.PartitionData change, List<int> isr, Decision decision)
     {
+        var index = change.PartitionIndex;
         var before = decision.Partition(topic, index);
-        var wanted = isr.Contains(before.Leader)
-            ? PartitionRules.WithIsr(before, [.. isr])
+        var wanted = isr.Contains(before.Leader) ? PartitionRules.WithIsr(before, [.. isr])
+            : change.StaysInSync ? PartitionRules.HandOver(before)
             : PartitionRules.Disqualify(PartitionRules.WithIsr(before, [.. isr.Intersect(before.Isr)]), before.Leader);
         var after = decision.Change(topic, index, wanted, isForced: true);
         if (after.Leader != before.Leader)

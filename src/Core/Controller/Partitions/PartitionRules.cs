@@ -43,6 +43,13 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
         LastKnownElr = partition.LastKnownElr.RemoveRange(isr),
     };
 
+    /// <summary>Makes the next in-sync replica the leader, so that repeated hand-overs reach each of them.</summary>
+    public static PartitionImage HandOver(PartitionImage partition) => partition with
+    {
+        Leader = partition.Replicas.SkipWhile(id => id != partition.Leader).Skip(1).Concat(partition.Replicas)
+            .First(partition.Isr.Contains),
+    };
+
     /// <summary>Removes a replica that may lack committed records from everything that could make it leader.</summary>
     public static PartitionImage Disqualify(PartitionImage partition, int broker) => partition with
     {

@@ -77,6 +77,8 @@ public sealed class AlterPartitionRequest : IMessage
 
         public int PartitionEpoch { get; set; }
 
+        public bool StaysInSync { get; set; }
+
         public void Read(ref WireReader reader, short version)
         {
             PartitionIndex = reader.Int32();
@@ -97,7 +99,18 @@ public sealed class AlterPartitionRequest : IMessage
             }
             LeaderRecoveryState = reader.Int8();
             PartitionEpoch = reader.Int32();
-            reader.SkipTags();
+            for (var tags = reader.TagCount(); tags > 0; tags--)
+            {
+                switch (reader.Tag(out var size))
+                {
+                    case 10000 when version == 3:
+                        StaysInSync = reader.Boolean();
+                        break;
+                    default:
+                        reader.Skip(size);
+                        break;
+                }
+            }
         }
 
         public void Write(WireWriter writer, short version)
@@ -118,7 +131,14 @@ public sealed class AlterPartitionRequest : IMessage
             }
             writer.Int8(LeaderRecoveryState);
             writer.Int32(PartitionEpoch);
-            writer.UnsignedVarint(0);
+            var hasStaysInSync = version == 3 && StaysInSync != false;
+            writer.UnsignedVarint((hasStaysInSync ? 1u : 0u));
+            if (hasStaysInSync)
+            {
+                var start = writer.BeginTag(10000);
+                writer.Boolean(StaysInSync);
+                writer.EndTag(start);
+            }
         }
     }
 

@@ -63,6 +63,21 @@ public sealed class ElectionTests
     }
 
     [Fact]
+    public void ALeaderThatHandsOverLeadsAgainIfItsSuccessorsAreDead()
+    {
+        Assert.Equal(ErrorCode.NewLeaderElected, HandOver([2, 3]));
+        Assert.Equal(ErrorCode.NewLeaderElected, HandOver([1, 3]));
+        Assert.Equal("leader 3 replicas 123 isr 123", _cluster.State());
+
+        KillInTurn(3, 2);
+
+        Assert.Equal(ErrorCode.EligibleLeadersNotAvailable, HandOver([]));
+        Assert.Equal("leader 1 replicas 123 isr 1 elr 2", _cluster.State());
+        ErrorCode HandOver(int[] others) =>
+            _cluster.AlterIsr(others, request => request.Topics[0].Partitions[0].StaysInSync = true);
+    }
+
+    [Fact]
     public void OnlyAReplicaThatLeftTheIsrBelowItsMinimumIsElected()
     {
         KillInTurn(3, 2, 1);
