@@ -59,6 +59,7 @@ internal sealed partial class Partition
                 : Lead(image, settings);
             (Image, ReplicaSettings) = (image, settings);
             _log?.ChecksEpochs = image.Replicas.Length > 1;
+            LookForLostMarkers(_log);
 
             // Readers take no lock: they must never see a former leader with the new epoch.
             if (leader is null)

@@ -89,6 +89,7 @@ internal sealed partial class Partition
             var log = _opener!(this, _settings);
             _checkpointed = log.LogEndOffset;
             log.ChecksEpochs = Image.Replicas.Length > 1;
+            LookForLostMarkers(log);
             var leader = _leader;
             var committed = leader is { IsSole: true } ? log.LogEndOffset : log.HighWatermarkAtOpening;
             if (leader is { IsSole: false })

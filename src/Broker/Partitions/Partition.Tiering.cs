@@ -1,6 +1,7 @@
 using Millrace.Core.Log;
 using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
+using Millrace.Core.Tiering;
 using Millrace.Protocol;
 
 namespace Millrace.Broker.Partitions;
@@ -9,6 +10,7 @@ namespace Millrace.Broker.Partitions;
 internal sealed partial class Partition
 {
     private LeaderEpoch _comparedIn = LeaderEpoch.None; // when this leader was found to continue the store
+    private bool _mayLackMarkers;
 
     /// <summary>Null unless the topic has used remote storage, and the node has a store.</summary>
     public IRemotePartition? Remote { get; set; }
@@ -18,18 +20,13 @@ internal sealed partial class Partition
     /// has looked. No other leader waits for the store.
     /// </summary>
     public bool AwaitsStore => _settings.IsTiered && _comparedIn != LeaderEpoch
-        && (IsUnwrittenSinceUncleanElection || MayHaveLostOnlyLog || MayHaveLostUnflushed);
+        && (IsUnwrittenSinceUncleanElection || MayHaveLostOnlyLog || MayHaveLostUnflushed || _mayLackMarkers);
 
     public bool HasRemoteRecords => Log.LogStartOffset < Log.LocalStartOffset;
 
     private bool IsUnwrittenSinceUncleanElection => Image.UncleanEpoch > LatestEpochIfOpen;
 
-    private bool MayHaveLostOnlyLog =>
-        Image.Replicas.Length == 1 && !IsNew && (LatestEpochIfOpen == LeaderEpoch.None || LacksMarkers);
-
-    /// <summary>Only decided transactions are uploaded, so one that is open in the store has lost its marker.</summary>
-    private bool LacksMarkers => _log is { LogEndOffset: var end } log
-        && HasRemoteRecords && log.LocalStartOffset == end && log.LastStableOffset(end) < end;
+    private bool MayHaveLostOnlyLog => Image.Replicas.Length == 1 && !IsNew && LatestEpochIfOpen == LeaderEpoch.None;
 
     private bool MayHaveLostUnflushed => _settings.IsRelaxed && Image.Replicas.Length > 1 && !IsNew
         && Directory is { WereLogsClosed: false } && _log is not { AppendedBytes: > 0 };
@@ -86,6 +83,7 @@ internal sealed partial class Partition
             Directory!.Checkpoints.NoteTruncation(log, history.EndOffset, history);
             Directory.Checkpoints.Write();
             Truncate(history.EndOffset, now, history);
+            LookForLostMarkers(log);
             log.LimitRemovals(Offset.Zero);
             (log.RefillTo, _awaitedEnd) = (Offset.Zero, Offset.Zero);
             if (_leader is { IsSole: false } leader)
@@ -95,21 +93,19 @@ internal sealed partial class Partition
     }
 
     /// <summary>
-    /// Writes the markers of the transactions that are open at the store's end, where this leader's log ends too. Their
-    /// coordinators have completed them, and will not write the lost markers again.
+    /// Writes the markers of the open transactions that begin before the store's end. Only decided transactions are
+    /// uploaded, so their coordinators have completed them, and will not write the lost markers again.
     /// </summary>
     /// <param name="aborted">Those that were aborted. The others were committed.</param>
-    public bool TryEndTransactions(LeaderEpoch epoch, IReadOnlyList<AbortedTransaction> aborted, Instant now)
+    public bool TryEndTransactions(
+        LeaderEpoch epoch, Offset storeEnd, IReadOnlyList<AbortedTransaction> aborted, Instant now)
     {
         lock (_lock)
         {
-            var end = Log.LogEndOffset.Value;
-            foreach (var (id, state) in Log.Producers.All.Where(it => it.Value.HasOpenTransaction).ToList())
+            foreach (var (id, marker) in LostMarkers.Of(Log.Producers, storeEnd, aborted))
             {
-                var isAborted = aborted.Any(it => it.ProducerId == id && it.LastOffset >= end);
-                var marker = new TransactionMarker(!isAborted, state.CoordinatorEpoch)
-                    .Encode(new(id, state.Epoch), now);
-                if (!Leads(epoch) || Log.Append(marker, epoch, now, AppendOrigin.Coordinator).Error != ErrorCode.None)
+                var batch = marker.Encode(id, now);
+                if (!Leads(epoch) || Log.Append(batch, epoch, now, AppendOrigin.Coordinator).Error != ErrorCode.None)
                     return false;
             }
         }
@@ -118,4 +114,11 @@ internal sealed partial class Partition
         flushQueue.Enqueue(this);
         return true;
     }
+
+    /// <summary>
+    /// An open transaction may have lost its marker if it begins in the store or before an unclean election. The log
+    /// alone shows that, so it also holds after a crash between two of the markers. Call under the lock.
+    /// </summary>
+    private void LookForLostMarkers(PartitionLog? log) => _mayLackMarkers = log?.Producers.FirstOpen is { } first
+        && (Offset.Max(first, log.LogStartOffset) < log.LocalStartOffset || log.EpochAt(first) < Image.UncleanEpoch);
 }

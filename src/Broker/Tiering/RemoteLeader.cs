@@ -62,10 +62,10 @@ internal sealed partial class RemoteLeader(
         _manifest = null; // until the log is known to continue it
         if (mustRestart)
             await RestartAsync(claimed);
-        if (replica.AwaitsStore && Log.LogEndOffset == claimed.EndOffset && !claimed.IsEmpty)
+        if (replica.AwaitsStore && Log.LastStableOffset(claimed.EndOffset) < claimed.EndOffset && !claimed.IsEmpty)
         {
             var last = await remote.IndexBeforeAsync(claimed, claimed.EndOffset);
-            if (!replica.TryEndTransactions(epoch, last.Aborted, setup.Loop.Now))
+            if (!replica.TryEndTransactions(epoch, claimed.EndOffset, last.Aborted, setup.Loop.Now))
                 throw new IOException("the markers of its open transactions cannot be written");
         }
 
@@ -123,9 +123,10 @@ internal sealed partial class RemoteLeader(
         var end = Log.LogEndOffset;
         var isPrefix = end <= manifest.StartOffset
             || (end < manifest.EndOffset && manifest.EpochAt(end + -1) == Log.LatestEpoch);
+        var isStored = isPrefix && await HasObjectsAsync(manifest, Log.LocalStartOffset, end);
         await setup.RunOnAsync(replica.Directory!.Maintenance, () =>
         {
-            var isKept = isPrefix || Log.SizeInBytes == 0
+            var isKept = isStored || Log.SizeInBytes == 0
                 || DiscardedRecords.TryKeep(replica, Log.LocalStartOffset, new RepeatedWork(setup.Log), setup.Log);
             if (!isKept || !replica.TryRestartAsLeader(epoch, history, setup.Loop.Now))
                 throw new IOException("its log cannot be restarted at the end of the store");
@@ -137,6 +138,20 @@ internal sealed partial class RemoteLeader(
             setup.Log($"{replica.Id.As("partition")} has lost the offsets {manifest.EndOffset.As("from")} to "
                 + $"{(end + -1).As("to")}, which were not in remote storage. New records get these offsets again, so "
                 + $"reset the consumer groups that have read them.");
+        }
+    }
+
+    private async Task<bool> HasObjectsAsync(RemoteManifest manifest, Offset from, Offset end)
+    {
+        try
+        {
+            await foreach (var segment in remote.SegmentsAsync(manifest, from).TakeWhile(it => it.BaseOffset < end))
+                await remote.CheckPresenceAsync(segment);
+            return true;
+        }
+        catch (RemoteDamageException)
+        {
+            return false;
         }
     }
 

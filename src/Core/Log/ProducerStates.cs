@@ -27,6 +27,9 @@ internal sealed class ProducerStates
 
     public bool HasOpenTransactions => _open.Count > 0;
 
+    /// <summary>The first offset of the earliest open transaction; null if none is open.</summary>
+    public Offset? FirstOpen => _open.Count > 0 ? new Offset(_open.Min) : null;
+
     /// <summary>The producers that may begin a transaction here.</summary>
     public VerificationGuards Guards { get; } = new();
 

@@ -1,3 +1,4 @@
+using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
@@ -249,6 +250,51 @@ public sealed class TieredNodeTests
     }
 
     [Fact]
+    public void ACrashBetweenTwoMarkersLeavesNoTransactionOpen()
+    {
+        var node = NodeWith(Four);
+        WriteTwoTransactionsWithoutUploadingTheirMarkers(node);
+        node.Disk.DeleteDirectory($"{TieredNode.Topic}-0");
+        node.Restart();
+        node.Pass(seconds: 1);
+
+        CrashLosing(node, markers: 1);
+        node.WriteSlowly("e=4");
+
+        Assert.Equal([.. Four, "committed=1", "e=4"], node.Read());
+    }
+
+    [Fact]
+    public void AnUncleanLeaderWithMoreThanTheStoreEndsItsTransactions()
+    {
+        var node = NodeWith(Four, "local.retention.ms=-2");
+        WriteTwoTransactionsWithoutUploadingTheirMarkers(node);
+        node.IsStoreDown = true;
+        CrashLosing(node, markers: 2);
+        node.EndTransaction(3, commits: false);
+
+        ElectUncleanly(node);
+
+        Assert.Equal([.. Four, "committed=1"], node.Read());
+    }
+
+    [Fact]
+    public void ALeaderThatStartsFromTheStoreKeepsWhatTheStoreHasLost()
+    {
+        var node = NodeWith(["a=only here"], "local.retention.ms=-2");
+        var behind = node.Disk.Crash();
+        node.WriteSlowly("b=1");
+        node.Objects.Remove(node.Segments[0]);
+        node.IsStoreDown = true;
+        node.Restart(behind);
+
+        ElectUncleanly(node);
+
+        Assert.Equal(["b=1"], node.Read(from: 1));
+        Assert.Contains(node.Disk.Paths.Select(node.Disk.Content), it => it.AsSpan().IndexOf("only here"u8) >= 0);
+    }
+
+    [Fact]
     public void DeletionsReachTheStore()
     {
         var node = NodeWith(Four);
@@ -355,6 +401,39 @@ public sealed class TieredNodeTests
         Assert.Equal(24, node.Read().Count);
         Assert.InRange(node.Loop.Now.Milliseconds - began, 21_000, 27_000); // simulated time
         Assert.InRange(node.Disk.Paths.Where(it => it.Contains("cache")).Sum(node.Disk.LengthOf), 1, cacheBytes);
+    }
+
+    private static void WriteTwoTransactionsWithoutUploadingTheirMarkers(TieredNode node)
+    {
+        node.Write("committed=1", producer: 1);
+        node.Write("aborted=1", producer: 2);
+        node.Write("open=1", producer: 3);
+        node.EndTransaction(1, commits: true);
+        node.EndTransaction(2, commits: false);
+        node.Pass(seconds: 3);
+        node.Alter("remote.log.copy.disable=true", "local.retention.ms=-2");
+    }
+
+    /// <summary>Kills the node, whose log loses its last markers.</summary>
+    private static void CrashLosing(TieredNode node, int markers)
+    {
+        const int markerBytes = 78;
+        var disk = node.Disk.Kill();
+        var folder = $"{TieredNode.Topic}-0/";
+        var segment = disk.Paths.Where(path => path.Contains(folder) && Path.GetExtension(path) == ".log").Max()!;
+        using (var file = disk.Open(segment))
+            file.Truncate(node.Partition.Log.Segments[^1].Size - (markers * markerBytes));
+        disk.Delete("recovery-point-offset-checkpoint");
+        node.Restart(disk);
+    }
+
+    /// <summary>Also ends the store's outage, during which the node has not compared its log with the store.</summary>
+    private static void ElectUncleanly(TieredNode node)
+    {
+        var (replica, epoch) = (node.Partition, new LeaderEpoch(node.Partition.LeaderEpoch.Value + 1));
+        replica.Assign(replica.Image with { LeaderEpoch = epoch, UncleanEpoch = epoch }, replica.ReplicaSettings);
+        node.IsStoreDown = false;
+        node.Pass(seconds: 3);
     }
 
     private static TieredNode NodeWith(string[] records, params string[] configs)
