@@ -25,6 +25,9 @@ internal readonly record struct RemoteKeys(Uuid TopicId, int Partition)
             ? new RemoteKeys(Uuid.Read(Convert.FromHexString(id)), (int)partition)
             : null;
 
+    /// <summary>Whether a key or name is that of a segment's batches.</summary>
+    public static bool IsSegment(string key) => key.EndsWith(".log", StringComparison.Ordinal);
+
     /// <summary>A name in <see cref="Data"/> that is never used twice.</summary>
     /// <param name="version">The only version of the manifest that may add the object.</param>
     public static string NewName(Offset baseOffset, long version, string suffix, IRandomness randomness) =>

@@ -27,6 +27,10 @@ internal sealed record StoreRoot(string ClusterId)
 
     /// <summary>Present from the start of a restore until the restored cluster runs.</summary>
     public RestorePlan? Restore { get; init; }
+
+    /// <summary>Whether the prefix has only the records that a restore has left out, and belongs to no cluster.
+    /// </summary>
+    public bool IsSetAside { get; init; }
 }
 
 /// <summary>A broker's process, by its registration.</summary>

@@ -4,6 +4,7 @@ using Millrace.Configuration;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
 using Millrace.Core.Tiering;
+using Millrace.Tiering;
 
 namespace Millrace.Restoring;
 
@@ -12,8 +13,10 @@ namespace Millrace.Restoring;
 /// 1. Nothing is changed before the whole backup has been checked.
 /// 2. The first node stores a plan, from which every node and every later attempt derives the same metadata and logs.
 /// 3. The cluster gets a new id, and epochs and producer ids above any that the former one can have used.
+/// 4. No uploaded record is destroyed: what the restored topics lack is <see cref="SetAside"/>.
 /// </summary>
-internal sealed class ClusterRestore(BackupStore store, ServerSettings settings, RestoreOptions options)
+internal sealed class ClusterRestore(
+    RemoteStore remote, BackupStore store, ServerSettings settings, RestoreOptions options)
 {
     private const int MaxAttempts = 5;
 
@@ -26,6 +29,8 @@ internal sealed class ClusterRestore(BackupStore store, ServerSettings settings,
         if (!options.IsDryRun)
             directory.RequireEmpty();
         var backup = await Backup.ReadAsync(store);
+        if (backup.Root.IsSetAside)
+            throw new UsageException($"{remote.Url} has only what a restore set aside. Copy it with --topic.");
         var layout = LayoutOf(backup.Root.Restore);
         if (!options.IsDryRun)
             await Takeover.AwaitSilenceAsync(store, backup.Root);
@@ -35,20 +40,23 @@ internal sealed class ClusterRestore(BackupStore store, ServerSettings settings,
         if (!options.AllowsMissing && backup.Root.Restore is null)
             partitions.ForEach(partition => partition.RequireRecentPoint());
         var root = layout.Fits(backup.Root.Restore) ? backup.Root : Planned(backup, layout, partitions);
+        using var aside = new SetAside(backup, remote, root.Restore!.FormerClusterId);
         if (!options.IsDryRun)
         {
             directory.Begin();
             if (root != backup.Root)
                 root = await store.TryCommitAsync(root) ?? await PlanOfOtherNodeAsync(backup.Root, layout);
             await Task.Delay(Ownership.Validity);
-            await StoredPartition.EachAsync(partitions, partition => CutAsync(partition, root.Restore!));
+            await StoredPartition.EachAsync(partitions, partition => CutAsync(partition, root.Restore!, aside));
         }
 
         var metadata = new RestoredMetadata(backup, root);
         var tables = new RestoredTables(backup, metadata, partitions);
-        if (!options.IsDryRun)
-            directory.Write(metadata, tables.Rows);
-        return RestoreReport.OfCluster(backup, options.IsDryRun ? backup.Root : root, partitions, tables);
+        if (options.IsDryRun)
+            return RestoreReport.OfCluster(backup, backup.Root, partitions, tables);
+        var ranges = await aside.ListAsync(partitions);
+        directory.Write(metadata, tables.Rows);
+        return RestoreReport.OfCluster(backup, root, partitions, tables).WithSetAside(aside.Url, ranges);
     }
 
     private static StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions)
@@ -69,7 +77,7 @@ internal sealed class ClusterRestore(BackupStore store, ServerSettings settings,
     }
 
     /// <summary>Another node's restore, or a former leader's last write, can commit first.</summary>
-    private static async Task CutAsync(StoredPartition partition, RestorePlan plan)
+    private static async Task CutAsync(StoredPartition partition, RestorePlan plan, SetAside aside)
     {
         var epoch = plan.Counters.Epoch;
         for (var attempt = 1; partition.Restored is null; attempt++)
@@ -80,12 +88,17 @@ internal sealed class ClusterRestore(BackupStore store, ServerSettings settings,
                     + "this one. A node joins a running cluster with an empty directory.");
             }
 
+            if (partition.Manifest.LeaderEpoch == epoch)
+            {
+                partition.Restored = partition.Manifest;
+                return;
+            }
+
+            await aside.KeepAsync(partition);
             try
             {
                 var cut = new PartitionCut(partition.Log, partition.Manifest, epoch, new Instant(plan.TimeMs));
-                partition.Restored = partition.Manifest.LeaderEpoch == epoch
-                    ? partition.Manifest
-                    : await cut.CommitAsync(partition.Cut);
+                partition.Restored = await cut.CommitAsync(partition.Cut);
             }
             catch (RemoteStoreException lost) when (lost.Error == RemoteError.AlreadyExists && attempt < MaxAttempts)
             {

@@ -18,6 +18,10 @@ internal sealed class PartitionCut(RemoteLog log, RemoteManifest before, int epo
     /// <summary>Whether the partition moves to a cluster that gives out the same producer ids.</summary>
     public bool ForgetsProducers { get; init; }
 
+    /// <summary>Whether the open transactions end as they did in their cluster, although they may be incomplete.
+    /// </summary>
+    public bool KeepsCommits { get; init; }
+
     public static ProducerStates ProducersOf(RemoteIndex index)
     {
         var producers = new ProducerStates();
@@ -29,9 +33,7 @@ internal sealed class PartitionCut(RemoteLog log, RemoteManifest before, int epo
     {
         if (cut < _manifest.EndOffset)
             await TruncateAsync(cut);
-        var producers = ProducersOf(await log.IndexBeforeAsync(_manifest, _manifest.EndOffset));
-        if (producers.HasOpenTransactions)
-            await AbortAsync(producers);
+        await EndTransactionsAsync(await log.IndexBeforeAsync(_manifest, _manifest.EndOffset));
         if (ForgetsProducers)
         {
             var none = ProducerSnapshot.Encode(new ProducerStates());
@@ -85,27 +87,30 @@ internal sealed class PartitionCut(RemoteLog log, RemoteManifest before, int epo
             : await log.WriteAsync(_manifest, writer, aborted, ProducerSnapshot.Encode(producers));
     }
 
-    /// <summary>Appends a segment of abort markers, and lists their transactions in the indexes that they span.
+    /// <summary>Appends a segment of markers, and lists the aborted transactions in the indexes that they span.
     /// </summary>
-    private async Task AbortAsync(ProducerStates producers)
+    private async Task EndTransactionsAsync(RemoteIndex last)
     {
-        var end = _manifest.EndOffset;
+        var (producers, end) = (ProducersOf(last), _manifest.EndOffset);
+        if (producers.FirstOpen is not { } first)
+            return;
         var newest = new Instant(_manifest.Entries.Last().NewestMs);
         using var writer = new RemoteSegmentWriter(end, cipher: null, newest);
         List<AbortedTransaction> aborted = [];
-        foreach (var (id, state) in producers.All.Where(it => it.Value.HasOpenTransaction).ToList())
+        foreach (var (producer, lost) in LostMarkers.Of(producers, end, last.Aborted))
         {
-            var bytes = new TransactionMarker(IsCommit: false, Math.Max(0, state.CoordinatorEpoch))
-                .Encode(new ProducerIdAndEpoch(id, state.Epoch), newest);
+            var commits = KeepsCommits && lost.IsCommit;
+            var bytes = (lost with { IsCommit = commits }).Encode(producer, newest);
             RecordBatchHeader.SetBaseOffset(bytes, writer.EndOffset.Value);
             RecordBatchHeader.SetPartitionLeaderEpoch(bytes, epoch);
             RecordBatch.TryRead(bytes, out var marker);
             var ended = producers.Append(marker, now)!.Value;
-            aborted.Add(new(id, ended.FirstOffset, ended.LastOffset, producers.LastStableAfter(ended)));
+            if (!commits)
+                aborted.Add(new(producer.Id, ended.FirstOffset, ended.LastOffset, producers.LastStableAfter(ended)));
             writer.Append(bytes);
         }
 
-        await ChangeIndexesAsync(new Offset(aborted.Min(it => it.FirstOffset)), (segment, index) => index with
+        await ChangeIndexesAsync(Offset.Max(first, _manifest.StartOffset), (segment, index) => index with
         {
             Aborted =
             [

@@ -4,7 +4,7 @@ namespace Millrace.Restoring;
 
 /// <param name="RestoredTo">The topic has all that was committed before this time; null if no time is known.</param>
 /// <param name="Offsets">The number of restored offsets in all partitions.</param>
-/// <param name="Dropped">Uploaded offsets that are given up, because their transactions may be incomplete.</param>
+/// <param name="Dropped">Uploaded offsets that are left out, because their transactions may be incomplete.</param>
 internal sealed record RestoredTopic(string Topic, int Partitions, string? RestoredTo, long Offsets, long Dropped);
 
 internal sealed record MovedPosition(string Group, string Topic, int Partition, long From, long To);
@@ -15,6 +15,12 @@ internal sealed record RestoreReport(
     string ClusterId, List<RestoredTopic> Topics, List<string> EmptyTopics, List<MovedPosition> Moved,
     List<string> Notes)
 {
+    /// <summary>The copies of what the restore has left out or aborted.</summary>
+    public List<SetAsideRange> SetAside { get; private init; } = [];
+
+    /// <summary>Where they are; null if there are none.</summary>
+    public string? SetAsideUrl { get; private init; }
+
     public static RestoreReport OfCluster(
         Backup backup, StoreRoot root, List<StoredPartition> partitions, RestoredTables tables)
     {
@@ -35,6 +41,9 @@ internal sealed record RestoreReport(
     public static RestoreReport OfTopic(
         Backup backup, string clusterId, string name, List<StoredPartition> partitions) =>
         new(clusterId, [Describe(backup, name, partitions)], [], [], [.. NotesOn(partitions)]);
+
+    public RestoreReport WithSetAside(string url, List<SetAsideRange> ranges) =>
+        ranges.Count == 0 ? this : this with { SetAside = ranges, SetAsideUrl = url };
 
     private static string Text(DateTimeOffset time) => $"{time.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff}Z";
 

@@ -20,6 +20,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
     private static readonly TimeSpan MaxPointAge = TimeSpan.FromMinutes(30);
 
     private readonly PointPartition? _point = backup.Point.Find(topic.Id, number);
+    private Offset? _firstOpen;
 
     public TopicImage Topic => topic;
 
@@ -31,6 +32,13 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
 
     /// <summary>The offset after the last record that is kept.</summary>
     public Offset Cut { get; private set; }
+
+    /// <summary>The cut, or the start of an earlier transaction that the cut aborts.</summary>
+    public Offset SetAsideFrom => Offset.Max(Manifest.StartOffset, Offset.Min(Cut, _firstOpen ?? Cut));
+
+    /// <summary>Whether segments lie beyond the manifest's end, because a later one is lost or was never stored.
+    /// </summary>
+    public bool HasUnlistedSegments { get; private set; }
 
     /// <summary>The manifest after the cut; null before it, and in a dry run.</summary>
     public RemoteManifest? Restored { get; set; }
@@ -70,7 +78,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
             + "With --allow-missing, the restore gives these records up.");
     }
 
-    /// <exception cref="IOException">The cut would delete more than the records of the last minutes.</exception>
+    /// <exception cref="IOException">The cut would leave out more than the records of the last minutes.</exception>
     public void RequireRecentPoint()
     {
         if (Cut >= Manifest.EndOffset)
@@ -80,7 +88,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
             return;
         throw new IOException($"{topic.Name}-{number} has no restore point within {MaxPointAge.TotalMinutes} minutes "
             + $"of its last upload. The transactions in offsets {Cut} to {Manifest.EndOffset + -1} may be incomplete, "
-            + "so a restore deletes these offsets. Keep a copy of the prefix, and accept that with --allow-missing.");
+            + "so a restore leaves these offsets out and only sets them aside. Accept that with --allow-missing.");
     }
 
     public async Task InspectAsync()
@@ -98,7 +106,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
         RemoteCipher.Open(Manifest.Keys, backup.Store.Keys, Randomness.Machine);
         if (_point is { IsUploaded: true } && Manifest.EndOffset.Value < _point.End)
             Note(new(Manifest.EndOffset, new Offset(_point.End), $"no manifest in {Log.Keys.Manifests} has them"));
-        Cut = Manifest.StartOffset;
+        (Cut, _firstOpen) = (Manifest.StartOffset, null);
         try
         {
             await FindCutAsync();
@@ -115,7 +123,10 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
     {
         var lengths = await backup.Store.Objects.ListAsync(Log.Keys.Data)
             .ToDictionaryAsync(found => found.Key[Log.Keys.Data.Length..], found => found.Length);
-        var pointEnd = new Offset(_point?.End ?? 0);
+        HasUnlistedSegments = lengths.Keys.Where(RemoteKeys.IsSegment)
+            .Any(name => RemoteKeys.ParseName(name)?.BaseOffset >= Manifest.EndOffset);
+        var pointEnd = backup.Root.IsSetAside ? Manifest.EndOffset : new Offset(_point?.End ?? 0);
+        var stable = new Offset(_point?.Stable ?? pointEnd.Value);
         await foreach (var segment in Log.SegmentsAsync(Manifest, Manifest.StartOffset))
         {
             var lost = lengths.GetValueOrDefault(segment.Name) != segment.Bytes ? segment.Name
@@ -126,6 +137,8 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
                 continue;
             }
 
+            if (stable < pointEnd && segment.EndOffset > stable && segment.BaseOffset < pointEnd)
+                _firstOpen ??= await FirstTransactionalAsync(segment, stable);
             var first = segment.EndOffset > pointEnd ? await FirstTransactionalAsync(segment, pointEnd) : null;
             if (first is null || first > segment.BaseOffset)
                 Cut = Offset.Max(Cut, first ?? segment.EndOffset);

@@ -57,7 +57,7 @@ internal sealed class TopicRestore(BackupStore source, BackupStore target, Reque
             var pending = $"{Pending}{topic.Id}/{name}";
             var epoch = partitions.Max(it => it.Manifest.LeaderEpoch) + 1;
             (creation.RestoredId, creation.RestoredEpoch) = (await ReserveIdAsync(pending), epoch + 1);
-            await StoredPartition.EachAsync(partitions, partition => CopyAsync(partition, creation, epoch));
+            await StoredPartition.EachAsync(partitions, it => CopyAsync(backup, it, creation, epoch));
             await target.Objects.DeleteAsync(pending); // first, because no second topic may ever get this id
             await CreateAsync(creation, validateOnly: false, cancellation);
         }
@@ -104,7 +104,8 @@ internal sealed class TopicRestore(BackupStore source, BackupStore target, Reque
         return id;
     }
 
-    private async Task CopyAsync(StoredPartition partition, CreateTopicsRequest.CreatableTopic topic, int epoch)
+    private async Task CopyAsync(
+        Backup backup, StoredPartition partition, CreateTopicsRequest.CreatableTopic topic, int epoch)
     {
         var (manifest, now) = (partition.Manifest, Clock.Machine.Now);
         var log = new RemoteLog(target.Objects, topic.RestoredId, partition.Number, Randomness.Machine);
@@ -124,8 +125,12 @@ internal sealed class TopicRestore(BackupStore source, BackupStore target, Reque
         var keys = manifest.Keys.Count == 0 ? null
             : RemoteCipher.Renew(manifest.Keys, source.Keys, Randomness.Machine, now, rotationMs: long.MaxValue);
         manifest = manifest with { Topic = topic.Name, Keys = keys ?? manifest.Keys };
-        partition.Restored =
-            await new PartitionCut(log, manifest, epoch, now) { ForgetsProducers = true }.CommitAsync(partition.Cut);
+        var cut = new PartitionCut(log, manifest, epoch, now)
+        {
+            ForgetsProducers = true,
+            KeepsCommits = backup.Root.IsSetAside,
+        };
+        partition.Restored = await cut.CommitAsync(partition.Cut);
 
         async Task CopyObjectAsync(string name, RemoteSegment? toVerify = null)
         {

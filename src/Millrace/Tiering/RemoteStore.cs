@@ -22,6 +22,9 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     /// <summary>The time after which a call without progress fails.</summary>
     public TimeSpan StallTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>Returns the store of a folder, such as "a/b". The caller disposes it.</summary>
+    public RemoteStore Below(string folder) => new($"{url}/{folder}", $"{root}{folder}/", open);
+
     public void Put(string key, IRemoteContent content, Action<RemoteFailure?> done) =>
         Report(() => WriteAsync(key, content, overwrite: true), result => done(result.Failure));
 

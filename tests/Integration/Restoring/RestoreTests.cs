@@ -51,7 +51,9 @@ public sealed class RestoreTests : IDisposable
         var formerProducer = await ProducerIdAsync(cli);
         await old.Process.Freeze();
         Assert.Contains("not an empty directory", await _bucket.RestoreAsync("old", code: 2));
-        Assert.Contains("Group billing is moved back from offset 1 to 0 of local-0", await _bucket.RestoreAsync("new"));
+        var report = await _bucket.RestoreAsync("new");
+        Assert.Contains("Group billing is moved back from offset 1 to 0 of local-0", report);
+        Assert.Contains("Offsets 2 to 5 of debits-0 are set aside", report);
 
         old.Process.Thaw();
         await cli.Run("topic delete debits");
@@ -71,6 +73,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(0, Committed(restored.Bootstrap, "billing", "local"));
         Assert.Contains("ann", await cli.Run("user list"));
         Assert.Matches(@"retention\.ms +-1", await cli.Run("config get topic/debits"));
+        Assert.Equal(["half", "second"], await SetAsideAsync(report, restored, "debits"));
     }
 
     [Fact(Explicit = true)]
@@ -184,11 +187,12 @@ public sealed class RestoreTests : IDisposable
     }
 
     [Fact(Explicit = true)]
-    public async Task TransactionsWithoutARestorePointAreDeletedOnlyOnRequest()
+    public async Task TransactionsWithoutARestorePointAreSetAsideOnlyOnRequest()
     {
+        await _bucket.AddMasterKeyAsync();
         await using var old = await _bucket.Often().StartAsync("old");
         var cli = new CommandLine(old.Bootstrap);
-        await cli.Run("topic create history");
+        await cli.Run("topic create history -c encryption.enable=true");
         await FillAsync(old, "a\n");
         using var producer = Transactional(old.Bootstrap, "shop");
         await producer.CommitAsync("committed", "history");
@@ -204,10 +208,33 @@ public sealed class RestoreTests : IDisposable
         var objects = _bucket.Objects();
         Assert.Contains("offsets 0 to 1 may be incomplete", await _bucket.RestoreAsync("new", code: 1));
         Assert.Equal(objects, _bucket.Objects());
-        await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
+        await _bucket.RunAsync(0, "--data", _bucket.PathOf("first"), "--allow-missing", "--set", "node.id=7");
+        var report = await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
+        Assert.Contains("Offsets 0 to 1 of history-0 are set aside", report);
         await using var restored = await _bucket.StartAsync("new");
         Assert.Empty(Values(restored.Bootstrap, "history"));
         Assert.Equal(["a"], Values(restored.Bootstrap, "orders"));
+
+        // The restored cluster removes the orphans: every segment but that of "a".
+        await Poll.Until(
+            () => _bucket.Objects("topics").Count(file => Path.GetExtension(file) == ".log") == 1,
+            () => restored.Errors);
+        Assert.Equal(["committed"], await SetAsideAsync(report, restored, "history"));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task TheSegmentsOfALostManifestAreSetAside()
+    {
+        await using var old = await _bucket.Often().StartAsync("old");
+        await FillAsync(old, "acknowledged\n");
+        Assert.Equal(0, await old.Terminate());
+        foreach (var manifest in _bucket.Objects().Where(file => file.Contains("/manifest/")))
+            File.Delete(manifest);
+
+        var report = await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
+
+        Assert.Contains("Offsets from 0 of orders-0 are set aside", report);
+        Assert.Contains(_bucket.Objects("discarded"), file => File.ReadAllText(file).Contains("acknowledged"));
     }
 
     [Fact(Explicit = true)]
@@ -239,6 +266,19 @@ public sealed class RestoreTests : IDisposable
     private static async Task<long> ProducerIdAsync(CommandLine cli) =>
         JsonElement.Parse(await cli.Run("transaction list -o json")).EnumerateArray()
             .Max(transaction => transaction.GetProperty("producer_id").GetInt64());
+
+    /// <summary>Reads what a restore has set aside, in the way that its output describes.</summary>
+    private async Task<string[]> SetAsideAsync(string report, MillraceServer server, string topic)
+    {
+        var url = report.Split(' ').First(word => word.StartsWith($"{_bucket.Url}/", StringComparison.Ordinal));
+        var command = _bucket.Command();
+        command[1] = url;
+        Assert.Contains("No errors", await InProcess.Run("", "log", "verify", url));
+        Assert.Contains("--topic", (await InProcess.Try("", [.. command, "--dry-run"])).Errors);
+        await InProcess.Run(
+            "", [.. command, "--topic", topic, "--as", "rest", "--into", _bucket.Url, "--bootstrap", server.Bootstrap]);
+        return Values(server.Bootstrap, "rest");
+    }
 
     private async Task FillAsync(MillraceServer server, string lines)
     {

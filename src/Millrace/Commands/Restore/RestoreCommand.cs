@@ -53,7 +53,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _allowMissing = new("--allow-missing")
     {
-        Description = "Restores although objects or a recent restore point are missing, and gives those records up.",
+        Description = "Restores although objects or a recent restore point are missing, without those records.",
     };
 
     private readonly Option<bool> _adopt = new("--adopt")
@@ -128,7 +128,8 @@ internal sealed class RestoreCommand
         }
         else
         {
-            var report = await new ClusterRestore(store, settings, options) { Brokers = BrokersOf(run) }.RunAsync();
+            var restore = new ClusterRestore(remote, store, settings, options) { Brokers = BrokersOf(run) };
+            var report = await restore.RunAsync();
             var start = settings.Cluster is null ? "Start the server" : "Restore the other nodes too. Then start all";
             Show(run, report, $"Restored as cluster {report.ClusterId}. {start} with "
                 + $"{TieringConfigs.SystemEnable}=true and {RemoteStoreConfigs.Url}={remote.Url}.");
@@ -165,6 +166,19 @@ internal sealed class RestoreCommand
             output.WriteLine($"These topics were not tiered, and are empty: {string.Join(", ", report.EmptyTopics)}.");
         foreach (var (group, topic, partition, from, to) in report.Moved)
             output.WriteLine($"Group {group} is moved back from offset {from} to {to} of {topic}-{partition}.");
+        foreach (var (topic, partition, from, to) in report.SetAside)
+        {
+            output.WriteLine(to is null
+                ? $"Offsets from {from} of {topic}-{partition} are set aside, as .log files without a manifest."
+                : $"Offsets {from} to {to} of {topic}-{partition} are set aside.");
+        }
+
+        if (report.SetAsideUrl is { } url)
+        {
+            output.WriteLine($"Their transactions may be incomplete. They stay in {url} until you delete that folder. "
+                + $"To read them, run 'millrace restore {url} --topic TOPIC --as NAME --into URL'.");
+        }
+
         report.Notes.ForEach(output.WriteLine);
         if ((run.Get(_dryRun) ? "Nothing was changed, because this is a dry run." : next) is { } last)
             output.WriteLine(last);
