@@ -67,6 +67,20 @@ public sealed class EnforcementTests
     }
 
     [Fact]
+    public void TheFieldsOfBackupAndRestoreNeedRightsOnTheCluster()
+    {
+        StartAlone("allow User:eve create topic *", "allow User:eve describe transactionalid *");
+        var creation = SimCluster.Topic("copy");
+        (creation.Topics[0].RestoredId, creation.Topics[0].RestoredEpoch) = (new Uuid(7, 7), 1);
+
+        Assert.Equal((ErrorCode.TopicAuthorizationFailed, ErrorCode.ClusterAuthorizationFailed), Errors("eve"));
+        Assert.Equal((ErrorCode.None, ErrorCode.None), Errors("root"));
+        (ErrorCode, ErrorCode) Errors(string user) => (
+            Ask<CreateTopicsResponse>(user, 7, creation).Topics[0].ErrorCode,
+            Ask<ListTransactionsResponse>(user, 2, new ListTransactionsRequest { BackupStep = 1 }).ErrorCode);
+    }
+
+    [Fact]
     public void ARowWithoutARuleIsNotServed()
     {
         var connection = new SimConnection(new SimLoop());
