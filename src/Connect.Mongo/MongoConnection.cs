@@ -1,3 +1,5 @@
+using Millrace.Connect.Mongo.Tls;
+using Millrace.Protocol.Io.Certificates;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
@@ -18,6 +20,13 @@ internal sealed class MongoConnection : IDisposable
             options.ServerSelectionTimeout = TimeSpan.FromSeconds(5);
         if (options.SocketTimeout == TimeSpan.Zero)
             options.SocketTimeout = TimeSpan.FromMinutes(2);
+        var config = settings.Config;
+        var truststore = new Truststore(
+            config.Tls(StoreProperties.SslTruststore), config.Tls(StoreProperties.SslTruststorePassword));
+        var keystore =
+            new Keystore(config.Tls(StoreProperties.SslKeystore), config.Tls(StoreProperties.SslKeystorePassword));
+        if (settings.HasStores)
+            options.UseStores(truststore, keystore, allowsAnyName: false);
         Client = new MongoClient(options);
         (Settings, Database) = (settings, Client.GetDatabase(settings.Config[MongoProperties.Database]));
     }

@@ -40,8 +40,5 @@ internal static class MongoOriginals
             "timeseries.timefield.auto.convert.date.format", "timeseries.timefield.auto.convert.locale.language.tag")
         .Unsupported("fields are not encrypted by the client", "csfle.enabled=false", "csfle.local.master.key")
         .Harmless("it needs csfle.enabled",
-            "csfle.key.vault.namespace", "csfle.schema.map", "csfle.bypass.query.analysis=true")
-        .Unsupported("add the authority to the system's certificates, and log in with a password",
-            "connection.ssl.truststore", "connection.ssl.keystore")
-        .Harmless("there is no such store", "connection.ssl.truststorePassword", "connection.ssl.keystorePassword");
+            "csfle.key.vault.namespace", "csfle.schema.map", "csfle.bypass.query.analysis=true");
 }

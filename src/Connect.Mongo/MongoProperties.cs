@@ -1,3 +1,4 @@
+using Millrace.Connect.Mongo.Tls;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;
 
@@ -74,6 +75,7 @@ internal static class MongoProperties
     [
         .. flavor == MongoFlavor.Debezium ? All.With(Handler with { Default = Handlers + "RdbmsHandler" }) : All,
         .. TimeSeries.Properties,
+        .. StoreProperties.All,
     ];
 
     public static bool IsOverride(string key) => key.StartsWith(Override, StringComparison.Ordinal)

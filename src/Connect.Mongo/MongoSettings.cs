@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Mongo.Tls;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
@@ -37,6 +38,9 @@ internal sealed class MongoSettings
         if (Url.AuthenticationMechanism?.ToUpperInvariant() is "MONGODB-AWS" or "MONGODB-OIDC" or "GSSAPI")
             throw new ConfigException(MongoProperties.ConnectionUri, null,
                 "has an authMechanism that is not supported; use SCRAM");
+        if (HasStores && !Url.UseTls)
+            throw new ConfigException(MongoProperties.ConnectionUri, null,
+                "must have tls=true, or the stores in connection.ssl.* would have no effect");
         if (config[MongoProperties.Database].AsSpan().ContainsAny("/\\. \"$\0"))
             throw new ConfigException(MongoProperties.Database, config[MongoProperties.Database],
                 "must not have / \\ . \" $ or a space");
@@ -48,6 +52,9 @@ internal sealed class MongoSettings
     }
 
     public ConnectorConfig Config { get; }
+
+    public bool HasStores =>
+        Config[StoreProperties.SslTruststore].Length > 0 || Config[StoreProperties.SslKeystore].Length > 0;
 
     public MongoUrl Url { get; }
 

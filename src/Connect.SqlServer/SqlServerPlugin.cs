@@ -50,12 +50,14 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
     public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation)
     {
         var settings = SqlServerProperties.ConnectionString(context.Config);
+        var truststore = SqlServerProperties.TruststoreOf(context.Config);
         return new SqlServerSource(context, await ConnectAsync(cancellation), ConnectAsync)
         {
             CaptureDelay = CaptureDelay,
         };
 
-        Task<Session> ConnectAsync(CancellationToken token) => Session.OpenAsync(newDriver(), settings, token);
+        Task<Session> ConnectAsync(CancellationToken token) =>
+            Session.OpenAsync(newDriver(), settings, truststore, token);
     }
 
     /// <summary>A database that cannot be opened (4060, 911) may be starting or not yet created, so it is retried.
@@ -76,8 +78,8 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
             { Number: 207 } e when e.Message.Contains("__$command_id", StringComparison.Ordinal) =>
                 "update to SQL Server 2016 SP1 or later, then: EXEC sys.sp_cdc_vupgrade;",
             { IsLost: true } e when e.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase) =>
-                "name the server's certificate with database.serverCertificate, or accept any with "
-                + "database.trustServerCertificate=true",
+                "name the server's CA with database.ssl.truststore or its certificate with "
+                + "database.serverCertificate, or accept any with database.trustServerCertificate=true",
             _ => null,
         };
         return remedy is null ? null : new ConnectorException(

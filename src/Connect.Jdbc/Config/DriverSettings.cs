@@ -158,6 +158,9 @@ internal sealed partial class DriverSettings
         Set("Trust Server Certificate", Flag("trustServerCertificate"));
         Set("Host Name In Certificate", _url.Take("hostNameInCertificate"));
         Set("Server Certificate", _url.Take("serverCertificate"));
+        var (authorities, password) = (File("trustStore"), Parameter("trustStorePassword"));
+        Parameter("trustStoreType"); // A store's content decides its format.
+        Stores = new DriverStores { Truststore = authorities.IsSet ? new Truststore(authorities, password) : null };
         Set("Multi Subnet Failover", Flag("multiSubnetFailover"));
         Set("Application Name", _url.Take("applicationName") ?? "millrace");
         Set("Connect Timeout", Seconds("loginTimeout"));

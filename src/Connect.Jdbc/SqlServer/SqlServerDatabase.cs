@@ -81,9 +81,13 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
             + $"WHERE is_disabled = 0 AND {Is("parent_id")}";
     }
 
-    protected override Task ConnectAsync(CancellationToken cancellation) => SendAsync(new DriverRequest(
-        Settings.Driver.ConnectionString, "SET XACT_ABORT, NOCOUNT, ANSI_WARNINGS ON; SET LOCK_TIMEOUT 60000;"),
-            cancellation);
+    protected override Task ConnectAsync(CancellationToken cancellation)
+    {
+        const string Options = "SET XACT_ABORT, NOCOUNT, ANSI_WARNINGS ON; SET LOCK_TIMEOUT 60000;";
+        var truststore = Settings.Driver.Stores.Truststore;
+        return SendAsync(
+            new DriverRequest(Settings.Driver.ConnectionString, Options) { Truststore = truststore }, cancellation);
+    }
 
     protected override Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation) =>
         SendAsync(new DriverRequest(Sql: sql), cancellation);

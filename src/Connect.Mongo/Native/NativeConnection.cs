@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;
+using Millrace.Connect.Mongo.Tls;
 using Millrace.Protocol.Config;
 using MongoDB.Driver;
 
@@ -12,12 +13,12 @@ internal static class NativeConnection
     private static readonly (string Debezium, StringSetting Own)[] Names =
     [
         (ClientSettings.Url, NativeProperties.ConnectionUri),
-        (SourceSettings.SslTruststorePassword, NativeProperties.SslTruststorePassword),
-        (SourceSettings.SslTruststoreType, NativeProperties.SslTruststoreType),
-        (SourceSettings.SslTruststore, NativeProperties.SslTruststore),
-        (SourceSettings.SslKeystorePassword, NativeProperties.SslKeystorePassword),
-        (SourceSettings.SslKeystoreType, NativeProperties.SslKeystoreType),
-        (SourceSettings.SslKeystore, NativeProperties.SslKeystore),
+        (SourceSettings.SslTruststorePassword, StoreProperties.SslTruststorePassword),
+        (SourceSettings.SslTruststoreType, StoreProperties.SslTruststoreType),
+        (SourceSettings.SslTruststore, StoreProperties.SslTruststore),
+        (SourceSettings.SslKeystorePassword, StoreProperties.SslKeystorePassword),
+        (SourceSettings.SslKeystoreType, StoreProperties.SslKeystoreType),
+        (SourceSettings.SslKeystore, StoreProperties.SslKeystore),
     ];
 
     /// <exception cref="ConfigException">connection.uri is invalid, or asks for what is not supported.</exception>

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
+using Millrace.Connect.Mongo.Tls;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;
@@ -36,18 +37,6 @@ internal static class NativeProperties
     public static readonly StringSetting ConnectionUri = new(Own, "connection.uri",
         "mongodb://localhost:27017,localhost:27018,localhost:27019",
         "The replica set or the routers, with the user and the password");
-    public static readonly StringSetting SslTruststore = new(Own, "connection.ssl.truststore", "",
-        "File with the trusted certificates; the system's if empty");
-    public static readonly PasswordSetting SslTruststorePassword = new(Own, "connection.ssl.truststorePassword", "",
-        "Password of the truststore");
-    public static readonly StringSetting SslTruststoreType = new(Own, "connection.ssl.truststore.type", "PKCS12",
-        "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS"));
-    public static readonly StringSetting SslKeystore = new(Own, "connection.ssl.keystore", "",
-        "File with the client's certificate and key");
-    public static readonly PasswordSetting SslKeystorePassword = new(Own, "connection.ssl.keystorePassword", "",
-        "Password of the keystore");
-    public static readonly StringSetting SslKeystoreType = new(Own, "connection.ssl.keystore.type", "PKCS12",
-        "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS"));
     public static readonly BoolSetting MongoCustomAuthMechanismEnable = new(Own, "mongo.custom.auth.mechanism.enable",
         false, "Only false is supported", Among("false"))
     { Instead = "no Java class can run here: log in with a password, or with authMechanism=MONGODB-X509" };
@@ -139,7 +128,7 @@ internal static class NativeProperties
         "The topic for the skipped documents");
 
     public static SourceProperties All { get; } =
-        new("mongodb", NativeSource.Class, Own)
+        new("mongodb", NativeSource.Class, [.. Own, .. StoreProperties.All])
         {
             Relational = false,
             HasChangeEvents = false,

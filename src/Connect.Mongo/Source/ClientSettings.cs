@@ -1,7 +1,5 @@
-using System.Net.Security;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Millrace.Connect.Config;
+using Millrace.Connect.Mongo.Tls;
 using Millrace.Protocol.Config;
 using Millrace.Protocol.Io.Certificates;
 using MongoDB.Driver;
@@ -59,16 +57,10 @@ internal static class ClientSettings
         settings.ServerSelectionTimeout =
             Time("serverSelectionTimeoutMS", settings.ServerSelectionTimeout, SourceSettings.ServerSelectionTimeoutMs);
         settings.UseTls |= config[SourceSettings.SslEnabled];
-        var (trusted, own) = Certificates(config);
-        var anyName = config[SourceSettings.SslInvalidHostnameAllowed];
-        settings.SslSettings = new SslSettings
-        {
-            CheckCertificateRevocation = false,
-            ClientCertificates = own.Count > 0 ? own : null,
-            ServerCertificateValidationCallback = settings.AllowInsecureTls ? null : (_, certificate, chain, errors) =>
-                IsTrusted(certificate as X509Certificate2, chain, trusted,
-                    anyName ? errors & ~SslPolicyErrors.RemoteCertificateNameMismatch : errors),
-        };
+        settings.UseStores(
+            new Truststore(config.Tls(SourceSettings.SslTruststore), config.Tls(SourceSettings.SslTruststorePassword)),
+            new Keystore(config.Tls(SourceSettings.SslKeystore), config.Tls(SourceSettings.SslKeystorePassword)),
+            config[SourceSettings.SslInvalidHostnameAllowed]);
         return settings;
 
         TimeSpan Time(string option, TimeSpan given, IntSetting property) =>
@@ -77,33 +69,4 @@ internal static class ClientSettings
 
     private static bool Has(ConnectorConfig config, string option) =>
         config[SourceSettings.ConnectionString].Contains(option + "=", StringComparison.OrdinalIgnoreCase);
-
-    private static bool IsTrusted(
-        X509Certificate2? certificate, X509Chain? sent, X509Certificate2Collection trusted, SslPolicyErrors errors)
-    {
-        if (certificate is null || Truststore.PolicyOf(trusted) is not { } policy)
-            return errors == SslPolicyErrors.None;
-        using var chain = new X509Chain { ChainPolicy = policy };
-        policy.DisableCertificateDownloads = true;
-        policy.ApplicationPolicy.Add(new Oid("1.3.6.1.5.5.7.3.1")); // server authentication
-        policy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
-        return (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) == 0 && chain.Build(certificate);
-    }
-
-    private static (X509Certificate2Collection Trusted, X509Certificate2Collection Own) Certificates(
-        ConnectorConfig config)
-    {
-        var truststore = new Truststore(
-            config.Tls(SourceSettings.SslTruststore), config.Tls(SourceSettings.SslTruststorePassword));
-        var keystore =
-            new Keystore(config.Tls(SourceSettings.SslKeystore), config.Tls(SourceSettings.SslKeystorePassword));
-        try
-        {
-            return (truststore.Load(), keystore.Load());
-        }
-        catch (CertificateException wrong)
-        {
-            throw new ConnectorException(wrong);
-        }
-    }
 }

@@ -2,6 +2,7 @@ using System.Data.Common;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Certificates;
 using static Millrace.Protocol.Config.ConfigRule;
 
 namespace Millrace.Connect.SqlServer.Config;
@@ -37,6 +38,12 @@ internal static class SqlServerProperties
     public static readonly StringSetting ServerCertificate = new(Own, "database.serverCertificate", "",
         "File of the certificate that the server must present")
     { Aliases = ["driver.serverCertificate"] };
+    public static readonly StringSetting SslTruststore = new(Own, "database.ssl.truststore", "",
+        "PEM, PKCS12 or JKS file with the CAs to trust in place of the system's")
+    { Aliases = ["database.trustStore", "driver.trustStore"] };
+    public static readonly PasswordSetting SslTruststorePassword = new(Own, "database.ssl.truststore.password", "",
+        "Password of the truststore")
+    { Aliases = ["database.trustStorePassword", "driver.trustStorePassword"] };
     public static readonly StringSetting HostNameInCertificate = new(Own, "database.hostNameInCertificate", "",
         "Name in the certificate, if it is not the host's")
     { Aliases = ["driver.hostNameInCertificate"] };
@@ -113,11 +120,19 @@ internal static class SqlServerProperties
         }
     }
 
+    /// <summary>Null if the properties name none.</summary>
+    public static Truststore? TruststoreOf(ConnectorConfig config) =>
+        config.Tls(SslTruststore) is { IsSet: true } location
+            ? new Truststore(location, config.Tls(SslTruststorePassword)) : null;
+
     private static void Check(ConnectorConfig config, ConfigReport report)
     {
         report.Check(() => ConnectionString(config));
         if (config[Instance].Length > 0 && config.Given.ContainsKey(Port))
             report.Warn(Instance, "database.port is set");
+        var acceptsAnyCertificate = config[TrustServerCertificate] && config[Encrypt] != "strict";
+        if (TruststoreOf(config) is not null && (acceptsAnyCertificate || config[ServerCertificate].Length > 0))
+            report.Warn(SslTruststore, "database.trustServerCertificate or database.serverCertificate is set");
         if (config[SnapshotIsolationMode] is not ("read_committed" or "snapshot"))
             report.Warn(SnapshotIsolationMode, "this value acts as read_committed");
     }
@@ -125,14 +140,9 @@ internal static class SqlServerProperties
     /// <summary>Ignoring these would change how the connection is protected.</summary>
     private static Dictionary<string, (string?, string[])> Refused()
     {
-        var refused = new Dictionary<string, (string?, string[])>
-        {
-            ["database.ssl.truststore"] = (ServerCertificate, []),
-            ["database.ssl.truststore.password"] = (ServerCertificate, []),
-        };
+        var refused = new Dictionary<string, (string?, string[])>();
         foreach (var prefix in OfDriver)
         {
-            refused[prefix + "trustStore"] = refused[prefix + "trustStorePassword"] = (ServerCertificate, []);
             refused[prefix + "integratedSecurity"] = (null, ["false"]);
             refused[prefix + "authentication"] = (null, ["SqlPassword", "NotSpecified"]);
         }

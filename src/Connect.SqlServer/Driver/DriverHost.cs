@@ -1,5 +1,6 @@
 using System.Data;
 using System.Globalization;
+using System.Security.Authentication;
 using System.Text.Json;
 using Microsoft.Data.SqlClient;
 
@@ -55,7 +56,9 @@ public static class DriverHost
         }
         catch (Exception e) when (e is SqlException or InvalidOperationException or ArgumentException)
         {
-            return new DriverResponse(null, e.Message, (e as SqlException)?.Number ?? 0,
+            // Only the inner exception says why a certificate was refused.
+            var error = e.InnerException is AuthenticationException tls ? $"{e.Message} {tls.Message}" : e.Message;
+            return new DriverResponse(null, error, (e as SqlException)?.Number ?? 0,
                 IsLost: e is not ArgumentException && connection.State != ConnectionState.Open);
         }
     }

@@ -9,44 +9,28 @@ namespace Millrace.Connect.SqlServer.Driver;
 /// Runs <see cref="DriverHost"/> as a child process, and exchanges lines of JSON with it. Microsoft's driver needs ICU,
 /// which a process loads at its start or never; this way no other user needs it. The child ends with its input.
 /// </summary>
-internal sealed class DriverProcess : ISqlServerDriver
+/// <param name="program">The millrace program; null for the one that runs.</param>
+internal sealed class DriverProcess(string? program = null) : ISqlServerDriver
 {
-    private readonly Process _process;
-    private readonly Task<string> _errors;
+    private Child? _child;
 
-    /// <param name="program">The millrace program; null for the one that runs.</param>
-    public DriverProcess(string? program = null)
-    {
-        program ??= Environment.ProcessPath!;
-        string[] arguments = Path.GetFileNameWithoutExtension(program) == "dotnet"
-            ? [Environment.GetCommandLineArgs()[0], DriverHost.Command] : [DriverHost.Command];
-        var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
-        _process = Process.Start(new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            StandardInputEncoding = utf8,
-            StandardOutputEncoding = utf8,
-            Environment = { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = "0" },
-        })!;
-        _errors = _process.StandardError.ReadToEndAsync();
-    }
-
+    /// <summary>The first request starts the process, and opens its only connection.</summary>
     public async Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation)
     {
+        using var trusted = request.Truststore is { } truststore ? new TrustedFolder(truststore) : null;
+        var (process, errorOutput) = _child ??= Start(trusted);
         try
         {
             var json = JsonSerializer.Serialize(request, DriverJson.Default.DriverRequest);
-            await _process.StandardInput.WriteLineAsync(json.AsMemory(), cancellation);
-            if (await _process.StandardOutput.ReadLineAsync(cancellation) is [.., '}'] line)
+            await process.StandardInput.WriteLineAsync(json.AsMemory(), cancellation);
+            if (await process.StandardOutput.ReadLineAsync(cancellation) is [.., '}'] line)
                 return JsonSerializer.Deserialize(line, DriverJson.Default.DriverResponse)!;
         }
         catch (IOException)
         {
             // The child has ended, and its error output says why.
         }
-        var errors = await _errors.WaitAsync(cancellation);
+        var errors = await errorOutput.WaitAsync(cancellation);
         throw errors.Contains("ICU", StringComparison.Ordinal)
             ? new ConnectorException("SQL Server's driver needs the ICU library, which is not installed",
                 "install the package libicu (apt-get install libicu-dev, dnf install libicu) where the connector runs")
@@ -55,8 +39,32 @@ internal sealed class DriverProcess : ISqlServerDriver
 
     public async ValueTask DisposeAsync()
     {
-        _process.Kill();
-        await _process.WaitForExitAsync();
-        _process.Dispose();
+        if (_child?.Process is not { } process)
+            return;
+        process.Kill();
+        await process.WaitForExitAsync();
+        process.Dispose();
     }
+
+    private Child Start(TrustedFolder? trusted)
+    {
+        var path = program ?? Environment.ProcessPath!;
+        string[] arguments = Path.GetFileNameWithoutExtension(path) == "dotnet"
+            ? [Environment.GetCommandLineArgs()[0], DriverHost.Command] : [DriverHost.Command];
+        var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
+        var start = new ProcessStartInfo(path, arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            StandardInputEncoding = utf8,
+            StandardOutputEncoding = utf8,
+            Environment = { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = "0" },
+        };
+        trusted?.ReplaceSystemStore(start.Environment);
+        var process = Process.Start(start)!;
+        return new Child(process, process.StandardError.ReadToEndAsync());
+    }
+
+    private sealed record Child(Process Process, Task<string> ErrorOutput);
 }

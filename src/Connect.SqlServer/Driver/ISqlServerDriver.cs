@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.SqlServer.Driver;
 
@@ -17,6 +18,10 @@ internal sealed record DriverRequest(
     /// the next page. Any other request abandons the result.
     /// </summary>
     public bool IsPaged { get; init; }
+
+    /// <summary>With a connection string: the CAs to trust in place of the system's; null for those.</summary>
+    [JsonIgnore]
+    public Truststore? Truststore { get; init; }
 }
 
 /// <summary>The rows of a batch, or an error.</summary>

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.SqlServer.Driver;
 
@@ -9,12 +10,13 @@ internal sealed class Session(ISqlServerDriver driver) : IAsyncDisposable
     private const string Settings = "SET NOCOUNT ON; SET DEADLOCK_PRIORITY LOW;";
 
     public static async Task<Session> OpenAsync(
-        ISqlServerDriver driver, string connectionString, CancellationToken cancellation)
+        ISqlServerDriver driver, string connectionString, Truststore? truststore, CancellationToken cancellation)
     {
         var session = new Session(driver);
         try
         {
-            await session.SendAsync(new DriverRequest(connectionString, Settings), cancellation);
+            await session.SendAsync(
+                new DriverRequest(connectionString, Settings) { Truststore = truststore }, cancellation);
             return session;
         }
         catch

@@ -127,7 +127,8 @@ public sealed class LiveSqlServerSourceContract(Servers servers) : SourceContrac
 
         public async Task<List<string?[]>> SqlAsync(string sql, string? database = null)
         {
-            await using var session = await Session.OpenAsync(NewDriver(), settings, CancellationToken.None);
+            await using var session =
+                await Session.OpenAsync(NewDriver(), settings, truststore: null, CancellationToken.None);
             return await session.QueryAsync(database ?? Database, sql, CancellationToken.None);
         }
 

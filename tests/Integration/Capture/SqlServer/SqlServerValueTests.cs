@@ -120,7 +120,10 @@ public sealed class SqlServerValueTests
         Assert.Contains("database.instance (", warning);
         Assert.Contains("snapshot.isolation.mode (", warning);
         properties["driver.trustStore"] = "store.jks";
-        Assert.Equal("driver.trustStore",
+        Assert.Contains("database.trustServerCertificate or",
+            Assert.Single(SqlServerProperties.All.Validate(properties).Ignored));
+        properties["driver.integratedSecurity"] = "true";
+        Assert.Equal("driver.integratedSecurity",
             Assert.Throws<ConfigException>(() => SqlServerProperties.All.Validate(properties)).Key);
     }
 

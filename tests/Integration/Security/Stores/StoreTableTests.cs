@@ -36,8 +36,8 @@ public sealed class StoreTableTests
             _ = await Record.ExceptionAsync(() => connecting); // The witness does not respond.
 
             // The drivers of MongoDB and MySQL take a certificate without its chain.
-            var hasChain = name is not ("the MongoDB source" or StoreUsers.JdbcMySql);
-            expected.Add(name == StoreUsers.WithoutKeystore ? $"{name}: none, False" : $"{name}: CN=own, {hasChain}");
+            var hasChain = !name.Contains("MongoDB", StringComparison.Ordinal) && name != StoreUsers.JdbcMySql;
+            expected.Add(StoreUsers.HasKeystore(name) ? $"{name}: CN=own, {hasChain}" : $"{name}: none, False");
             found.Add($"{name}: {presented?.Subject}, {presented?.Intermediates.Contains("CN=issuer")}");
         }
 
@@ -49,6 +49,8 @@ public sealed class StoreTableTests
     [InlineData(StoreUsers.JdbcPostgres, "other.invalid", true)]
     [InlineData(StoreUsers.JdbcMySql, "localhost", false)]
     [InlineData(StoreUsers.JdbcMySql, "other.invalid", true)]
+    [InlineData(StoreUsers.SqlServerSource, "localhost", false)]
+    [InlineData(StoreUsers.SqlServerSource, "other.invalid", true)]
     public async Task ADriverRefusesAnotherAuthorityOrHost(string name, string host, bool isOfTrustedAuthority)
     {
         using var certificates = new TestCertificates();
@@ -64,6 +66,9 @@ public sealed class StoreTableTests
             () => StoreUsers.All[name](new StoreUsers(files, witness.Port, deadline.Token)));
         await deadline.CancelAsync();
         _ = await accepting;
-        Assert.IsType<AuthenticationException>(failure.InnerException);
+        if (name == StoreUsers.SqlServerSource) // Only the text of an error leaves the driver's process.
+            Assert.Contains("certificate", failure.Message, StringComparison.OrdinalIgnoreCase);
+        else
+            Assert.IsType<AuthenticationException>(failure.InnerException);
     }
 }

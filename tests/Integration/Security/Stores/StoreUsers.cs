@@ -10,6 +10,9 @@ using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.SqlServer;
+using Millrace.Connect.Mongo;
+using Millrace.Connect.Mongo.Native;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.MySql.Sessions;
 using Millrace.Connect.MySql.Sessions.Io;
@@ -18,11 +21,16 @@ using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Redis;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.SqlServer;
+using Millrace.Connect.SqlServer.Config;
+using Millrace.Connect.SqlServer.Driver;
 using Millrace.Core.Configs;
 using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Lookup;
+using Millrace.Shared;
 using MongoDB.Driver;
 using KafkaSettings = Millrace.Client.ClientSettings;
+using SqlServerSession = Millrace.Connect.SqlServer.Driver.Session;
 
 namespace Millrace.Integration.Security.Stores;
 
@@ -31,7 +39,9 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
 {
     public const string JdbcPostgres = "the JDBC connectors with PostgreSQL";
     public const string JdbcMySql = "the JDBC connectors with MySQL";
-    public const string WithoutKeystore = "the client of an identity provider";
+    public const string JdbcSqlServer = "the JDBC connectors with SQL Server";
+    public const string SqlServerSource = "the SQL Server source";
+    private const string IdentityClient = "the client of an identity provider";
     private const string Host = "localhost";
 
     public static IReadOnlyDictionary<string, Func<StoreUsers, Task>> All { get; } =
@@ -44,15 +54,21 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
             ["the PostgreSQL source"] = users => users.PostgresAsync(),
             ["the MySQL source"] = users => users.MySqlAsync(),
             ["the MongoDB source"] = users => users.MongoAsync(),
+            ["MongoDB's own source"] = users => users.NativeMongoAsync(),
+            ["the MongoDB sink"] = users => users.MongoSinkAsync(),
             ["the Redis sink"] = users => users.RedisAsync(),
             ["the search sink"] = users => users.SearchAsync(),
             ["the HTTP sink"] = users => users.HttpAsync(),
             [JdbcPostgres] = users => users.JdbcPostgresAsync(),
             [JdbcMySql] = users => users.JdbcMySqlAsync(),
-            [WithoutKeystore] = users => users.TokenAsync(),
+            [JdbcSqlServer] = users => users.JdbcSqlServerAsync(),
+            [SqlServerSource] = users => users.SqlServerAsync(),
+            [IdentityClient] = users => users.TokenAsync(),
         };
 
     private string Url => $"https://{Host}:{port}";
+
+    public static bool HasKeystore(string name) => name is not (IdentityClient or JdbcSqlServer or SqlServerSource);
 
     private static ConnectorConfig Validated(IConnectorPlugin plugin, Dictionary<string, string> properties) =>
         plugin.Validate(new Dictionary<string, string>(properties)
@@ -117,6 +133,29 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
         using var names = await client.ListDatabaseNamesAsync(cancellation);
     }
 
+    private async Task NativeMongoAsync()
+    {
+        var config = Validated(NativeSource.Create(), MongoDbProperties());
+        using var server = await NativeConnection.OpenAsync(config, cancellation);
+    }
+
+    private async Task MongoSinkAsync()
+    {
+        var config = Validated(
+            new SinkPlugin(new MongoSink(MongoFlavor.MongoDb)), new(MongoDbProperties()) { ["topics"] = "stores" });
+        using var mongo = await MongoConnection.OpenAsync(new MongoSettings(config, MongoFlavor.MongoDb), cancellation);
+    }
+
+    private Dictionary<string, string> MongoDbProperties() => new()
+    {
+        ["connection.uri"] = $"mongodb://{Host}:{port}/?tls=true",
+        ["database"] = "stores",
+        ["connection.ssl.truststore"] = files.Truststore,
+        ["connection.ssl.truststorePassword"] = StoreFiles.Password,
+        ["connection.ssl.keystore"] = files.Keystore,
+        ["connection.ssl.keystorePassword"] = StoreFiles.Password,
+    };
+
     private Task RedisAsync()
     {
         var config = Validated(new SinkPlugin(new RedisSink(RedisFlavor.Confluent)), new()
@@ -165,13 +204,42 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
         await connection.OpenAsync(cancellation);
     }
 
-    private DriverSettings Driver(string product, string parameters) => new JdbcSettings(
+    /// <summary>With encrypt=strict, TLS begins before the first message of TDS.</summary>
+    private async Task JdbcSqlServerAsync()
+    {
+        var settings = Jdbc($"sqlserver://{Host}:{port};databaseName=stores;encrypt=strict"
+            + $";trustStore={files.Truststore};trustStorePassword={StoreFiles.Password}");
+        await using var database = new SqlServerDatabase(settings, new DriverProcess(MillraceServer.Program));
+        await database.OpenAsync(cancellation);
+    }
+
+    private async Task SqlServerAsync()
+    {
+        var config = Validated(SqlServerPlugin.Create(), new()
+        {
+            ["topic.prefix"] = "stores",
+            ["database.hostname"] = Host,
+            ["database.port"] = $"{port}",
+            ["database.user"] = "user",
+            ["database.names"] = "stores",
+            ["database.encrypt"] = "strict",
+            ["driver.trustStore"] = files.Truststore,
+            ["driver.trustStorePassword"] = StoreFiles.Password,
+        });
+        await using var session = await SqlServerSession.OpenAsync(new DriverProcess(MillraceServer.Program),
+            SqlServerProperties.ConnectionString(config), SqlServerProperties.TruststoreOf(config), cancellation);
+    }
+
+    private DriverSettings Driver(string product, string parameters) =>
+        Jdbc($"{product}://{Host}:{port}/stores?{parameters}").Driver;
+
+    private static JdbcSettings Jdbc(string url) => new(
         Validated(new SinkPlugin(new JdbcSink(JdbcFlavor.Debezium)), new()
         {
             ["topics"] = "stores",
-            ["connection.url"] = $"jdbc:{product}://{Host}:{port}/stores?{parameters}",
+            ["connection.url"] = $"jdbc:{url}",
             ["connection.username"] = "user",
-        }), JdbcFlavor.Debezium).Driver;
+        }), JdbcFlavor.Debezium);
 
     private Task<string> TokenAsync() => new IdentityProvider(new Uri(Url), files.Truststore, StoreFiles.Password)
         .TokensOf(new OAuthClient("id", "secret")).GetAsync(cancellation);

@@ -40,7 +40,7 @@ internal sealed class TlsWitness : IDisposable
                 {
                     if (certificate is not null)
                         presented = new(certificate.Subject, [.. chain!.ChainPolicy.ExtraStore.Select(c => c.Subject)]);
-                    return presented is not null || user == StoreUsers.WithoutKeystore;
+                    return presented is not null || !StoreUsers.HasKeystore(user);
                 },
             },
             cancellation);
