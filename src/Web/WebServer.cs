@@ -82,8 +82,12 @@ public sealed class WebServer : IAsyncDisposable
         application.UseRouting();
         application.Use(next => context =>
             gate.AdmitAsync(context, (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText, next));
-        var worker = new WorkerInfo(() => node.ClusterId, () => node.Failure ?? node.NotReady);
-        MapRoutes(application, connectors, worker with { Loggers = console.Loggers }, () => node.Clients);
+        var worker = new WorkerInfo(() => node.ClusterId, () => node.Failure ?? node.NotReady)
+        {
+            Loggers = console.Loggers,
+            SqlReaderOf = console.Sql.ReaderOfAsync,
+        };
+        MapRoutes(application, connectors, worker, () => node.Clients);
         var feeds = new FeedRoutes(new KafkaClients(caller => console.ClusterOf(caller, gate.Security)), console.Sql);
         feeds.Map(application);
         application.Lifetime.ApplicationStopped.Register(feeds.Dispose);

@@ -6,6 +6,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
@@ -59,18 +60,32 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
         return await new DeferredParts(catalog).CreateEarlyAsync(statements, cancellation);
     }
 
-    public async Task<List<string>> PlanFromEventsAsync(
+    public async Task<SchemaPlan> PlanFromEventsAsync(
         ConnectorConfig target, IEnumerable<TableShape> tables, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync("target", target, cancellation);
-        var (names, statements) = (new Tables(database, _ => { }), new List<string>());
+        var names = new Tables(database, _ => { });
+        var plan = new SchemaPlan();
         foreach (var table in tables)
         {
             var name = names.NameOf(table.Topic, null);
-            if (await database.DescribeAsync(name, cancellation) is null)
-                statements.Add(new EventTable(database, name, table.Row!, table.Key).Create());
+            if (await database.DescribeAsync(name, cancellation) is { } existing)
+            {
+                List<string> key = [.. table.Key.Select(field => names.ColumnOf(existing, field)?.Name ?? field)];
+                plan.Findings.AddRange(await ExistingTable.CheckAsync(database, existing, key, cancellation));
+                plan.Findings.AddRange(ColumnCaveats.Of(
+                    from field in table.Row?.Fields ?? []
+                    let column = names.ColumnOf(existing, field.Name)
+                    let type = DataType.Of(field.Schema)
+                    where column is not null && column.Kind == type.Kind && !column.Logical.Covers(type)
+                    select ($"{name}", column.Name, "all values of the source in its narrower columns")));
+            }
+            else if (table.Row is not null)
+            {
+                plan.Before.Add(new EventTable(database, name, table.Row, table.Key).Create());
+            }
         }
-        return statements;
+        return plan;
     }
 
     public async Task<Comparison> CompareCascadedAsync(

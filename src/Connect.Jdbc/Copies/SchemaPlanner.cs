@@ -100,13 +100,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
             Refuse("target_not_empty", $"the target's table {table.Name} has rows", $"empty it, {drop}");
         foreach (var difference in Differences(columns, copy))
             Refuse("column_differs", difference, $"alter the table, {drop}");
-        if (!copy.IsUniqueKey(table.Key))
-            Refuse("key_differs", $"the target's table {table.Name} lacks the source's key",
-                $"ALTER TABLE {quoted} ADD PRIMARY KEY "
-                + $"({string.Join(", ", table.Key.Select(database.Dialect.Quote))});");
-        if (await database.ReactionsAsync(table.Name, cancellation) is [var reaction, ..])
-            Refuse("target_trigger", $"the target's {reaction.Name} would act on rows that have passed the source's "
-                + "triggers", "drop it, and create it again after the cutover");
+        _plan.Findings.AddRange(await ExistingTable.CheckAsync(database, copy, table.Key, cancellation));
 
         // An interrupted attempt leaves tables that are just as they would be created.
         var isAsPlanned = source.Database.Dialect.Product == database.Dialect.Product

@@ -217,6 +217,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         return _tables[name] = table with { Reactions = await database.ReactionsAsync(name, cancellation) };
     }
 
+    /// <summary>The column that gets a field of this name; null if the table has none.</summary>
+    public Column? ColumnOf(Table table, string field) => Find(table, database.Folded(field));
+
     private Column? Find(Table table, string name) => table.Columns.FirstOrDefault(column => column.Name == name)
         ?? (_settings.KeepsCase && database.Dialect.FoldsNames ? null
             : table.Columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase)));

@@ -17,6 +17,19 @@ public sealed record CapturePlan(
 /// </summary>
 public sealed class CaptureControl(IConnectors connectors)
 {
+    /// <summary>The sinks that read a capture: its pipelines, and those that read one of its topics.</summary>
+    public static IEnumerable<string> SinksOf(IConnectors connectors, string capture)
+    {
+        var topics = connectors.States.Where(it => it.Name == capture || IsPipeline(it))
+            .SelectMany(it => it.ActiveTopics).ToHashSet();
+        return connectors.States
+            .Where(it => it.Type == ConnectorType.Sink && (IsPipeline(it) || topics.Overlaps(it.ActiveTopics)))
+            .Select(it => it.Name);
+
+        bool IsPipeline(ConnectorReport sink) =>
+            connectors.Properties(sink.Name)?.GetValueOrDefault(Capture) == capture;
+    }
+
     /// <param name="name">The source's name, from which that of a new capture is derived.</param>
     /// <param name="request">Its target is not used.</param>
     /// <param name="cancellation">Cancels the checks.</param>
@@ -24,7 +37,7 @@ public sealed class CaptureControl(IConnectors connectors)
     {
         var url = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
         var setup = new CaptureSetup(connectors, url, request, CaptureReader.Sql);
-        var shared = await setup.FindSameAsync(capture => CanShareAsync(capture, request), cancellation);
+        var shared = await setup.FindSharedAsync(needsCascades: !request.IgnoreCascades, cancellation);
         var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
         var properties = OfSource(prefix, url, request);
         var marks = PropertiesForSql(url);
@@ -51,24 +64,26 @@ public sealed class CaptureControl(IConnectors connectors)
         if (shared is not null && (await setup.CheckSharedAsync(config, cancellation))
             .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
             throw new ConnectorException(cascades);
+        var leftOut = url.IsPostgres ? await GeneratedColumnsAsync(setup, config, columns, cancellation) : [];
         if (shared is not null)
-            return new CapturePlan(shared.Name, url, Exists: true, tables, [], () => PatchAsync(shared.Name, marks));
+            return new CapturePlan(
+                shared.Name, url, Exists: true, tables, leftOut, () => PatchAsync(shared.Name, marks));
         var findings = await setup.CheckAsync(config, tables.Exists(it => it.Key.Count == 0), cancellation);
         if (findings.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
             throw new ConnectorException(errors);
-        return new CapturePlan(config.Name, url, Exists: false, tables, findings, async () =>
+        return new CapturePlan(config.Name, url, Exists: false, tables, [.. findings, .. leftOut], async () =>
             PipelineException.ThrowIf(await connectors.PutAsync(config.Name, properties, TargetState.Started)));
     }
 
     /// <summary>
-    /// Ends SQL's use of a capture. Unless a pipeline reads it, that deletes the connector, its slot, its publication
-    /// and its topics.
+    /// Ends SQL's use of a capture. Unless a sink reads it, that deletes the connector, its slot, its publication and
+    /// its topics.
     /// </summary>
     /// <param name="capture">The source connector.</param>
-    /// <param name="pipelines">The pipelines that read it, including those that the caller may not see.</param>
-    public async Task ReleaseAsync(string capture, IReadOnlyList<string> pipelines)
+    /// <param name="isRead">Whether a sink reads it, even one that the caller may not see.</param>
+    public async Task ReleaseAsync(string capture, bool isRead)
     {
-        if (pipelines.Count > 0)
+        if (isRead)
         {
             await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null });
             return;
@@ -77,15 +92,17 @@ public sealed class CaptureControl(IConnectors connectors)
         await new PipelineControl(connectors).DeleteCaptureAsync(source);
     }
 
-    /// <summary>
-    /// A pipeline's sink carries out cascades and migrations itself, so its topics can lack changes or have old events
-    /// under other keys. A capture of its own is checked for the first, and has none of the second.
-    /// </summary>
-    private async Task<bool> CanShareAsync(string capture, PipelineRequest request)
+    /// <param name="captured">The columns of the events, each after its table's full name.</param>
+    private static async Task<List<Finding>> GeneratedColumnsAsync(
+        CaptureSetup setup, ConnectorConfig source, IEnumerable<string> captured, CancellationToken cancellation)
     {
-        var lacksCascades = !request.IgnoreCascades && connectors.States.Any(
-            report => report.Name == capture && report.Findings.Any(finding => finding.Name == "foreign_key_cascade"));
-        return !lacksCascades && !(await PipelinePosition.QueueOfAsync(connectors, capture)).HasMigrated;
+        var published = captured.ToHashSet();
+        var generated =
+            from table in (await setup.SurveyAsync(source, cancellation)).Selected
+            from column in table.Columns
+            where column.IsComputed && !published.Contains($"{table.FullName}.{column.Name}")
+            select (table.FullName, column.Name);
+        return [.. ColumnCaveats.OfGenerated(generated).Select(it => it with { Cure = "compute them in a view" })];
     }
 
     /// <summary>A view cannot repeat what a migration does to old rows, so it needs them again.</summary>

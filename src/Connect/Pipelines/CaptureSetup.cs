@@ -9,6 +9,7 @@ namespace Millrace.Connect.Pipelines;
 internal sealed class CaptureSetup(
     IConnectors connectors, DatabaseUrl url, PipelineRequest request, CaptureReader reader)
 {
+    public const string CascadeFinding = "foreign_key_cascade";
     private const int MaxStemLength = 36;
 
     /// <summary>Findings of the connectors that do not apply to a pipeline, or that its own checks repeat.</summary>
@@ -19,15 +20,13 @@ internal sealed class CaptureSetup(
     ];
 
     /// <summary>The source connector that the request can share; null if there is none.</summary>
-    public Task<NearbySource?> FindSameAsync(CancellationToken cancellation) =>
-        FindSameAsync(_ => Task.FromResult(true), cancellation);
-
-    /// <param name="isUsable">Given a connector's name, whether its topics are of use to the request.</param>
-    public async Task<NearbySource?> FindSameAsync(Func<string, Task<bool>> isUsable, CancellationToken cancellation)
+    /// <param name="needsCascades">Whether the reader must see the changes that MySQL's cascades make.</param>
+    public async Task<NearbySource?> FindSharedAsync(bool needsCascades, CancellationToken cancellation)
     {
         foreach (var source in connectors.Sources())
         {
-            if (await IsSameAsync(source.Name, cancellation) && await isUsable(source.Name))
+            if (await IsSameAsync(source.Name, cancellation)
+                && await GivesTablesAsync(source.Name, needsCascades, cancellation))
                 return source;
         }
         return null;
@@ -88,7 +87,7 @@ internal sealed class CaptureSetup(
     /// </summary>
     public async Task<List<Finding>> CheckSharedAsync(ConnectorConfig source, CancellationToken cancellation) =>
         !url.IsMySql ? []
-        : (await CheckAsync(source, lacksKey: false, cancellation)).FindAll(it => it.Name == "foreign_key_cascade");
+        : (await CheckAsync(source, lacksKey: false, cancellation)).FindAll(it => it.Name == CascadeFinding);
 
     /// <summary>Whether a new capture can have this topic.prefix, and the connector's name that follows from it.
     /// </summary>
@@ -108,9 +107,35 @@ internal sealed class CaptureSetup(
         return name;
     }
 
+    /// <summary>
+    /// Whether a new reader gets the tables from the start of a capture's topics. After a migration their old events
+    /// have other columns than the tables, and cascades need every transaction in its order. A capture that does not
+    /// publish migrations may have had any.
+    /// </summary>
+    private async Task<bool> GivesTablesAsync(string capture, bool needsCascades, CancellationToken cancellation)
+    {
+        if (!url.HasCatalog)
+            return true;
+        var lacksCascades = needsCascades && connectors.States.Any(
+            report => report.Name == capture && report.Findings.Any(finding => finding.Name == CascadeFinding));
+        return !lacksCascades && MigrationProperties.AreProvided(connectors.Properties(capture)!)
+            && !(await PipelinePosition.QueueOfAsync(connectors, capture)).HasMigrated
+            && !(url.IsPostgres && await MayLackValuesAsync(capture, cancellation));
+    }
+
+    /// <summary>Whether compaction may have left, of some row, only an update without its large values.</summary>
+    private async Task<bool> MayLackValuesAsync(string capture, CancellationToken cancellation)
+    {
+        var config = await connectors.ConfigAsync(capture, cancellation);
+        using var topics = new PipelineTopics(config, connectors.BootstrapServers);
+        return await topics.MayBeCompactedAsync(cancellation)
+            && (await connectors.Plugins.Of(config.Given)
+                .PreflightAsync(config, connectors.BootstrapServers, cancellation)).Any(it => it.Name == "toast");
+    }
+
     private Finding Reworded(Finding finding, ConnectorConfig config) => finding.Name switch
     {
-        "foreign_key_cascade" when !request.IgnoreCascades => finding with
+        CascadeFinding when !request.IgnoreCascades => finding with
         {
             Severity = Severity.Error,
             Cure = reader.CascadeRemedy,

@@ -62,7 +62,7 @@ public sealed partial class DatabaseUrl
     internal bool HasCatalog => HasCatalogOf(Scheme);
 
     /// <summary>Whether the relational sink writes to it.</summary>
-    internal bool IsRelational => HasCatalog || Scheme is "sqlserver" or "redshift";
+    internal bool IsRelational => IsRelationalOf(Scheme);
 
     internal string Servers => Server.Port == 0 ? Server.Host : string.Join(',', OtherServers.Prepend(Server));
 
@@ -107,6 +107,9 @@ public sealed partial class DatabaseUrl
 
     /// <param name="url">A URL, or its scheme.</param>
     internal static bool HasCatalogOf(string url) => url.Split(':')[0] is "postgresql" or "mysql" or "mariadb";
+
+    internal static bool IsRelationalOf(string url) =>
+        HasCatalogOf(url) || url.Split(':')[0] is "sqlserver" or "redshift";
 
     private static HostPort? ServerOf(string text, int defaultPort) =>
         HostPort.Parse(text, defaultPort) is { Host.Length: > 0 } server && server.Port > 0 == defaultPort > 0

@@ -46,9 +46,10 @@ public interface IRelationalCopier : ISchemaCopier
     Task<Comparison> CompareCascadedAsync(
         DatabasePair pair, IPipelineFlow flow, long reads, bool repairs, CancellationToken cancellation);
 
-    /// <summary>The statements for the missing tables of a pair whose definitions cannot be copied.</summary>
+    /// <summary>For a pair whose definitions cannot be copied: plans the missing tables, and checks the others.
+    /// </summary>
     /// <param name="tables">With their topics as the sink's transforms name them.</param>
-    Task<List<string>> PlanFromEventsAsync(
+    Task<SchemaPlan> PlanFromEventsAsync(
         ConnectorConfig target, IEnumerable<TableShape> tables, CancellationToken cancellation);
 
     /// <summary>Runs <see cref="SchemaPlan.After"/> while rows may be missing. Returns what has to run after them.

@@ -10,6 +10,9 @@ namespace Millrace.Connect.Pipelines;
 /// </summary>
 public sealed class PipelineControl(IConnectors connectors)
 {
+    /// <summary>Names a SQL object that reads a source connector's topics; null in a process without SQL.</summary>
+    public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
+
     /// <summary>Creates the pipeline, unless it exists, a finding is an error, or this is a dry run.</summary>
     public Task<PipelinePlan> CreateAsync(PipelineRequest request, bool isDryRun, CancellationToken cancellation) =>
         new PipelineSetup(connectors, request).RunAsync(isDryRun, cancellation);
@@ -77,8 +80,8 @@ public sealed class PipelineControl(IConnectors connectors)
         [
             .. verdict.Report,
             .. Status(name).Warnings.Select(warning => $"warning: {warning}"),
-            "not copied: views, triggers, procedures and grants; between products, also the defaults, indexes and "
-                + "constraints that migrations have added",
+            "not copied: views, triggers, procedures and grants; between products, also PostgreSQL's generated "
+                + "columns, and the defaults, indexes and constraints that migrations have added",
             sequences is null ? "sequences are not copied between these databases"
                 : $"sequences advanced: {sequences.Count}",
             .. (sequences?.Missing ?? []).Select(column => $"the target does not count {column}. "
@@ -86,6 +89,11 @@ public sealed class PipelineControl(IConnectors connectors)
         ];
         if (sequences is { Missing.Count: > 0 })
             return new PipelineVerdict(false, [.. report, "Do not switch: inserts would fail in the target."]);
+        var mayLackCounters = sequences is null && DatabaseUrl.IsRelationalOf(status.Source)
+            && DatabaseUrl.IsRelationalOf(status.Target);
+        if (mayLackCounters)
+            return new PipelineVerdict(true, [.. report, "The target has every row of the source. Before you switch, "
+                + "give it the source's identities and sequences, and advance them past the copied values."]);
         return new PipelineVerdict(true, [.. report, "It is safe to switch: the target has every row of the source."]);
 
         async Task<(PipelineVerdict, bool)> CompareAsync()
@@ -115,11 +123,12 @@ public sealed class PipelineControl(IConnectors connectors)
             await DeleteSinkAsync();
             return;
         }
-        var written = connectors.States.Where(it => it.Name == name).SelectMany(it => it.ActiveTopics).ToHashSet();
-        if (connectors.States.FirstOrDefault(other => other.Name != name && other.Type == ConnectorType.Sink
-            && written.Overlaps(other.ActiveTopics)) is { } reader)
-            throw new PipelineException(RefusalKind.Conflict, $"connector {reader.Name} reads the topics of {name}",
+        if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
+            throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
                 "delete that connector first, or give --keep-capture");
+        if (SqlReaderOf is not null && await SqlReaderOf(capture, cancellation) is { } relation)
+            throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
+                "drop it first, or give --keep-capture");
         await DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), DeleteSinkAsync);
 
         // A target that is gone must not keep its pipeline alive.

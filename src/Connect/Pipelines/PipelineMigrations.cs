@@ -16,11 +16,10 @@ internal sealed class PipelineMigrations(
     private const string Indexes = "indexes";
     private const string Skip = "migrations.skip";
     private const string DropEnabled = "migrations.drop.enabled";
-    private const string CascadeFinding = "foreign_key_cascade";
+
+    public bool AppliesCascades => source.IsMySql && target.HasCatalog;
 
     private bool IsFollowed => source.HasCatalog && target.IsRelational;
-
-    private bool AppliesCascades => source.IsMySql && target.HasCatalog;
 
     /// <summary>The source connector's properties that this target needs. A shared one gets them too.</summary>
     public Dictionary<string, string> OfSource()
@@ -49,22 +48,6 @@ internal sealed class PipelineMigrations(
         if (source.HasCatalog)
             properties[SinkProperties.Placeholder] = "";
         return properties;
-    }
-
-    /// <summary>
-    /// Whether a new target can read a capture's topics from their start. After a migration their old events have other
-    /// columns than the target's tables, and cascades need every transaction in its order. A capture that does not
-    /// publish migrations may have had any.
-    /// </summary>
-    public async Task<bool> CanShareAsync(string capture, CancellationToken cancellation)
-    {
-        if (!source.HasCatalog)
-            return true;
-        var hasCascades = AppliesCascades && connectors.States.Any(
-            report => report.Name == capture && report.Findings.Any(finding => finding.Name == CascadeFinding));
-        return !hasCascades && MigrationProperties.AreProvided(connectors.Properties(capture)!)
-            && !(await PipelinePosition.QueueOfAsync(connectors, capture)).HasMigrated
-            && !(source.IsPostgres && await MayLackValuesAsync(capture, cancellation));
     }
 
     /// <summary>Gives a connector the properties that it lacks.</summary>
@@ -101,16 +84,6 @@ internal sealed class PipelineMigrations(
         schema.Before.AddRange(schema.After);
         schema.After.Clear();
         if (cascades == schema.SourceCascades)
-            found.RemoveAll(finding => finding.Name == CascadeFinding);
-    }
-
-    /// <summary>Whether compaction may have left, of some row, only an update without its large values.</summary>
-    private async Task<bool> MayLackValuesAsync(string capture, CancellationToken cancellation)
-    {
-        var config = await connectors.ConfigAsync(capture, cancellation);
-        using var topics = new PipelineTopics(config, connectors.BootstrapServers);
-        return await topics.MayBeCompactedAsync(cancellation)
-            && (await connectors.Plugins.Of(config.Given)
-                .PreflightAsync(config, connectors.BootstrapServers, cancellation)).Any(it => it.Name == "toast");
+            found.RemoveAll(finding => finding.Name == CaptureSetup.CascadeFinding);
     }
 }

@@ -38,7 +38,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
     {
         if (request.SkipMigrations.Count > 0)
             throw new ConnectorException("a new pipeline has no migration to skip", "remove --skip-migration");
-        var shared = await Captures.FindSameAsync(it => Migrations.CanShareAsync(it, cancellation), cancellation);
+        var shared = await Captures.FindSharedAsync(needsCascades: Migrations.AppliesCascades, cancellation);
         var name = ChooseName(needsCapture: shared is null);
         var prefix = shared?.TopicPrefix ?? name;
         var source = OfSource(prefix, _source, request).Concat(Migrations.OfSource()).ToDictionary();
@@ -55,9 +55,12 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
                 : await Captures.CheckSharedAsync(sourceConfig, cancellation),
         ];
         Migrations.PlanCascades(schema, found);
-        if (!CopiesSchema && _target.IsRelational && !_source.IsMongo
-            && found.TrueForAll(finding => finding.Severity == Severity.Hint))
-            schema.Before.AddRange(await PlanFromEventsAsync(sourceConfig, sinkConfig, survey.Selected, cancellation));
+        if (!CopiesSchema && _target.IsRelational && found.TrueForAll(finding => finding.Severity == Severity.Hint))
+        {
+            var fromEvents = await PlanFromEventsAsync(sourceConfig, sinkConfig, survey.Selected, cancellation);
+            schema.Before.AddRange(fromEvents.Before);
+            found.AddRange(fromEvents.Findings);
+        }
         var plan = new PipelinePlan(name, Exists: false)
         {
             Findings = found.ConvertAll(
@@ -119,14 +122,17 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         return plan;
     }
 
-    private async Task<List<string>> PlanFromEventsAsync(
+    /// <summary>A collection has no columns before its first document, so only its table's name is known.</summary>
+    private async Task<SchemaPlan> PlanFromEventsAsync(
         ConnectorConfig source, ConnectorConfig sink, List<SurveyedTable> tables, CancellationToken cancellation)
     {
         var hasSchemas = HasSchemas(tables);
         var qualifier = _source.HasCatalog ? 0 : _source.Database.Length + 1; // SQL Server's names have three parts.
-        var routed = (await new CaptureProbe(connectors, source).TablesAsync(cancellation)).Join(
-            tables, shape => shape.FullName[qualifier..], table => table.FullName,
-            (shape, table) => shape with { Topic = RoutedName(_target, table, hasSchemas) });
+        var routed = _source.IsMongo
+            ? tables.Select(it => new TableShape(it.FullName, it.Name, RoutedName(_target, it, hasSchemas), null, []))
+            : (await new CaptureProbe(connectors, source).TablesAsync(cancellation)).Join(
+                tables, shape => shape.FullName[qualifier..], table => table.FullName,
+                (shape, table) => shape with { Topic = RoutedName(_target, table, hasSchemas) });
         return await RelationalCopierOf(connectors.Plugins, sink).PlanFromEventsAsync(sink, routed, cancellation);
     }
 
@@ -137,10 +143,29 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         if (all.Find(it => it.Source == $"{_source}" && it.Target == $"{_target}"
             && (request.Name is null || request.Name == it.Name)) is not { } found)
             return null;
-        return await Captures.IsSameAsync(found.Capture, cancellation) ? found
-            : throw new PipelineException(RefusalKind.Conflict,
+        if (!await Captures.IsSameAsync(found.Capture, cancellation))
+            throw new PipelineException(RefusalKind.Conflict,
                 $"pipeline {found.Name} copies between these databases with other tables, masks, user or TLS settings",
                 "give the options that it was created with, or another --name for further tables");
+        if (await ChangedInTargetAsync(found.Name, cancellation) is { } property)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"pipeline {found.Name} has another user or other parameters in its target's URL",
+                $"give the URL that it was created with, or first change {property} of connector {found.Name}");
+        return found;
+    }
+
+    /// <summary>A property of the sink to which the target's URL gives another value; null if there is none.</summary>
+    private async Task<string?> ChangedInTargetAsync(string pipeline, CancellationToken cancellation)
+    {
+        var shown = connectors.Properties(pipeline)!;
+        var resolved = (await connectors.ConfigAsync(pipeline, cancellation)).Given;
+        var wanted = OfSink(pipeline, prefix: "", _source, _target, hasSchemas: false);
+        var ofUrl = OfSession(pipeline, _target).Keys.Except([SinkProperties.TopicsRegex.Name]);
+        return ofUrl.Except(_target.IsMongo ? [] : [TargetPasswordOf(_target)]).FirstOrDefault(property =>
+            wanted[property] != shown.GetValueOrDefault(property)
+            && WithoutPassword(wanted[property]) != WithoutPassword(resolved.GetValueOrDefault(property, "")));
+
+        static string WithoutPassword(string value) => PasswordInUrl().Replace(value, "@");
     }
 
     private async Task UpdatePasswordsAsync(PipelineStatus pipeline, CancellationToken cancellation)
@@ -186,4 +211,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 
     [GeneratedRegex(@"\A[a-z0-9][a-z0-9_-]{0,39}\z")]
     private static partial Regex ValidName();
+
+    [GeneratedRegex("(?<=//[^:@/]*):[^@/]*@")]
+    private static partial Regex PasswordInUrl();
 }

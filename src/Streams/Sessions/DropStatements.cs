@@ -62,7 +62,7 @@ internal sealed class DropStatements(SessionContext session)
             && (other.Capture?.Connector ?? catalog.RelationOf(other).Connector()?.Name) == entry.Connector);
         if (user is not null)
             session.Notice($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
-        else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } pipeline)
-            session.Notice($"connector {entry.Connector} continues, because pipeline {pipeline} reads its topics");
+        else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } sink)
+            session.Notice($"connector {entry.Connector} continues, because {sink} reads its topics");
     }
 }

@@ -36,7 +36,7 @@ public interface ISqlConnectors
     Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation);
 
     /// <summary>Deletes a capture that SQL no longer uses, with its slot, publication and topics.</summary>
-    /// <returns>A pipeline that reads it, and so keeps it; null if it is gone.</returns>
+    /// <returns>The kind and name of a sink that reads it, and so keeps it; null if it is gone.</returns>
     /// <exception cref="Values.SqlException">The user may not, or the database cannot be reached.</exception>
     Task<string?> ReleaseCaptureAsync(string connector);
 }

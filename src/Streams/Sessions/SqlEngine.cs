@@ -52,6 +52,13 @@ public sealed class SqlEngine : IAsyncDisposable
         return relation?.Topic ?? relation?.OutputTopic;
     }
 
+    /// <summary>An object that reads a topic of a source connector; null if there is none.</summary>
+    public async Task<string?> ReaderOfAsync(string connector, CancellationToken cancellation)
+    {
+        var catalog = await CatalogAsync(cancellation);
+        return catalog.Entries.Values.FirstOrDefault(it => catalog.RelationOf(it).Connector()?.Name == connector)?.Name;
+    }
+
     public SqlSession OpenSession(SqlCaller caller) => new(this, caller);
 
     /// <summary>Stops the views, each with a snapshot.</summary>

@@ -29,7 +29,7 @@ internal static class ConnectRest
         MapControls(application, connectors, topics);
         new ConfigRoutes(connectors).Map(application);
         DataRoutes.Map(application, connectors);
-        PipelineRoutes.Map(application, connectors);
+        PipelineRoutes.Map(application, connectors, worker);
         PluginRoutes.Map(application, connectors);
         new LoggerRoutes(worker.Loggers).Map(application);
     }

@@ -19,9 +19,9 @@ internal static class PipelineRoutes
         + "may also have name, source_password, target_password, ignore_cascades, allow_drops, "
         + "and the lists tables, exclude, mask and skip_migrations";
 
-    public static void Map(IEndpointRouteBuilder routes, IConnectors connectors)
+    public static void Map(IEndpointRouteBuilder routes, IConnectors connectors, WorkerInfo worker)
     {
-        var control = new PipelineControl(connectors);
+        var control = new PipelineControl(connectors) { SqlReaderOf = worker.SqlReaderOf };
         routes.MapRead("/pipelines", () => Json(new PipelineStates(connectors).All()));
         routes.MapPost("/pipelines", (HttpRequest request) =>
             WithObjectAsync(request, body => GuardAsync(() => CreateAsync(control, body, request))));

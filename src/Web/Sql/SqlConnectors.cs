@@ -47,10 +47,11 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
     {
         if (all.Properties(connector) is null)
             return null;
-        List<string> pipelines =
-            [.. new PipelineStates(all).All().Where(it => it.Capture == connector).Select(it => it.Name)];
-        await SqlCaptures.TranslatedAsync(() => new CaptureControl(permitted).ReleaseAsync(connector, pipelines));
-        return pipelines.FirstOrDefault();
+        var sink = CaptureControl.SinksOf(all, connector).FirstOrDefault();
+        await SqlCaptures.TranslatedAsync(
+            () => new CaptureControl(permitted).ReleaseAsync(connector, isRead: sink is not null));
+        var isPipeline = new PipelineStates(all).All().Exists(pipeline => pipeline.Name == sink);
+        return sink is null ? null : $"{(isPipeline ? "pipeline" : "connector")} {sink}";
     }
 
     private static void Check(ConnectorRefusal? refusal)

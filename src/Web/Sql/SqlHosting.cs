@@ -94,6 +94,11 @@ public sealed class SqlHosting(
     public SqlSession OpenSession(KafkaPrincipal? principal, IPAddress from) =>
         OpenSession(new Caller(principal, from, new HttpSecurity(node, http)));
 
+    /// <inheritdoc cref="SqlEngine.ReaderOfAsync"/>
+    public Task<string?> ReaderOfAsync(string connector, CancellationToken cancellation) =>
+        node.HasTopic(CatalogTopic.Name) ? Engine.ReaderOfAsync(connector, cancellation)
+        : Task.FromResult<string?>(null);
+
     public ValueTask DisposeAsync()
     {
         lock (_lock)

@@ -12,7 +12,7 @@ public sealed class WholeTransactionTests
 {
     private const int Rounds = 12;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task AReaderNeverSeesAPartOfATransaction()
     {
         await using var mongo = await StoreTarget.StartAsync(new MongoTarget());

@@ -93,7 +93,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         Assert.Equal(0, await LeftAtTheSourceAsync());
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task ASecondTargetSharesTheCaptureOnARunningServer()
     {
         await CreateAsync(Shop);
@@ -105,6 +105,9 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         await RunAsync(0, ["replicate", Url(_name), Url(other), .. options]);
         Assert.Equal(2, await LeftAtTheSourceAsync()); // one slot and one publication
         Assert.Equal(300, await MaskedAsync(Copy));
+        await RunAsync(0, ["replicate", Url(_name), Url(Copy), .. options]);
+        Assert.Contains("change connection.url",
+            await RunAsync(1, ["replicate", Url(_name), $"{Url(Copy)}?sslmode=verify-full", .. options]));
 
         await PipelineAsync(0, "pause", second);
         await PipelineAsync(0, "delete", _name);

@@ -8,7 +8,7 @@ namespace Millrace.Integration.Pipelines;
 /// </summary>
 public sealed class SecuredPipelineTests
 {
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task ItVerifiesTheServerNamesMissingPrivilegesAndTakesANewPassword()
     {
         PrivatePostgres.Require();

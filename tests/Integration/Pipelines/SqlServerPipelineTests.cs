@@ -50,6 +50,23 @@ public sealed class SqlServerPipelineTests(Servers servers)
         });
     }
 
+    [Fact]
+    public async Task TablesThatItsTargetHasAlreadyAreChecked()
+    {
+        servers.Require();
+        var copy = await TestDatabase.CreateAsync(servers.Postgres, _name);
+        await copy.RunAsync("CREATE TABLE orders (id smallint, v text)");
+        await using var source = new FakeSqlServer();
+        await source.CreateAsync("orders");
+        var plugin = new InstalledPlugin(source.Properties("")["connector.class"], "sqlserver", () => source.Plugin);
+        await WithControlAsync(plugin, async control =>
+        {
+            var plan = await control.CreateAsync(new PipelineRequest(SqlServerUrl, copy.Url), isDryRun: true, Token);
+            Assert.Equal(["key_differs"], plan.Findings.Where(it => it.IsError).Select(it => it.Name));
+            Assert.Contains(plan.Findings, it => it.Problem.EndsWith("columns: orders (id)", StringComparison.Ordinal));
+        });
+    }
+
     /// <summary>The stand-in has no rows, so this shows only that Microsoft's parser takes the statements, in order.
     /// </summary>
     [Fact]
@@ -78,7 +95,17 @@ public sealed class SqlServerPipelineTests(Servers servers)
     }
 
     /// <param name="check">Runs after the initial copy.</param>
-    private async Task RunAsync(InstalledPlugin source, PipelineRequest request, Func<Task> check)
+    private Task RunAsync(InstalledPlugin source, PipelineRequest request, Func<Task> check) =>
+        WithControlAsync(source, async control =>
+        {
+            var plan = await control.CreateAsync(request, isDryRun: false, Token);
+            Assert.DoesNotContain(plan.Findings, finding => finding.IsError);
+            await UntilAsync(() => Task.FromResult(control.Status(plan.Name).State == "following"));
+            await check();
+            await control.DeleteAsync(plan.Name, keepsCapture: false, Token);
+        });
+
+    private async Task WithControlAsync(InstalledPlugin source, Func<PipelineControl, Task> use)
     {
         await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
         var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
@@ -88,12 +115,7 @@ public sealed class SqlServerPipelineTests(Servers servers)
         using var store = new TopicConnectorStore(broker.BootstrapServers);
         await using var worker = new Connectors([], host, new ConfigProviders([], plugins.Validate), store);
         await using var finisher = new PipelineFinisher(worker, host);
-        var control = new PipelineControl(worker);
-        var plan = await control.CreateAsync(request, isDryRun: false, Token);
-        Assert.DoesNotContain(plan.Findings, finding => finding.IsError);
-        await UntilAsync(() => Task.FromResult(control.Status(plan.Name).State == "following"));
-        await check();
-        await control.DeleteAsync(plan.Name, keepsCapture: false, Token);
+        await use(new PipelineControl(worker));
     }
 
     private Task UntilAsync(Func<Task<bool>> condition) =>

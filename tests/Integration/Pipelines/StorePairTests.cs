@@ -45,7 +45,7 @@ public sealed class StorePairTests(Servers servers)
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task MongoIsCopiedToMongoAndToPostgresFromOneCapture()
     {
         servers.Require();
@@ -59,7 +59,16 @@ public sealed class StorePairTests(Servers servers)
         var url = $"mongodb://127.0.0.1:{mongo.Port}";
         Assert.Contains("cannot be masked",
             await server.RunAsync(2, "replicate", $"{url}/shop", $"{url}/copy", "--mask", "orders.total"));
+        await Postgres.SqlAsync(_name, """
+            CREATE TABLE orders (_id int PRIMARY KEY);
+            CREATE TRIGGER twice BEFORE UPDATE ON orders FOR EACH ROW
+              EXECUTE FUNCTION suppress_redundant_updates_trigger();
+            ALTER TABLE orders ENABLE ALWAYS TRIGGER twice
+            """);
+        Assert.Contains("trigger twice of orders", await server.RunAsync(2, "replicate", $"{url}/shop", PostgresUrl));
+        await Postgres.SqlAsync(_name, "DROP TABLE orders");
 
+        await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
         await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
         Assert.Contains("from the topics of connector shop-source",
             await server.RunAsync(0, "replicate", $"{url}/shop", PostgresUrl));

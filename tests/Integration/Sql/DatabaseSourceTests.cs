@@ -102,11 +102,13 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
             CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY LIST (id);
             CREATE TABLE third PARTITION OF parts FOR VALUES IN (3); CREATE TABLE rest PARTITION OF parts DEFAULT;
             INSERT INTO parts VALUES (3), (4);
-            CREATE TABLE users (id int PRIMARY KEY, mail citext); INSERT INTO users VALUES (5, 'Ann')
+            CREATE TABLE users (id int PRIMARY KEY, mail citext); INSERT INTO users VALUES (5, 'Ann');
+            ALTER TABLE tasks ADD twice int GENERATED ALWAYS AS (id * 2) STORED
             """);
         await _sql.RunAsync(
             $"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (prices, tasks, parts, users, customers)");
         Assert.Contains("public.users.mail is a citext", _sql.Notices, Ordinal);
+        Assert.Contains("public.tasks (twice). Fix: compute them in a view", _sql.Notices, Ordinal);
         await _sql.RunAsync($"CREATE MATERIALIZED VIEW v AS {Query}");
         await _sql.RunAsync("CREATE MATERIALIZED VIEW latest AS SELECT max(state) FROM tasks");
 
@@ -121,6 +123,8 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         List<string> actual = [];
         await Poll.Until(async () => expected.SequenceEqual(actual = await _sql.RunAsync("TABLE v")),
             () => $"{string.Join(' ', actual)}\n{_server.Errors}");
+        await _postgres.RunAsync("TRUNCATE rest");
+        await Poll.Until(async () => (await _sql.RunAsync("TABLE parts")).Count == 0, () => _server.Errors);
         await _sql.RunAsync("FLUSH");
         await _sql.RunAsync("TABLE latest");
         Assert.Contains("to give it new labels", _sql.Notices, Ordinal);
@@ -149,6 +153,11 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         await _sql.RunAsync("DROP SOURCE shop");
         Assert.Contains($"because pipeline {_name} reads", _sql.Notices, Ordinal);
         Assert.Equal([$"millrace_{_name}", $"millrace_{_name}"], await LeftInTheDatabaseAsync());
+        await _sql.RunAsync($"""
+            CREATE TABLE mine (id int PRIMARY KEY) WITH (topic = '{_name}.public.orders', format = 'debezium-json')
+            """);
+        Assert.Contains("in SQL reads the topics", (await http.Send($"DELETE /pipelines/{_name}")).Body, Ordinal);
+        await _sql.RunAsync("DROP TABLE mine");
         Assert.Equal(HttpStatusCode.NoContent, (await http.Send($"DELETE /pipelines/{_name}")).Status);
         Assert.Empty(await LeftInTheDatabaseAsync());
 
@@ -159,6 +168,28 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
             var (status, body) = await http.Send("POST /pipelines", request);
             Assert.True(status == HttpStatusCode.Created, body);
         }
+    }
+
+    [Fact]
+    public async Task ASinkThatReadsACaptureKeepsItsTopics()
+    {
+        await servers.Postgres.CreateDatabaseAsync($"{_name}_copy");
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (customers)");
+        await _sql.RunAsync("FLUSH");
+        using var http = SecuredHttp.Client($"http://{_server.Http}");
+        await http.Send("PUT /connectors/plain/config", $$"""
+            {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "topics": "{{_name}}.public.customers",
+             "connection.url": "jdbc:postgresql://127.0.0.1:{{servers.Postgres.Port}}/{{_name}}_copy",
+             "connection.username": "postgres", "schema.evolution": "basic"}
+            """);
+        await Poll.Until(
+            async () => (await http.Send("GET /connectors/plain/topics")).Body.Contains("customers", Ordinal),
+            () => _server.Errors);
+
+        await _sql.RunAsync($"DROP SOURCE {_name}");
+        Assert.Contains("because connector plain reads", _sql.Notices, Ordinal);
+        Assert.Equal(2, (await LeftInTheDatabaseAsync()).Count);
+        await http.Send($"DELETE /connectors/{_name}-source?purge=true");
     }
 
     [Theory(Explicit = true)]
