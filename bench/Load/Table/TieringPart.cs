@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Millrace.Admin;
 using Millrace.Bench.Compare;
+using Millrace.Bench.Measurements;
 using Millrace.Bench.Scenarios;
 using Millrace.Bench.Wire;
 using Millrace.Integration.Monitoring;
@@ -18,6 +19,8 @@ internal static class TieringPart
     private const string Local = "local";
     private const string Seconds = "s";
     private const string Uploaded = "MB/s uploaded";
+    private const string StoreCores = "MinIO's CPU cores";
+    private const string StoreCpu = "MinIO's CPU s/GB";
 
     /// <summary>More than the default cache, so that each replay downloads everything again.</summary>
     private const long ReplayBytes = 1_300_000_000;
@@ -30,7 +33,7 @@ internal static class TieringPart
         await using (var server = await StartServer(minio.RemoteUrl("node")))
         {
             await ReplayAsync(report, minio, server);
-            Produce(report, server);
+            Produce(report, minio, server);
         }
 
         await RefillAsync(report);
@@ -69,21 +72,23 @@ internal static class TieringPart
         "remote.log.manager.task.interval.ms=250", "remote.log.upload.interval.ms=2000",
     ];
 
-    private static void Produce(Report report, MillraceServer server)
+    private static void Produce(Report report, PrivateMinio minio, MillraceServer server)
     {
         using var side = SideOf(server);
         report.WarmUp("Millrace with tiering", side.Pids, Plan.WarmUp / 4, () => Measure(Tiered));
         var results = report.Alternate([Tiered, Local], Measure);
         report.Add(Row.Throughput("Generator, acks=all, tiered, beside untiered", results) with { AtLeast = 0.85 });
-        report.Note($"The tiered topic was uploaded at {results[0][Uploaded].Median:0} MB/s meanwhile.");
+        var (rate, cores) = (results[0][Uploaded].Median, results[0][StoreCores].Median);
+        report.Note($"The tiered topic was uploaded at {rate:0} MB/s meanwhile, and MinIO took {cores:0.0} cores.");
 
         Figure[] Measure(string kind)
         {
-            var before = Transferred(server, "put");
+            var (before, storeCpu, watch) = (Transferred(server, "put"), CpuSeconds(minio), Stopwatch.StartNew());
             var figures = side.Produce(
                 Side.Load(Side.Small, 4, Side.All), configs: [("remote.storage.enable", $"{kind == Tiered}")]);
-            var uploaded = Transferred(server, "put") - before;
-            return [.. figures, new(Uploaded, uploaded / 1e6 / Plan.Duration.TotalSeconds)];
+            var (uploaded, seconds) = (Transferred(server, "put") - before, watch.Elapsed.TotalSeconds);
+            var storeCores = (CpuSeconds(minio) - storeCpu) / seconds;
+            return [.. figures, new(Uploaded, uploaded / 1e6 / seconds), new(StoreCores, storeCores)];
         }
     }
 
@@ -93,10 +98,19 @@ internal static class TieringPart
         var topic = await FillAsync(side.Cluster, server.Bootstrap, Tiered, ReplayBytes, localBytes: 0);
         var end = side.Cluster.EndOffset(topic, topic.Partitions[0]);
         Fetch(); // This compiles the code and fills the cache, as in a long replay.
-        var results = report.Alternate(
-            ["replay", "GETs"], kind => kind == "replay" ? Fetch() : GetAllAsync(minio).Result);
+        var results = report.Alternate(["replay", "GETs"], Measure);
         var row = Row.Of("Replay from the store, beside one GET after another, MB/s", results, Results.Rate);
         report.Add(row with { AtLeast = 0.6 });
+        var (own, store, plain) = (results[0][Results.Cpu], results[0][StoreCpu], results[1][StoreCpu]);
+        report.Note($"A replayed GB took {own.Median:0.00} s of Millrace's CPU and {store.Median:0.00} s of MinIO's.");
+        report.Note($"A GB of plain GETs took {plain.Median:0.00} s of MinIO's CPU.");
+
+        Figure[] Measure(string kind)
+        {
+            var before = CpuSeconds(minio);
+            var figures = kind == "replay" ? Fetch() : GetAllAsync(minio).Result;
+            return [.. figures, new(StoreCpu, (CpuSeconds(minio) - before) / (ReplayBytes / 1e9))];
+        }
 
         Figure[] Fetch()
         {
@@ -108,6 +122,8 @@ internal static class TieringPart
             return figures;
         }
     }
+
+    private static double CpuSeconds(PrivateMinio minio) => ProcessUsage.Of(minio.Pid)!.CpuSeconds;
 
     private static double Transferred(MillraceServer server, string operation) =>
         Scrape.Of(server).Result[$"millrace_remote_bytes_total{{operation=\"{operation}\"}}"];
@@ -140,7 +156,13 @@ internal static class TieringPart
         using var admin = new KafkaCluster(nodes.Bootstrap);
         await FillAsync(cluster, nodes.Bootstrap, Tiered, Plan.HistoryBytes, Plan.HistoryBytes / 100);
         FetchScenario.Fill(cluster, cluster.CreateTopic(Local, 1, 1), Side.Large, Plan.HistoryBytes);
-        var results = report.Alternate([Tiered, Local], topic => AddReplicaAsync(topic).Result);
+
+        // One copy of the whole history lasts long enough to be its own average, and needs its size on the disk.
+        List<Results> results =
+        [
+            .. report.Alternate([Tiered], topic => AddReplicaAsync(topic).Result),
+            .. report.Alternate([Local], topic => AddReplicaAsync(topic).Result, maxRounds: 1),
+        ];
         var title = $"A new replica of {Plan.HistoryBytes / 1e9} GB is in sync, 1 % local, beside a local topic, s";
         report.Add(Row.Of(title, results, Seconds) with { AtMost = 0.1 });
 

@@ -22,6 +22,8 @@ internal sealed class PrivateMinio : IAsyncDisposable
 
     public AmazonS3Client Client { get; }
 
+    public int Pid => _process!.Id;
+
     /// <summary>The properties with which a sink reaches the bucket.</summary>
     public Dictionary<string, string> Properties => new()
     {
