@@ -15,6 +15,9 @@ namespace Millrace.ObjectStores;
 /// <summary>A bucket of Amazon S3 or of a compatible store.</summary>
 public sealed class S3Store : IObjectStore
 {
+    /// <summary>The SDK copies an upload to the socket in pieces of this size, each with a system call.</summary>
+    private const int SendBufferBytes = 128 << 10;
+
     private readonly IStoreContext _context;
     private readonly S3Settings _settings;
     private readonly Connections _connections;
@@ -167,6 +170,7 @@ public sealed class S3Store : IObjectStore
     {
         var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = _context.RequestTimeout };
         config.HttpClientFactory = _connections;
+        config.BufferSize = SendBufferBytes;
         if (settings.Endpoint.Length > 0)
             (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) =
                 (settings.Endpoint, settings.Region, true);
