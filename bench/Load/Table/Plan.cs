@@ -25,7 +25,7 @@ internal static class Plan
     /// <summary>The longest warm-up of one server process.</summary>
     public static TimeSpan WarmUp { get; } = TimeSpan.FromSeconds(Number("BENCH_WARM_UP", 40));
 
-    /// <summary>The rows that the part replicate copies. Its other sizes follow from this.</summary>
+    /// <summary>The rows that the part replicate copies. Its other sizes and those of sinks follow.</summary>
     public static int Rows { get; } = (int)Number("BENCH_ROWS", 1_000_000);
 
     /// <summary>The history of the replica that the part tiering adds.</summary>

@@ -25,7 +25,7 @@ public interface IReleasedOffsets
 }
 
 /// <summary>
-/// The adapter by which a sink joins <see cref="SinkContract"/>: a running target that the test owns.
+/// The adapter by which a sink joins <c>SinkContract</c>: a running target that the test owns.
 /// </summary>
 public abstract class SinkTarget : IAsyncDisposable
 {

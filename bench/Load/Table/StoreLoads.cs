@@ -1,19 +1,24 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks;
+using Millrace.Integration.Sinks.Stores;
 using MongoDB.Bson;
 using MongoDB.Driver;
 using StackExchange.Redis;
 
-namespace Millrace.Integration.Sinks.Stores;
+namespace Millrace.Load.Table;
 
 /// <summary>Against pipelined HSET commands.</summary>
-public sealed class RedisBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class RedisLoad : SinkLoad
 {
-    protected override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new RedisTarget());
+    public override string Title => "Redis beside pipelined HSET";
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override int Rows => Plan.Rows / 4;
+
+    public override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new RedisTarget());
+
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
         var start = Stopwatch.GetTimestamp();
@@ -33,18 +38,24 @@ public sealed class RedisBenchmark(Servers servers) : SinkBenchmark(servers)
 }
 
 /// <summary>Against unordered inserts that a majority acknowledges.</summary>
-public sealed class MongoBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class MongoLoad : SinkLoad
 {
-    protected override int Rows => 200_000;
+    private const string Place = "bulk";
+    private bool _hasPlace;
 
-    protected override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new MongoTarget());
+    public override string Title => "MongoDB beside unordered inserts";
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override int Rows => Plan.Rows / 5;
+
+    public override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new MongoTarget());
+
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
-        var name = $"bulk{rows.Count}";
-        await target.ConfigureAsync([name]);
-        var collection = ((MongoTarget)target).Collection(name).WithWriteConcern(WriteConcern.WMajority);
+        if (!_hasPlace)
+            await target.ConfigureAsync([Place]);
+        _hasPlace = true;
+        var collection = ((MongoTarget)target).Collection(Place).WithWriteConcern(WriteConcern.WMajority);
         var start = Stopwatch.GetTimestamp();
         foreach (var some in rows.Chunk(10_000))
         {
@@ -57,17 +68,23 @@ public sealed class MongoBenchmark(Servers servers) : SinkBenchmark(servers)
 }
 
 /// <summary>Against _bulk with the same ids.</summary>
-public sealed class SearchBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class SearchLoad : SinkLoad
 {
-    protected override int Rows => 100_000;
+    private const string Place = "bulk";
+    private bool _hasPlace;
 
-    protected override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new SearchTarget());
+    public override string Title => "OpenSearch beside _bulk";
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override int Rows => Plan.Rows / 10;
+
+    public override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new SearchTarget());
+
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
-        var name = $"bulk{rows.Count}";
-        await target.ConfigureAsync([name]);
+        if (!_hasPlace)
+            await target.ConfigureAsync([Place]);
+        _hasPlace = true;
         var bodies = rows.Chunk(10_000).Select(some => some.Aggregate(new StringBuilder(), (lines, row) => lines
             .AppendLine(JsonSerializer.Serialize(new { index = new { _id = row.Id } }))
             .AppendLine(JsonSerializer.Serialize(new Dictionary<string, object?>
@@ -82,7 +99,7 @@ public sealed class SearchBenchmark(Servers servers) : SinkBenchmark(servers)
         foreach (var body in bodies)
         {
             var response = await ((SearchTarget)target).SendAsync(
-                HttpMethod.Post, $"{name}/_bulk?filter_path=errors", body);
+                HttpMethod.Post, $"{Place}/_bulk?filter_path=errors", body);
             Assert.False((bool)response["errors"]!);
         }
         return Stopwatch.GetElapsedTime(start);

@@ -3,16 +3,19 @@ using System.Text.Json;
 using Confluent.Kafka;
 using Google.Cloud.PubSub.V1;
 using Google.Protobuf;
-using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks;
+using Millrace.Integration.Sinks.Relays;
 
-namespace Millrace.Integration.Sinks.Relays;
+namespace Millrace.Load.Table;
 
 /// <summary>Against librdkafka's producer with transactions of 10,000 events that are already in memory.</summary>
-public sealed class MirrorBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class MirrorLoad : SinkLoad
 {
-    protected override async Task<SinkTarget> StartTargetAsync() => await MirrorTarget.StartAsync(1 << 20);
+    public override string Title => "Kafka (mirror) beside a producer";
 
-    protected override Task<TimeSpan> BulkLoadAsync(SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
+    public override async Task<SinkTarget> StartTargetAsync() => await MirrorTarget.StartAsync(1 << 20);
+
+    public override Task<TimeSpan> BulkLoadAsync(SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
         var bootstrap = ((MirrorTarget)target).Bootstrap;
         var config = new ProducerConfig { BootstrapServers = bootstrap, TransactionalId = "bulk" };
@@ -45,19 +48,21 @@ public sealed class MirrorBenchmark(Servers servers) : SinkBenchmark(servers)
 }
 
 /// <summary>Against requests of 1,000 messages that are already in memory, sent to Google's fake.</summary>
-public sealed class PubSubBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class PubSubLoad : SinkLoad
 {
+    public override string Title => "Pub/Sub (Google's fake) beside a publisher";
+
     /// <summary>The fake scans all its messages a hundred times a second.</summary>
-    protected override int Rows => 50_000;
+    public override int Rows => Plan.Rows / 20;
 
-    protected override async Task<SinkTarget> StartTargetAsync() => await PubSubTarget.StartAsync();
+    public override async Task<SinkTarget> StartTargetAsync() => await PubSubTarget.StartAsync();
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
         var requests = rows.Select(row => new PubsubMessage
         {
-            Data = ByteString.CopyFrom(MirrorBenchmark.EventOf(row)),
+            Data = ByteString.CopyFrom(MirrorLoad.EventOf(row)),
             Attributes = { ["key"] = row.Id, ["bulk.id"] = $"{topic}-{row.Seq}" },
         }).Chunk(1000).Select(some => new PublishRequest { Topic = PubSubTarget.Topic, Messages = { some } }).ToList();
         var start = Stopwatch.GetTimestamp();

@@ -1,21 +1,25 @@
 using System.Diagnostics;
 using System.Text;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks;
+using Millrace.Integration.Sinks.Jdbc;
 using MySqlConnector;
 using Npgsql;
 
-namespace Millrace.Integration.Sinks.Jdbc;
+namespace Millrace.Load.Table;
 
 /// <summary>Upserts against one COPY of prepared text into a table with the same primary key.</summary>
-public sealed class PostgresBenchmark(Servers servers) : SinkBenchmark(servers)
+internal sealed class PostgresLoad : SinkLoad
 {
+    public override string Title => "PostgreSQL beside COPY";
+
     internal static byte[] TabSeparated(IEnumerable<ContractRow> rows) => Encoding.UTF8.GetBytes(
         string.Concat(rows.Select(row => $"{row.Id}\t{row.Seq}\t{row.Name}\t{row.Body}\t{row.Odd}\n")));
 
-    protected override async Task<SinkTarget> StartTargetAsync() =>
+    public override async Task<SinkTarget> StartTargetAsync() =>
         new PostgresTarget(await PrivatePostgres.StartAsync(), Delivery.Keyed);
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
         var (postgres, text) = ((SqlTarget)target, TabSeparated(rows));
@@ -32,21 +36,21 @@ public sealed class PostgresBenchmark(Servers servers) : SinkBenchmark(servers)
     }
 }
 
-public sealed class MySqlBenchmark(Servers servers) : LoadDataBenchmark(servers, "mysql");
-
-public sealed class MariaDbBenchmark(Servers servers) : LoadDataBenchmark(servers, "mariadb");
-
 /// <summary>Upserts against one LOAD DATA LOCAL of prepared text into a table with the same primary key.</summary>
-public abstract class LoadDataBenchmark(Servers servers, string product) : SinkBenchmark(servers)
+internal sealed class MySqlLoad(string product) : SinkLoad
 {
-    protected override async Task<SinkTarget> StartTargetAsync() =>
+    public override string Title => $"{(product == "mysql" ? "MySQL" : "MariaDB")} beside LOAD DATA";
+
+    public override int Rows => Plan.Rows / 4;
+
+    public override async Task<SinkTarget> StartTargetAsync() =>
         new MySqlTarget(await PrivateMySql.StartAsync(product), Delivery.Keyed);
 
-    protected override async Task<TimeSpan> BulkLoadAsync(
+    public override async Task<TimeSpan> BulkLoadAsync(
         SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
     {
         var mysql = (SqlTarget)target;
-        using var text = new MemoryStream(PostgresBenchmark.TabSeparated(rows));
+        using var text = new MemoryStream(PostgresLoad.TabSeparated(rows));
         await mysql.QueryAsync($"CREATE TABLE IF NOT EXISTS bulk_load LIKE {SqlTarget.TableOf(topic)}");
         await using var connection = (MySqlConnection)mysql.Connection();
         await connection.OpenAsync();
