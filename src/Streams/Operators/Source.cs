@@ -152,6 +152,8 @@ internal sealed class Source
         }
         else
         {
+            // Removing a stale row uses the store, which may evict the stored row.
+            stored = _context.StaleRows.IsEmpty ? stored : stored.ToArray();
             KeepUnchanged(key, row, exists);
             if (_value.Reset().Columns(row, _stored).Span.SequenceEqual(stored) && exists)
                 return;

@@ -14,8 +14,6 @@ internal sealed class Page(int table, long id, byte[] low)
 
     private const int Slot = sizeof(int);
 
-    private int _end;
-
     public int Table => table;
 
     public long Id => id;
@@ -27,12 +25,25 @@ internal sealed class Page(int table, long id, byte[] low)
 
     public int Count { get; private set; }
 
+    /// <summary>Where the next entry goes in the array.</summary>
+    public int End { get; private set; }
+
     /// <summary>The bytes of the live entries and their offsets. It is known also while the page is on disk.</summary>
     public int Used { get; set; }
 
+    /// <summary>Whether it must be written before it leaves memory.</summary>
     public bool IsDirty { get; set; }
 
-    public bool IsStored { get; set; }
+    public bool IsInSnapshotFile { get; set; }
+
+    public SpilledPage? Spilled { get; set; }
+
+    public PageChanges? Changes { get; set; }
+
+    /// <summary>A <see cref="KeyFilter"/>; null until the page is evicted, and when memory is short.</summary>
+    public ulong[]? Filter { get; set; }
+
+    public LinkedListNode<Page>? FilterNode { get; set; }
 
     /// <summary>Set by each use, and cleared when eviction passes over the page.</summary>
     public bool IsRecent { get; set; }
@@ -71,19 +82,40 @@ internal sealed class Page(int table, long id, byte[] low)
         return ~low;
     }
 
+    /// <summary>Returns whether a page on disk has a key; null if that is not known without reading it.</summary>
+    public bool? Recall(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        value = default;
+        return Filter is not null && !KeyFilter.MayContain(Filter, key) ? false : Changes?.Find(key, out value);
+    }
+
+    /// <summary>Inserts or replaces an entry.</summary>
+    /// <param name="index">The result of <see cref="Find"/>.</param>
+    public void Set(int index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (index >= 0 && Value(index).Length == value.Length)
+        {
+            value.CopyTo(Value(index));
+            return;
+        }
+        if (index >= 0)
+            Remove(index);
+        Insert(index < 0 ? ~index : index, key, value);
+    }
+
     public void Insert(int index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var size = SizeOf(key, value);
-        if (Data!.Length - _end - (Count * Slot) < size)
+        if (Data!.Length - End - (Count * Slot) < size)
             Load(Pack(), size);
         Data.AsSpan(Data.Length - (Count * Slot), (Count - index) * Slot)
             .CopyTo(Data.AsSpan(Data.Length - ((Count + 1) * Slot)));
-        OffsetOf(index) = _end;
+        OffsetOf(index) = End;
         WriteLength(key.Length);
         WriteLength(value.Length);
-        key.CopyTo(Data.AsSpan(_end));
-        value.CopyTo(Data.AsSpan(_end + key.Length));
-        _end += key.Length + value.Length;
+        key.CopyTo(Data.AsSpan(End));
+        value.CopyTo(Data.AsSpan(End + key.Length));
+        End += key.Length + value.Length;
         Count++;
         Used += size;
     }
@@ -93,7 +125,7 @@ internal sealed class Page(int table, long id, byte[] low)
         Used -= SizeOf(Key(index), Value(index));
         Data.AsSpan(Data!.Length - (Count * Slot), (Count - index - 1) * Slot)
             .CopyTo(Data.AsSpan(Data.Length - ((Count - 1) * Slot)));
-        _end = --Count == 0 ? 0 : _end;
+        End = --Count == 0 ? 0 : End;
     }
 
     /// <summary>Appends the entries from an index on to another page, and removes them here.</summary>
@@ -128,12 +160,20 @@ internal sealed class Page(int table, long id, byte[] low)
         Data ??= array;
         Data = Data?.Length == size ? Data : new byte[size];
         packed.CopyTo(Data);
-        for ((_end, Count) = (0, 0); _end < packed.Length; Count++)
+        for ((End, Count) = (0, 0); End < packed.Length; Count++)
         {
-            OffsetOf(Count) = _end;
-            var (at, key, value) = Entry(_end);
-            _end = at + key + value;
+            OffsetOf(Count) = End;
+            var (at, key, value) = Entry(End);
+            End = at + key + value;
         }
+    }
+
+    /// <summary>Takes an array that has the content which the page's own had.</summary>
+    public void Adopt(byte[] array, int end, int count)
+    {
+        Data = array;
+        End = end;
+        Count = count;
     }
 
     public void Unload() => Data = null;
@@ -166,9 +206,9 @@ internal sealed class Page(int table, long id, byte[] low)
 
     private void WriteLength(int length)
     {
-        Data![_end] = (byte)Math.Min(length, byte.MaxValue);
+        Data![End] = (byte)Math.Min(length, byte.MaxValue);
         if (length >= byte.MaxValue)
-            MemoryMarshal.Write(Data.AsSpan(_end + 1), length);
-        _end += LengthBytes(length);
+            MemoryMarshal.Write(Data.AsSpan(End + 1), length);
+        End += LengthBytes(length);
     }
 }

@@ -8,7 +8,7 @@ using SQLitePCL;
 namespace Millrace.Streams.State;
 
 /// <summary>
-/// Pages in a SQLite file, whose transaction stays open between snapshots. Every value has a checksum or is encrypted.
+/// A snapshot's pages in SQLite, whose transaction stays open until the next. Each has a checksum or is encrypted.
 /// The changelog is the durable copy, so a file that is lost or damaged costs only the time to rebuild it.
 /// </summary>
 /// <exception cref="IOException">Any call, if the disk fails or is full.</exception>
@@ -35,9 +35,7 @@ internal sealed class PageFile : IDisposable
     {
         _path = path;
         _keys = keys;
-        if (!OperatingSystem.IsWindows())
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!,
-                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        CreateDirectory(Path.GetDirectoryName(path)!);
         var opened = raw.sqlite3_open(path, out _db);
         try
         {
@@ -57,6 +55,13 @@ internal sealed class PageFile : IDisposable
             _db.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Creates the directory of the state, which only its owner may read.</summary>
+    public static void CreateDirectory(string path)
+    {
+        if (!OperatingSystem.IsWindows())
+            Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
     public static void Delete(string path)
@@ -85,7 +90,7 @@ internal sealed class PageFile : IDisposable
             pages.Add(new Page(BitConverter.ToInt32(header), raw.sqlite3_column_int64(all, 0), header[HeaderBytes..])
             {
                 Used = BitConverter.ToInt32(header, sizeof(int)),
-                IsStored = true,
+                IsInSnapshotFile = true,
             });
         }
         Check(raw.sqlite3_reset(all));

@@ -12,6 +12,9 @@ namespace Millrace.Streams.State;
 /// <param name="id">Negative for a scratch table, which is neither logged nor restored.</param>
 internal sealed class StateTable(StateStore store, int id)
 {
+    /// <summary>The slack bounds how often a page whose values keep changing their size is packed.</summary>
+    private const int MaxUsed = Page.Size - (Page.Size / 32);
+
     private readonly List<Page> _pages = [];
 
     /// <summary>The first bytes of each page's bound, so that a search seldom touches the pages.</summary>
@@ -24,25 +27,18 @@ internal sealed class StateTable(StateStore store, int id)
 
     public int PageCount => _pages.Count;
 
+    public IReadOnlyList<Page> Pages => _pages;
+
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        var page = PageAt(PageOf(key));
-        var index = page.Find(key);
-        value = index < 0 ? default : page.Value(index);
-        return index >= 0;
+        var entry = Find(key);
+        value = entry.Value;
+        return entry.Exists;
     }
 
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        var page = PageAt(PageOf(key));
-        Put(page, page.Find(key), key, value);
-    }
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Put(Find(key), key, value);
 
-    public void Delete(ReadOnlySpan<byte> key)
-    {
-        var page = PageAt(PageOf(key));
-        Delete(page, page.Find(key), key);
-    }
+    public void Delete(ReadOnlySpan<byte> key) => Delete(Find(key), key);
 
     /// <summary>
     /// Adds to the count with which a key's value begins, and returns the sum. At zero the entry is deleted.
@@ -50,13 +46,12 @@ internal sealed class StateTable(StateStore store, int id)
     /// <param name="rest">The value after the count.</param>
     public long Add(ReadOnlySpan<byte> key, long count, ReadOnlySpan<byte> rest = default)
     {
-        var page = PageAt(PageOf(key));
-        var index = page.Find(key);
-        count += index < 0 ? 0 : new RowReader(page.Value(index)).Long();
+        var entry = Find(key);
+        count += entry.Exists ? new RowReader(entry.Value).Long() : 0;
         if (count == 0)
-            Delete(page, index, key);
+            Delete(entry, key);
         else
-            Put(page, index, key, store.Buffer.Reset().Long(count).Raw(rest).Span);
+            Put(entry, key, store.Buffer.Reset().Long(count).Raw(rest).Span);
         return count;
     }
 
@@ -77,7 +72,7 @@ internal sealed class StateTable(StateStore store, int id)
     /// <summary>Adds a page of a snapshot. Pages come in the order of their bounds.</summary>
     public void Attach(Page page) => AddPage(_pages.Count, page);
 
-    public Page PageAt(int index) => store.Use(_pages[index]);
+    public Page PageAt(int index) => store.Cache.Use(_pages[index]);
 
     /// <summary>
     /// The index of the page in which a key belongs. Evicts first, so that no page in use is evicted.
@@ -116,31 +111,54 @@ internal sealed class StateTable(StateStore store, int id)
     private bool Begins(int page, ulong head, ReadOnlySpan<byte> key) =>
         _heads[page] < head || (_heads[page] == head && key.SequenceCompareTo(_pages[page].Low) >= 0);
 
-    private void Put(Page page, int index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Reads the key's page only if what is in memory does not tell.</summary>
+    private Entry Find(scoped ReadOnlySpan<byte> key)
     {
+        var page = _pages[PageOf(key)];
+        if (page.Data is null && page.Recall(key, out var value) is { } exists)
+            return new Entry { Page = page, Exists = exists, Value = value };
+        var index = store.Cache.Use(page).Find(key);
+        return index < 0 ? new Entry { Page = page, Index = index }
+            : new Entry { Page = page, Index = index, Exists = true, Value = page.Value(index) };
+    }
+
+    /// <summary>Reads the entry's page if it is on disk, and returns the result of <see cref="Page.Find"/>.</summary>
+    private int IndexOf(in Entry entry, ReadOnlySpan<byte> key) =>
+        entry.Page.Data is null ? store.Cache.Use(entry.Page).Find(key) : entry.Index;
+
+    private void Put(in Entry entry, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        var page = entry.Page;
         Invariant.That(!key.Overlaps(page.Data) && !value.Overlaps(page.Data));
-        if (index >= 0 && value.SequenceEqual(page.Value(index)))
+        if (entry.Exists && value.SequenceEqual(entry.Value))
             return;
         store.Log(id, key, value, isDeleted: false);
-        var length = page.Data!.Length;
         var used = page.Used;
-        if (index >= 0 && page.Value(index).Length == value.Length)
+        var growth = Page.SizeOf(key, value) - (entry.Exists ? Page.SizeOf(key, entry.Value) : 0);
+        var fits = growth == 0 || used + growth <= MaxUsed;
+        var isListed = fits && store.Cache.TryList(page, key, value, isDeleted: false);
+        if (growth != 0)
+            Version++;
+        if (isListed && page.Data is null)
         {
-            value.CopyTo(page.Value(index));
-            store.Changed(page, length, used);
+            page.Used += growth;
+            store.Changed(page, 0, used, isListed);
             return;
         }
-        Version++;
-        if (index >= 0)
-            page.Remove(index);
-        index = index < 0 ? ~index : index;
-
-        // The slack bounds how often a page whose values keep changing their size is packed.
-        if (page.Count > 0 && page.Used + Page.SizeOf(key, value) > Page.Size - (Page.Size / 32))
-            Split(page, index, key, value);
+        var index = IndexOf(entry, key);
+        var length = page.Data!.Length;
+        var hasOthers = page.Count > (entry.Exists ? 1 : 0);
+        if (fits || !hasOthers)
+        {
+            page.Set(index, key, value);
+        }
         else
-            page.Insert(index, key, value);
-        store.Changed(page, length, used);
+        {
+            if (entry.Exists)
+                page.Remove(index);
+            Split(page, index < 0 ? ~index : index, key, value);
+        }
+        store.Changed(page, length, used, isListed);
     }
 
     /// <summary>
@@ -160,14 +178,17 @@ internal sealed class StateTable(StateStore store, int id)
         AddPage(_last + 1, next);
     }
 
-    private void Delete(Page page, int index, ReadOnlySpan<byte> key)
+    private void Delete(in Entry entry, ReadOnlySpan<byte> key)
     {
-        if (index < 0)
+        if (!entry.Exists)
             return;
         store.Log(id, key, default, isDeleted: true);
         Version++;
+        var page = entry.Page;
+        var index = IndexOf(entry, key);
         var length = page.Data!.Length;
         var used = page.Used;
+        var isListed = store.Cache.TryList(page, key, default, isDeleted: true);
         page.Remove(index);
         if (_last > 0 && page.Used < Page.Size / 4 && _pages[_last - 1] is { Data: not null, Used: > 0 } before
             && before.Used + page.Used < Page.Size * 3 / 4)
@@ -177,7 +198,7 @@ internal sealed class StateTable(StateStore store, int id)
             page.Move(0, before);
             store.Changed(before, lengthBefore, usedBefore);
         }
-        store.Changed(page, length, used);
+        store.Changed(page, length, used, isListed);
         if (_last > 0 && page.Count == 0)
             RemovePage(_last);
     }
@@ -196,96 +217,17 @@ internal sealed class StateTable(StateStore store, int id)
         _pages.RemoveAt(index);
         _heads.RemoveAt(index);
     }
-}
 
-/// <summary>Walks the keys that have a prefix. The table may change meanwhile; the walk continues after its key.
-/// </summary>
-internal sealed class Cursor(StateTable table)
-{
-    private readonly RowWriter _prefix = new();
-    private readonly RowWriter _key = new();
-    private Page? _page;
-    private (int Page, int Entry, int Version) _at;
-
-    /// <summary>A copy, which may be passed to the table.</summary>
-    public ReadOnlySpan<byte> Key => _key.Span;
-
-    /// <summary>The key after the prefix.</summary>
-    public ReadOnlySpan<byte> Suffix => _key.Span[_prefix.Length..];
-
-    /// <summary>Valid until the store is used again.</summary>
-    public ReadOnlySpan<byte> Value => _page!.Value(_at.Entry);
-
-    /// <summary>The count with which the value begins.</summary>
-    public long Count => new RowReader(Value).Long();
-
-    public Cursor Seek(ReadOnlySpan<byte> prefix) => Seek(prefix, prefix.Length);
-
-    /// <summary>Positions before a key, whose first bytes are the prefix.</summary>
-    public Cursor Seek(ReadOnlySpan<byte> from, int prefixLength)
+    /// <summary>What the table has under a key.</summary>
+    private readonly ref struct Entry
     {
-        _prefix.Reset().Raw(from[..prefixLength]);
-        _key.Reset().Raw(from);
-        _page = null;
-        return this;
-    }
+        public required Page Page { get; init; }
 
-    public bool MoveNext()
-    {
-        if (_page?.Data is not null && _at.Version == table.Version)
-        {
-            _at.Entry++;
-        }
-        else
-        {
-            var isStart = _page is null;
-            var index = table.PageOf(Key);
-            var found = (_page = table.PageAt(index)).Find(Key);
-            _at = (index, found < 0 ? ~found : isStart ? found : found + 1, table.Version);
-        }
-        while (_at.Entry >= _page.Count)
-        {
-            if (_at.Page + 1 >= table.PageCount)
-                return false;
-            table.Evict();
-            _page = table.PageAt(++_at.Page);
-            _at.Entry = 0;
-        }
-        return TakeKey();
-    }
+        /// <summary>The result of <see cref="State.Page.Find"/>, if the page is in memory.</summary>
+        public int Index { get; init; }
 
-    /// <summary>Moves to the last entry before the cursor's key.</summary>
-    public bool MovePrevious()
-    {
-        var index = table.PageOf(Key);
-        var found = (_page = table.PageAt(index)).Find(Key);
-        _at = (index, (found < 0 ? ~found : found) - 1, table.Version);
-        while (_at.Entry < 0)
-        {
-            if (_at.Page == 0)
-                return false;
-            table.Evict();
-            _page = table.PageAt(--_at.Page);
-            _at.Entry = _page.Count - 1;
-        }
-        return TakeKey();
-    }
+        public bool Exists { get; init; }
 
-    /// <summary>Deletes the entry at the cursor.</summary>
-    public void Delete() => table.Delete(Key);
-
-    public void DeleteAll(ReadOnlySpan<byte> prefix)
-    {
-        for (Seek(prefix); MoveNext();)
-            Delete();
-    }
-
-    private bool TakeKey()
-    {
-        var key = _page!.Key(_at.Entry);
-        if (!key.StartsWith(_prefix.Span))
-            return false;
-        _key.Reset().Raw(key);
-        return true;
+        public ReadOnlySpan<byte> Value { get; init; }
     }
 }

@@ -1,0 +1,95 @@
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.State;
+
+/// <summary>Walks the keys that have a prefix. The table may change meanwhile; the walk continues after its key.
+/// </summary>
+internal sealed class Cursor(StateTable table)
+{
+    private readonly RowWriter _prefix = new();
+    private readonly RowWriter _key = new();
+    private Page? _page;
+    private (int Page, int Entry, int Version) _at;
+
+    /// <summary>A copy, which may be passed to the table.</summary>
+    public ReadOnlySpan<byte> Key => _key.Span;
+
+    /// <summary>The key after the prefix.</summary>
+    public ReadOnlySpan<byte> Suffix => _key.Span[_prefix.Length..];
+
+    /// <summary>Valid until the store is used again.</summary>
+    public ReadOnlySpan<byte> Value => _page!.Value(_at.Entry);
+
+    /// <summary>The count with which the value begins.</summary>
+    public long Count => new RowReader(Value).Long();
+
+    public Cursor Seek(ReadOnlySpan<byte> prefix) => Seek(prefix, prefix.Length);
+
+    /// <summary>Positions before a key, whose first bytes are the prefix.</summary>
+    public Cursor Seek(ReadOnlySpan<byte> from, int prefixLength)
+    {
+        _prefix.Reset().Raw(from[..prefixLength]);
+        _key.Reset().Raw(from);
+        _page = null;
+        return this;
+    }
+
+    public bool MoveNext()
+    {
+        if (_page?.Data is not null && _at.Version == table.Version)
+        {
+            _at.Entry++;
+        }
+        else
+        {
+            var isStart = _page is null;
+            var index = table.PageOf(Key);
+            var found = (_page = table.PageAt(index)).Find(Key);
+            _at = (index, found < 0 ? ~found : isStart ? found : found + 1, table.Version);
+        }
+        while (_at.Entry >= _page.Count)
+        {
+            if (_at.Page + 1 >= table.PageCount)
+                return false;
+            table.Evict();
+            _page = table.PageAt(++_at.Page);
+            _at.Entry = 0;
+        }
+        return TakeKey();
+    }
+
+    /// <summary>Moves to the last entry before the cursor's key.</summary>
+    public bool MovePrevious()
+    {
+        var index = table.PageOf(Key);
+        var found = (_page = table.PageAt(index)).Find(Key);
+        _at = (index, (found < 0 ? ~found : found) - 1, table.Version);
+        while (_at.Entry < 0)
+        {
+            if (_at.Page == 0)
+                return false;
+            table.Evict();
+            _page = table.PageAt(--_at.Page);
+            _at.Entry = _page.Count - 1;
+        }
+        return TakeKey();
+    }
+
+    /// <summary>Deletes the entry at the cursor.</summary>
+    public void Delete() => table.Delete(Key);
+
+    public void DeleteAll(ReadOnlySpan<byte> prefix)
+    {
+        for (Seek(prefix); MoveNext();)
+            Delete();
+    }
+
+    private bool TakeKey()
+    {
+        var key = _page!.Key(_at.Entry);
+        if (!key.StartsWith(_prefix.Span))
+            return false;
+        _key.Reset().Raw(key);
+        return true;
+    }
+}

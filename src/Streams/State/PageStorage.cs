@@ -1,0 +1,69 @@
+using Millrace.Protocol.Encryption;
+
+namespace Millrace.Streams.State;
+
+/// <summary>
+/// The two files of a store's pages. Each is opened at the first need, so a small query touches no disk. A page's
+/// newest copy is in the spill file if it has one there.
+/// </summary>
+/// <param name="isTemporary">Whether the snapshot's file is deleted at the end.</param>
+internal sealed class PageStorage(string path, MasterKeys? keys, bool isTemporary) : IDisposable
+{
+    private PageFile? _snapshot;
+    private SpillFile? _spill;
+
+    public bool HasSnapshotFile => File.Exists(path);
+
+    public PageFile Snapshot => _snapshot ??= new PageFile(path, isTemporary, keys);
+
+    /// <param name="array">An array of <see cref="Page.Size"/> bytes that is not in use, or null.</param>
+    public void Read(Page page, byte[]? array)
+    {
+        if (page.Spilled is null)
+            Snapshot.Read(page, array);
+        else
+            _spill!.Read(page, array);
+    }
+
+    /// <summary>Writes a page that leaves memory. One with a large entry fits no slot of the spill file.</summary>
+    public void Spill(Page page)
+    {
+        if (page.Data!.Length == Page.Size)
+            (_spill ??= SpillFile.Create(Path.GetDirectoryName(path)!, keys)).Write(page);
+        else
+            Save(page);
+    }
+
+    /// <summary>Writes a page for the next snapshot.</summary>
+    public void Save(Page page)
+    {
+        Snapshot.Write(page);
+        page.IsInSnapshotFile = true;
+        _spill?.Delete(page);
+    }
+
+    public void Delete(Page page)
+    {
+        if (page.IsInSnapshotFile)
+            Snapshot.Delete(page);
+        _spill?.Delete(page);
+    }
+
+    public void Commit(string label)
+    {
+        if (_spill is { IsEmpty: true })
+        {
+            _spill.Dispose();
+            _spill = null;
+        }
+        Snapshot.Commit(label);
+    }
+
+    public void Dispose()
+    {
+        _spill?.Dispose();
+        _snapshot?.Dispose();
+        if (isTemporary && _snapshot is not null)
+            PageFile.Delete(path);
+    }
+}
