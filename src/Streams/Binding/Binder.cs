@@ -33,7 +33,7 @@ public sealed partial class Binder
     private Binder(BindContext context, bool expandsViews)
     {
         _context = context;
-        _rewriter = context.OrdersJoins ? Rewriter.OrderingJoins : Rewriter.Default;
+        _rewriter = Rewriter.Of(context);
         _expandsViews = expandsViews;
         _generation = context.Generation;
         Functions.BeginRow();

@@ -31,8 +31,8 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
             dependents = Distinct(Exprs.SelectMany(it => Ungrouped(it, groups)).Where(it => isDetermined(it, groups)));
         var operands = JoinSubqueries(groups);
         var computed = JoinSubqueries(calls).ConvertAll(call => PendingCall.Of(call).Call);
-        Node = new AggregateNode(
-            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count);
+        Node = rewriter.Rewrite(new AggregateNode(
+            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count));
         groups.AddRange(dependents);
         Replace(expr => IsGrouping(expr) ? GroupingBits(expr, groups, _ => true) : GroupedColumn(expr, groups, calls));
     }

@@ -15,8 +15,11 @@ public sealed record CatalogEntry(
     /// <summary>The rules since release 0.3.0, which check keys and refuse conversions that round.</summary>
     public const int ExactRules = 1;
 
-    /// <summary>The rules that also order joins to avoid cross products. New objects have them.</summary>
+    /// <summary>The rules that also order joins to avoid cross products.</summary>
     public const int JoinOrderRules = 2;
+
+    /// <summary>The rules that also let overlapping windows share slices. New objects have them.</summary>
+    public const int SliceRules = 3;
 
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
@@ -101,6 +104,7 @@ public sealed record CatalogEntry(
     internal BindContext WithRules(BindContext context) => context with
     {
         OrdersJoins = OrdersJoins,
+        SharesSlices = Rules >= SliceRules,
 
         // A view that is not materialized has no state, and is computed by the rules of the query that reads it.
         HasReleasedFunctions = Rules < JoinOrderRules && Kind != ObjectKind.View,

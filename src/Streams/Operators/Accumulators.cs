@@ -8,7 +8,7 @@ namespace Millrace.Streams.Operators;
 /// Updates and reads the aggregates of a group. A group's state is an array of slots. Values that must be remembered
 /// one by one, for DISTINCT, a retractable MIN or MAX, or a list, are counted in a table under the group's key.
 /// </summary>
-internal sealed class Accumulators
+internal sealed partial class Accumulators
 {
     // The slots of a sum, from its first.
     private const int CountSlot = 0, SumSlot = 1, PositiveInfinitiesSlot = 2, NegativeInfinitiesSlot = 3;

@@ -52,6 +52,10 @@ internal sealed class Dataflow
                 Build(it.Left, asOf.LeftNeeds, asOf.PushLeft);
                 Add(asOf, it.Right, asOf.RightNeeds, asOf.PushRight);
                 break;
+            case AggregateNode { SharesSlices: true } it:
+                var sliced = new SlicedAggregate(it, needed, _context, next);
+                Add(sliced, it.Input.Input, sliced.Needs, sliced.Push);
+                break;
             case AggregateNode it:
                 var aggregate = new Aggregate(it, needed, _context, next);
                 Add(aggregate, it.Input, aggregate.Needs, aggregate.Push);

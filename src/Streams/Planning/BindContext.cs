@@ -20,6 +20,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether joins may be reordered. The state of a view from before that rule forbids it.</summary>
     public bool OrdersJoins { get; init; } = true;
 
+    /// <summary>Whether overlapping windows may share slices, which an earlier view's state forbids too.</summary>
+    public bool SharesSlices { get; init; } = true;
+
     /// <summary>Whether functions have the results of release 0.2.0, which a view's state from then holds.</summary>
     public bool HasReleasedFunctions { get; init; }
 

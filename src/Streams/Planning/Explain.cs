@@ -79,6 +79,7 @@ public static class Explain
     private static (Growth Growth, string? Text) StateOf(PlanNode node) => node switch
     {
         ScanNode { IsAppendOnly: false } => (Growth.Keys, "the latest row of each key"),
+        AggregateNode { SharesSlices: true } => (Growth.Time, "the groups of slices, which open windows share"),
         AggregateNode { Window: >= 0 } => (Growth.Time, "the groups of open windows"),
         AggregateNode it when it.Calls.Any(call => call.Name.EndsWith("_agg", StringComparison.Ordinal)) => Rows(node),
         AggregateNode it when it.Groups.Any(key => key.Name is "window_start" or "window_end") =>

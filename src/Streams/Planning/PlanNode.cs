@@ -210,6 +210,9 @@ public sealed class AggregateNode : PlanNode
     public int Window { get; }
 
     public bool EmitsOnClose { get; }
+
+    /// <summary>Whether its input is a HOP whose windows it computes from slices. The result is the same.</summary>
+    internal bool SharesSlices { get; init; }
 }
 
 public enum WindowKind

@@ -39,16 +39,22 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
         JoinRules.PushConditionsIntoSides,
     ];
 
-    /// <summary>Joins in the order of the query, as the views of earlier releases have their state.</summary>
-    public static Rewriter Default { get; } = new(StableRules);
-
-    public static Rewriter OrderingJoins { get; } = new(
+    private static readonly Rule[] RulesWithJoinOrder =
     [
         JoinOrderRules.FactorEqualitiesOfOneSide,
         JoinOrderRules.FactorCommonEqualities,
         JoinOrderRules.AvoidCrossProducts,
         .. StableRules,
-    ]);
+    ];
+
+    private static readonly Rewriter OrderingJoins = new(RulesWithJoinOrder);
+    private static readonly Rewriter SharingSlices = new([.. RulesWithJoinOrder, SliceRules.ShareSlices]);
+
+    /// <summary>Joins in the order of the query, as the views of earlier releases have their state.</summary>
+    public static Rewriter Default { get; } = new(StableRules);
+
+    public static Rewriter Of(BindContext context) =>
+        !context.OrdersJoins ? Default : context.SharesSlices ? SharingSlices : OrderingJoins;
 
     public PlanNode Rewrite(PlanNode node)
     {

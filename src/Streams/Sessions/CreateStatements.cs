@@ -26,7 +26,7 @@ internal sealed class CreateStatements(SessionContext session)
             Schema = name.Schema,
             Bindings = statement.Bindings,
             Owner = session.Caller.User,
-            Rules = CatalogEntry.JoinOrderRules,
+            Rules = CatalogEntry.SliceRules,
         };
         if (statement is CreateSource source)
         {

@@ -74,7 +74,7 @@ internal sealed class InsertStatements(SessionContext session)
             {
                 Owner = session.Caller.User,
                 Bindings = insert.Bindings,
-                Rules = CatalogEntry.JoinOrderRules,
+                Rules = CatalogEntry.SliceRules,
                 Generation = catalog.Generation,
             };
             CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);

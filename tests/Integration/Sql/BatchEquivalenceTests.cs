@@ -25,6 +25,9 @@ public sealed partial class BatchEquivalenceTests
     [Fact]
     public Task FramesAndPatternsEqualDuckDb() => CompareAsync(Cases / 2, queries => (queries.NextSimple(), false));
 
+    [Fact]
+    public Task SlicedWindowsEqualDuckDb() => CompareAsync(Cases / 2, queries => (queries.NextHop(), true));
+
     private static async Task CompareAsync(int cases, Func<RandomQueries, (string Sql, bool OnClose)> next)
     {
         // This optimizer of DuckDB takes a group's key for unique even after unnest, and so loses rows.
@@ -42,7 +45,7 @@ public sealed partial class BatchEquivalenceTests
                 var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
                 var catalog = SimulatedView.CatalogOf(
                     $"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}",
-                    rules: seed % 3 == 0 ? 0 : CatalogEntry.JoinOrderRules);
+                    rules: seed % 3 == 0 ? 0 : CatalogEntry.SliceRules);
                 using var view = new SimulatedView(catalog, topics, random, seed % 4 == 0, time);
                 var now = "";
                 for (var isDone = false; !isDone;)

@@ -91,7 +91,7 @@ public sealed class FlinkScriptTests
     private static string ScriptOf(string query)
     {
         var catalog = SimulatedView.CatalogOf($"{Inputs}; CREATE MATERIALIZED VIEW v AS {query}");
-        var view = catalog.Entries["v"] with { Id = "new", Rules = CatalogEntry.JoinOrderRules };
+        var view = catalog.Entries["v"] with { Id = "new", Rules = CatalogEntry.SliceRules };
         return string.Join('\n', FlinkScript.Of(catalog.RelationOf(view), new FlinkTarget("b:1", "v")));
     }
 }

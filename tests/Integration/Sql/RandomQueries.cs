@@ -38,6 +38,19 @@ internal sealed class RandomQueries(Random random)
         _ => Match(),
     };
 
+    /// <summary>A final result of overlapping windows, most of which can share slices.</summary>
+    public string NextHop()
+    {
+        var slide = random.Next(1, 4);
+        var size = slide * random.Next(2, 5);
+        var hop = $"[[HOP(e, t, '{slide} s', '{size} s')||(SELECT e.*, time_bucket(INTERVAL {slide} SECOND, t) - "
+            + $"to_seconds({slide} * i) AS window_start, window_start + INTERVAL {size} SECOND AS window_end "
+            + $"FROM e, range({size / slide}) r(i))]]";
+        return $"SELECT {Start} + 100 * {Aggregate()} AS x, {Aggregate()} AS y FROM {hop} w "
+            + $"WHERE ({Pick("true", Condition())}) [[||AND window_end <= {{e}}]] GROUP BY "
+            + Pick("window_start, window_end", "w.x, window_end, window_start", "window_start, w.y % 2, w.x");
+    }
+
     private string Pick(params string[] choices) => choices[random.Next(choices.Length)];
 
     private string Value() => Pick("x", "y", "x + y", "y % 3", "coalesce(x, y)", "CASE WHEN x > y THEN x END",
@@ -182,6 +195,7 @@ internal sealed class RandomQueries(Random random)
     }
 
     private string Closed() => Pick(
+        NextHop(),
         $"SELECT {Start} AS x, {Aggregate()} AS y FROM {Windows()} w [[||WHERE window_end <= {{e}}]] "
             + "GROUP BY window_start, window_end",
         $"SELECT {Start} AS x, y FROM (SELECT *, row_number() OVER (PARTITION BY window_start, window_end ORDER BY y) "

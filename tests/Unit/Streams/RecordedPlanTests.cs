@@ -22,6 +22,7 @@ public sealed class RecordedPlanTests
     [Theory]
     [InlineData("exact-rules.txt", CatalogEntry.ExactRules)]
     [InlineData("join-order-rules.txt", CatalogEntry.JoinOrderRules)]
+    [InlineData("slice-rules.txt", CatalogEntry.SliceRules)]
     public void PlansAreAsRecorded(string file, int rules)
     {
         var catalog = Parser.Parse(File.ReadAllText(Path.Combine(Folder, "relations.sql"))).Cast<CreateStatement>()
