@@ -43,7 +43,10 @@ internal sealed class MongoDatabase(string directory, Guard guard) : ServerDatab
 
     public override async Task<IShopSession> OpenSessionAsync(CancellationToken cancelled)
     {
-        await Data.RunCommandAsync<BsonDocument>("{ping: 1}", cancellationToken: cancelled);
+        // A restarted server accepts connections before it is the primary again.
+        var hello = await Data.RunCommandAsync<BsonDocument>("{hello: 1}", cancellationToken: cancelled);
+        if (!hello["isWritablePrimary"].AsBoolean)
+            throw new TimeoutException("MongoDB is not the primary yet");
         return new MongoSession(Data, await Data.Client.StartSessionAsync(cancellationToken: cancelled));
     }
 
