@@ -25,6 +25,8 @@ public sealed class TableTests
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
         if (Plan.Has("replicate"))
             Note("replicate", await Record.ExceptionAsync(() => ReplicatePart.RunAsync(report)));
+        if (Plan.Has("sql"))
+            Note("sql", await Record.ExceptionAsync(() => SqlPart.RunAsync(report)));
         if (Plan.Has("start"))
             Guard("start", () => NodeParts.Start(report));
         await File.WriteAllTextAsync(

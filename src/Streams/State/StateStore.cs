@@ -36,6 +36,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
     private PageFile? _file;
     private long _nextPage;
     private int _scratchTables;
+    private long _otherBytes;
 
     public Changelog? Changelog { get; set; }
 
@@ -56,6 +57,9 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
         _tables.TryGetValue(id, out var table) ? table : _tables[id] = new StateTable(this, id);
 
     public StateTable Scratch() => new(this, --_scratchTables);
+
+    /// <summary>Sets this store's part of the limits, for a query that has other stores of some size.</summary>
+    public void Share(long memoryBytes, long otherBytes) => (_grant.Limit, _otherBytes) = (memoryBytes, otherBytes);
 
     /// <summary>Deletes every entry of the logged tables, and logs that.</summary>
     public void DeleteAll()
@@ -109,7 +113,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
     {
         page.IsDirty = true;
         MemoryBytes += page.Data!.Length - length;
-        if ((Bytes += page.Used - used) > limits.MaxBytes && page.Used > used)
+        if ((Bytes += page.Used - used) > limits.MaxBytes - _otherBytes && page.Used > used)
             throw new SqlException(SqlState.DiskFull, $"the query's state exceeds {limits.MaxBytes} bytes")
             {
                 Hint = "EXPLAIN shows what grows. Bound it with a window, or raise sql.query.state.max.bytes.",
