@@ -16,7 +16,8 @@ public sealed partial class Binder
         var order = BindSortKeys(OrderOf(term), scope);
         if (term is { Text: "array_agg" or "string_agg", Over: null, OrderBy: [], IsDistinct: false })
             order = [.. scope.OrderBy];
-        CheckOperands([.. args, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
+        CheckOperands(
+            [.. args, filter, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
         var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
         if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey())))
             throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
@@ -84,7 +85,7 @@ public sealed partial class Binder
             if (isWindow)
                 Clauses.Forbid(operand, Place, ExprKind.Window, ExprKind.Set);
             else
-                Clauses.Forbid(operand, Place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
+                Clauses.RequireScalarOrSubquery(operand, Place);
         }
 
         // In PostgreSQL, such an aggregate belongs to the outer query.

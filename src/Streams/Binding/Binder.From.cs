@@ -194,6 +194,10 @@ public sealed partial class Binder
         var filtersAfter = join.Kind == JoinKind.Inner && asOf is null
             && (join.On is { HasSubquery: true } || FollowsClock(join.On));
         var on = filtersAfter ? Expr.True : BindCondition(join.On, both, "JOIN");
+        if (asOf is not null)
+            Clauses.RequireScalar(on, "the condition of FOR SYSTEM_TIME AS OF");
+        if (on.Has(ExprKind.Subquery))
+            return both with { Node = JoinOnSubqueries(join.Kind, left.Node, right.Node, lateral, on) };
         Expr[] conditions = [on, .. pairs.Select(pair => pair.Equality)];
         var node = asOf is null ? Join(join.Kind, left.Node, right.Node, lateral, conditions)
             : BindAsOf(join.Kind, left, right.Node, Functions.And(conditions), asOf);

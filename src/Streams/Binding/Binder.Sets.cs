@@ -16,6 +16,11 @@ public sealed partial class Binder
             var fields = rows.Type.Element!.Fields;
             return Pending(rows, fields.Count > 1 ? [.. fields.Select(field => field.Name)] : [name]);
         }
+        if (FromFunction.ReturnsRecords(name))
+        {
+            var fields = _context.Resolve(call.Type ?? throw FromFunction.NoColumnDefinitions(call)).Fields;
+            return Pending(Functions.Records(name, args, fields), [.. fields.Select(field => field.Name)]);
+        }
         if (name == "unnest" && args.Length > 1)
         {
             var arrays = Array.ConvertAll(args, arg => Functions.Set(name, arg));
@@ -57,9 +62,11 @@ public sealed partial class Binder
     {
         var call = BindTerm(function.Call, left).Typed();
         var array = call.Kind == ExprKind.Set ? call.Args[0] : Functions.Call("array", call);
-        Clauses.RequireScalar(array, "a function in FROM");
-        array = function.HasOrdinality ? Functions.Numbered(array) : array;
-        PlanNode node = new UnnestNode(left.Node, keepsAll ? Functions.OrNullElement(array) : array);
+        Clauses.RequireScalarOrSubquery(array, "a function in FROM");
+        var input = Compute(left.Node, [array]);
+        input.AddSubqueriesAndModels();
+        array = function.HasOrdinality ? Functions.Numbered(input.Exprs[0]) : input.Exprs[0];
+        PlanNode node = new UnnestNode(input.Node, keepsAll ? Functions.OrNullElement(array) : array);
         var element = node.Reference(node.Columns.Count - 1);
         var row = function.HasOrdinality ? Functions.FieldOf(element, 0) : element;
         var table = function.Alias ?? function.Call.Text;
@@ -79,7 +86,7 @@ public sealed partial class Binder
             items.Add(items[0]);
             columns.Add(columns[0] with { Name = table, IsHidden = true });
         }
-        if (items is not [{ Expr.Kind: ExprKind.Column }])
+        if (items is not [{ Expr.Kind: ExprKind.Column }] || input.Node != left.Node)
             node = _rewriter.Project(node, [.. left.Node.References(), .. items.Select(item => item.Expr)]);
         return new Scope(node, [.. left.Columns, .. columns]);
     }

@@ -50,8 +50,18 @@ public sealed partial class Binder
         var byClock = BindClockConditions(terms, scope);
         foreach (var condition in conditions.Concat(byClock))
             Clauses.Forbid(condition, "WHERE", ExprKind.Aggregate, ExprKind.Window, ExprKind.Set);
+        var node = Filtered(scope, conditions);
+        foreach (var term in terms.Where(IsSemiJoin))
+            node = Nested(term.At, () => BindSemiJoin(term, scope with { Node = node }));
+        var computation = Compute(node, byClock.Select(comparison => comparison.Args[0]));
+        computation.AddSubqueriesAndModels();
+        computation.FilterByClock(byClock);
+        return scope with { Node = _rewriter.FirstColumns(computation.Node, scope.Columns.Count) };
+    }
 
-        // A correlated subquery is computed only for the rows that the plain conditions admit.
+    /// <summary>A correlated subquery is computed only for the rows that the plain conditions admit.</summary>
+    private PlanNode Filtered(Scope scope, List<Expr> conditions)
+    {
         var isCorrelated = conditions.SelectMany(condition => condition.Descendants)
             .Any(part => part is { Kind: ExprKind.Subquery, Args.Length: > 0 });
         var isEarly = conditions.ToLookup(
@@ -59,13 +69,7 @@ public sealed partial class Binder
         var input = isCorrelated ? _rewriter.Filter(scope.Node, isEarly[true]) : scope.Node;
         var computation = Compute(input, isEarly[false]);
         computation.AddSubqueriesAndModels();
-        var node = _rewriter.FirstColumns(_rewriter.Filter(computation.Node, computation.Exprs), scope.Columns.Count);
-        foreach (var term in terms.Where(IsSemiJoin))
-            node = Nested(term.At, () => BindSemiJoin(term, scope with { Node = node }));
-        computation = Compute(node, byClock.Select(comparison => comparison.Args[0]));
-        computation.AddSubqueriesAndModels();
-        computation.FilterByClock(byClock);
-        return scope with { Node = _rewriter.FirstColumns(computation.Node, scope.Columns.Count) };
+        return _rewriter.FirstColumns(_rewriter.Filter(computation.Node, computation.Exprs), scope.Columns.Count);
     }
 
     private PlanNode BindSemiJoin(Term condition, Scope outer)

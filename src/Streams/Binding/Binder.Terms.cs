@@ -18,8 +18,17 @@ public sealed partial class Binder
             Hint = SqlException.Nearest(table, scope.Columns.Select(column => column.Table).OfType<string>()),
         };
 
+    /// <summary>Binds a condition, whose subqueries the caller joins.</summary>
     private Expr BindCondition(Term? term, Scope scope, string place) => term is null ? Expr.True
-        : Located(term.At, () => BindScalar(term, scope, place).Expect(SqlType.Boolean, $"argument of {place}"));
+        : Located(term.At, () => BindOperand(term, scope, place).Expect(SqlType.Boolean, $"argument of {place}"));
+
+    /// <summary>Binds a value, whose subqueries the caller joins.</summary>
+    private Expr BindOperand(Term term, Scope scope, string place)
+    {
+        var expr = BindTerm(term, scope);
+        Clauses.RequireScalarOrSubquery(expr, place);
+        return expr;
+    }
 
     private Expr BindScalar(Term term, Scope scope, string place)
     {
@@ -76,6 +85,10 @@ public sealed partial class Binder
         if (table is null && name is "user" or "current_role"
             && _context.Function?.Invoke("current_user", []) is { } user)
             return user;
+
+        // These are no reserved words here, since stored views may have columns of their names.
+        if (table is null && name is "localtime" or "current_time")
+            return BindCall(Term.Call(name, at), scope);
         if (table is null && scope.HasTable(name))
             throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at)
             {
@@ -162,10 +175,12 @@ public sealed partial class Binder
             throw new SqlException(SqlState.WrongObjectType, $"{term.Text} is not an aggregate function");
         return _context.Function?.Invoke(term.Text, args) ?? term.Text switch
         {
-            "now" or "current_timestamp" or "localtimestamp" or "current_date" or "proctime" or "random" =>
-                throw SqlException.Unsupported($"{term.Text}() in "
-                    + $"{(_context.IsBatch ? "a query" : "a continuous query")}",
-                    hint: term.Text == "random" ? "A result depends only on the records." : ClockConditions.Hint),
+            "now" or "current_timestamp" or "transaction_timestamp" or "statement_timestamp" or "clock_timestamp"
+                or "localtimestamp" or "localtime" or "current_date" => BindClock(term, args),
+            "proctime" => throw NotInThisQuery(term, ClockConditions.Hint),
+            "random" or "setseed" or "gen_random_uuid" =>
+                throw NotInThisQuery(term, "A result depends only on the records."),
+            "current_time" => throw SqlException.Unsupported("current_time", hint: "Use localtime or now()."),
             "row_number" or "rank" or "dense_rank" or "lag" or "lead" =>
                 throw new SqlException(
                     SqlState.WrongObjectType, $"window function {term.Text} requires an OVER clause"),

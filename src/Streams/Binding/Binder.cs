@@ -68,7 +68,12 @@ public sealed partial class Binder
     public static QueryPlan PlanInsert(Query query, Emit emit, IReadOnlyList<Column> columns, BindContext context)
     {
         if (query is ValuesQuery { Limit: null, Offset: null } values)
-            return new QueryPlan(new Binder(context, false).BindValues(values, columns), columns);
+        {
+            var binder = new Binder(context, expandsViews: false);
+            binder.Define(values.With);
+            var rows = binder.BindValues(values, columns);
+            return new QueryPlan(rows.Node, columns) { OrderBy = rows.OrderBy, Uses = [.. binder._uses.Distinct()] };
+        }
         var plan = Plan(query, emit, context);
         CheckWidth(plan.Columns.Count, columns.Count, query.At);
         var root = new ProjectNode(plan.Root,
@@ -168,8 +173,7 @@ public sealed partial class Binder
     private QueryPlan BindOrdered(Query query) => Nested(query.At, () =>
     {
         var before = _with;
-        foreach (var named in query.With)
-            _with = new Definitions(named, _with, _correlation);
+        Define(query.With);
         var plan = query switch
         {
             SelectQuery select => BindSelect(select),
@@ -178,7 +182,7 @@ public sealed partial class Binder
                 {
                     OrderBy = query.OrderBy,
                 },
-                Scope.Of(query is SetQuery set ? BindSetQuery(set) : BindValues((ValuesQuery)query, null))),
+                query is SetQuery set ? Scope.Of(BindSetQuery(set)) : BindValues((ValuesQuery)query, null)),
         };
         _with = before;
         return plan with
@@ -188,6 +192,12 @@ public sealed partial class Binder
             Offset = (query.Offset is null ? null : Constant(query.Offset, SqlType.BigInt, 0, mayBeNull: true)) ?? 0,
         };
     });
+
+    private void Define(IEnumerable<NamedQuery> queries)
+    {
+        foreach (var named in queries)
+            _with = new Definitions(named, _with, _correlation);
+    }
 
     private PlanNode BindSetQuery(SetQuery query)
     {
@@ -214,21 +224,6 @@ public sealed partial class Binder
     {
         var node = new AggregateNode(input, [.. input.References().Select(Coercions.AsKey)], [], _emit.OnClose);
         return _rewriter.Project(node, node.References(), input.Names);
-    }
-
-    private ValuesNode BindValues(ValuesQuery values, IReadOnlyList<Column>? into)
-    {
-        var scope = NoTable();
-        var width = into?.Count ?? values.Rows[0].Count;
-        var rows = values.Rows.Select(row =>
-        {
-            CheckWidth(row.Count, width, row[0].At);
-            return row.Select(term => BindScalar(term, scope, "VALUES")).ToArray();
-        }).ToList();
-        var columns = into ?? [.. Enumerable.Range(0, width).Select(
-            i => new Column($"column{i + 1}", Coercions.CommonType(rows.Select(row => row[i].Type), "VALUES")))];
-        return new ValuesNode(columns, [.. rows.Zip(values.Rows, (row, terms) => row.Select(
-            (value, i) => Located(terms[i].At, () => value.Assign(columns[i].Type, columns[i].Name))).ToArray())]);
     }
 
     private static Scope NoTable() => Scope.Of(new ValuesNode([], [[]]));

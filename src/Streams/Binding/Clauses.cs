@@ -11,6 +11,10 @@ internal static class Clauses
     public static void RequireScalar(Expr expr, string place) =>
         Forbid(expr, place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Subquery, ExprKind.Prediction, ExprKind.Set);
 
+    /// <summary>The same, but allows subqueries.</summary>
+    public static void RequireScalarOrSubquery(Expr expr, string place) =>
+        Forbid(expr, place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
+
     public static void Forbid(Expr expr, string place, params ExprKind[] kinds)
     {
         if (expr.Descendants.FirstOrDefault(it => kinds.Contains(it.Kind)) is not { } found)

@@ -37,7 +37,8 @@ internal static class ClockConditions
     private static bool IsClock(Term term) => term is
     {
         Kind: TermKind.Call, Args: [],
-        Text: "now" or "current_timestamp" or "transaction_timestamp" or "localtimestamp" or "current_date",
+        Text: "now" or "current_timestamp" or "transaction_timestamp" or "statement_timestamp" or "clock_timestamp"
+            or "localtimestamp" or "current_date",
     };
 
     private static bool IsConstant(Term term) =>

@@ -63,10 +63,9 @@ public static partial class Functions
 
     private static Overload[] EncodingFunctions(SqlType bytes, SqlType text) =>
     [
-        Of("convert_from", bytes, text, text, (a, encoding) => !IsUtf8(encoding) ? Latin1(a)
-            : Utf8.IsValid(a.Bytes) ? a : throw Invalid("the bytes are not UTF8")),
-        Of("convert_to", text, text, bytes, (a, encoding) => IsUtf8(encoding) ? a : a.Text.All(c => c <= 0xFF)
-            ? Datum.Of(Encoding.Latin1.GetBytes(a.Text).AsSpan()) : throw Invalid("a character is not in LATIN1")),
+        Of("convert_from", bytes, text, text, ConvertFrom),
+        Of("convert_to", text, text, bytes, ConvertTo),
+        Of("convert", [bytes, text, text], bytes, a => ConvertTo(ConvertFrom(a[0], a[1]), a[2])),
         Of("int4send", SqlType.Integer, bytes, a => BigEndian(a.Long, 4)),
         Of("int8send", SqlType.BigInt, bytes, a => BigEndian(a.Long, 8)),
         Of("float4send", SqlType.Real, bytes, a => BigEndian(BitConverter.SingleToInt32Bits((float)a.Double), 4)),
@@ -86,6 +85,13 @@ public static partial class Functions
             _ => throw UnknownEncoding(),
         } is { IsNull: false } decoded ? decoded : throw Invalid($"the text is not in the encoding {format.Text}")),
     ];
+
+    private static Datum ConvertFrom(Datum bytes, Datum encoding) => !IsUtf8(encoding) ? Latin1(bytes)
+        : Utf8.IsValid(bytes.Bytes) ? bytes : throw Invalid("the bytes are not UTF8");
+
+    private static Datum ConvertTo(Datum text, Datum encoding) => IsUtf8(encoding) ? text
+        : text.Text.All(c => c <= 0xFF) ? Datum.Of(Encoding.Latin1.GetBytes(text.Text).AsSpan())
+        : throw Invalid("a character is not in LATIN1");
 
     private static Datum BigEndian(long value, int length)
     {

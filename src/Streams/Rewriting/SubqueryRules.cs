@@ -48,10 +48,7 @@ internal static class SubqueryRules
             return null;
 
         // The arguments come from a second copy of the left side, which must compute the same rows.
-        if (apply.Left.Nodes.Any(MayDifferInCopy))
-            throw SqlException.Unsupported(
-                "this correlated subquery over predict, ABSENT, or rows that are chosen or numbered with ties",
-                hint: "Add a key to their ORDER BY, or compute them in a materialized view first.");
+        RequireSameRowsInCopy(apply.Left);
 
         // Without the wrapper, a watermark would close the groups of a window's bound, and drop late arguments.
         var keys = apply.Arguments.Select(it => apply.Left.BoundOf(it) is null ? it : Functions.Call("coalesce", it));
@@ -61,6 +58,15 @@ internal static class SubqueryRules
             (argument, column) => Functions.Identical(argument, column.Shift(apply.Left.Columns.Count)));
         var join = rewriter.Join(apply.Kind, apply.Left, right, [.. matches, apply.Condition]);
         return rewriter.FirstColumns(join, apply.Columns.Count);
+    }
+
+    /// <exception cref="SqlException">A second copy of the node may compute other rows.</exception>
+    public static void RequireSameRowsInCopy(PlanNode node)
+    {
+        if (node.Nodes.Any(MayDifferInCopy))
+            throw SqlException.Unsupported(
+                "this correlated subquery over predict, ABSENT, or rows that are chosen or numbered with ties",
+                hint: "Add a key to their ORDER BY, or compute them in a materialized view first.");
     }
 
     /// <summary>The result of an aggregate from a column that is NULL if there were no rows.</summary>

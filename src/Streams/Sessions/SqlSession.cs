@@ -181,9 +181,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
                 "current_schemas" when args is [var hasImplicit] => Functions.Call(
                     "case", hasImplicit, Names(path.Prepend(SchemaNames.Catalog).Distinct()), Names(path)),
                 _ when args.Length > 0 => null,
-                "now" or "current_timestamp" => Expr.Literal(now, SqlType.TimestampTz),
-                "localtimestamp" => Expr.Literal(now, SqlType.Timestamp),
-                "current_date" => Expr.Literal(now, SqlType.Timestamp).Cast(SqlType.Date),
+                "now" => Expr.Literal(now, SqlType.TimestampTz),
                 "current_user" or "session_user" => Expr.Literal(Datum.Of(_session.UserName), SqlType.Text),
                 "current_database" or "current_catalog" => Expr.Literal(Datum.Of("millrace"), SqlType.Text),
                 "current_schema" => Expr.Literal(Datum.Of(path.FirstOrDefault()), SqlType.Text),

@@ -181,12 +181,26 @@ public sealed partial class Parser
         else
             item = new FromRelation(ParseRelationName(), Accept("for", "system_time", "as", "of") ? ParseTerm() : null);
         Refuse("tablesample", "TABLESAMPLE");
-        item = IsMatch ? item : WithAlias(item);
+        if (item is FromFunction function && FromFunction.ReturnsRecords(function.Call.Text))
+            item = WithColumnDefinitions(function);
+        else if (!IsMatch)
+            item = WithAlias(item);
         return IsMatch ? WithAlias(ParseMatch(item)) : item;
     }
 
     private FromItem WithAlias(FromItem item) =>
         ParseAlias() is { } alias ? item with { Alias = alias, ColumnAliases = ParseNames() } : item;
+
+    private FromFunction WithColumnDefinitions(FromFunction function)
+    {
+        Accept("as");
+        var alias = IsName ? ParseName().Text : null;
+        var at = Is("(") ? Current.At : throw FromFunction.NoColumnDefinitions(function.Call);
+        var columns = InParentheses(() => Separated(() => new SqlField(ParseName().Text, ParseType())));
+        return columns.DistinctBy(column => column.Name).Count() == columns.Count
+            ? function with { Alias = alias, Call = function.Call with { Type = SqlType.StructOf(columns) } }
+            : throw new SqlException(SqlState.DuplicateColumn, "a column is specified more than once", at);
+    }
 
     /// <summary>Whether a call follows that is no window, nor a misspelt one.</summary>
     private bool IsFunction() => IsName && (Is("(", 1)

@@ -80,7 +80,18 @@ public sealed record FromRelation(Name Name, Term? AsOf = null) : FromItem(Name.
 public sealed record FromQuery(Query Query, bool IsLateral = false) : FromItem(Query.At);
 
 /// <summary>A function that returns rows, such as unnest, or any other as one row.</summary>
-public sealed record FromFunction(Term Call, bool HasOrdinality) : FromItem(Call.At);
+/// <param name="Call">If it returns records, its type is a struct of the columns that the query defines.</param>
+public sealed record FromFunction(Term Call, bool HasOrdinality) : FromItem(Call.At)
+{
+    internal static bool ReturnsRecords(string function) =>
+        function is "jsonb_to_record" or "jsonb_to_recordset" or "json_to_record" or "json_to_recordset";
+
+    internal static SqlException NoColumnDefinitions(Term call) =>
+        new(SqlState.SyntaxError, "a column definition list is required for functions returning \"record\"", call.At)
+        {
+            Hint = $"Write FROM {call.Text}(...) AS r (id integer, name text).",
+        };
+}
 
 /// <summary>TUMBLE, HOP, SESSION or ABSENT.</summary>
 public sealed record FromWindow(

@@ -45,6 +45,11 @@ internal static class Remedies
         ("stringtotimestamp,parse_timestamp", "Use to_timestamp(text, pattern), or a cast."),
         ("datediff", "Subtract the times."),
         ("time_bucket", "Use date_bin(size, time, origin), or TUMBLE."),
+        ("to_ascii", "PostgreSQL has it only for other encodings than UTF8. Use translate."),
+        ("timeofday", "Use to_char(now(), pattern)."),
+        ("jsonb_populate_record,json_populate_record", "Write FROM jsonb_to_record(value) AS r (name type, ...)."),
+        ("jsonb_populate_recordset,json_populate_recordset",
+            "Write FROM jsonb_to_recordset(value) AS r (name type, ...)."),
         ("mz_now", "Compare a time with now(), as in: WHERE at > now() - INTERVAL '1 day'."));
 
     private static readonly Dictionary<string, string> Columns = Index(

@@ -26,6 +26,11 @@ public sealed class FlinkScriptTests
         "l.t >= (r.t - INTERVAL '5' SECOND) AND l.t <= r.t")]
     [InlineData("SELECT count(*) FROM TUMBLE(vitals, at, INTERVAL '1' HOUR) GROUP BY window_end "
         + "EMIT FINAL GRACE PERIOD INTERVAL '1' HOUR", "- INTERVAL '0 01:00:05.001' DAY TO SECOND(3)")]
+    [InlineData("SELECT name FROM customers c LEFT JOIN orders ON customer = c.id "
+        + "AND cents = (SELECT max(cents) FROM orders WHERE customer = c.id)", "MAX(")]
+    [InlineData("SELECT count(*) FILTER (WHERE cents > (SELECT max(id) FROM customers)) FROM orders", "MAX(")]
+    [InlineData("VALUES ((SELECT max(id) FROM customers)), (1)", "UNION ALL")]
+    [InlineData("SELECT u FROM orders, unnest(ARRAY[id, (SELECT max(id) FROM customers)]) u", "MAX(")]
     public void AViewUsesTheOperatorThatFlinkHasForIt(string query, string expected) =>
         Assert.Contains(expected, ScriptOf(query));
 
@@ -60,6 +65,9 @@ public sealed class FlinkScriptTests
         + "EMIT FINAL", "this final result of a window")]
     [InlineData("SELECT (SELECT name FROM customers WHERE id = customer) FROM orders", "a scalar subquery that can")]
     [InlineData("SELECT (SELECT count(*) FROM customers WHERE id < customer) FROM orders", "this correlated subquery")]
+    [InlineData("SELECT name FROM customers c LEFT JOIN orders o "
+        + "ON cents = (SELECT max(cents) FROM orders WHERE customer = c.id AND id = o.id)", "this correlated subquery")]
+    [InlineData("SELECT r.n FROM samples, jsonb_to_recordset(doc) r (n int)", "function jsonb_to_recordset(")]
     [InlineData("SELECT id FROM orders EXCEPT ALL SELECT id FROM customers", "INTERSECT ALL or EXCEPT ALL")]
     [InlineData("SELECT sum(n) OVER (ORDER BY at GROUPS 1 PRECEDING) FROM clicks", "the frame GROUPS BETWEEN 1 PRE")]
     [InlineData("SELECT nth_value(n, 2) OVER (ORDER BY at) FROM clicks", "nth_value")]

@@ -46,6 +46,38 @@ public sealed class OrdinaryQueryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task AnInsertKeepsTheOrderOfValuesWithSubqueries() => Assert.Equal(["4|-1", "5|3"],
+        await _sql.RunAsync("""
+            INSERT INTO t WITH w AS (SELECT * FROM t)
+                VALUES (4, (SELECT max(n) FROM w)), (4, -1), (5, '9'), (5, (SELECT count(*) FROM t));
+            SELECT * FROM t WHERE id > 3 ORDER BY id
+            """));
+
+    [Fact]
+    public async Task AllClocksShowTheStartOfTheStatement() => Assert.Equal(["1"], await _sql.RunAsync("""
+        SELECT 1 WHERE now() = ALL (ARRAY[transaction_timestamp(), statement_timestamp(), clock_timestamp()])
+            AND current_timestamp(2) = now()::timestamptz(2) AND localtime = now()::time
+            AND localtime(0) = localtimestamp(0)::time AND current_date = now()::date
+            AND pg_typeof(localtimestamp) = 'timestamp without time zone'
+            AND (SELECT localtime FROM (VALUES (7)) v (localtime)) = 7
+        """));
+
+    [Theory]
+    [InlineData("SELECT current_time", "0A000", "current_time is not")]
+    [InlineData("CREATE MATERIALIZED VIEW v AS SELECT localtime FROM t", "0A000", "localtime() in a continuous query")]
+    [InlineData("SELECT (SELECT count(*) FILTER (WHERE t.n > 0) FROM t u) FROM t", "0A000", "an aggregate in a")]
+    [InlineData("SELECT 1 FROM t JOIN t FOR SYSTEM_TIME AS OF now() u ON u.id = (SELECT 1)", "0A000", "a subquery in")]
+    [InlineData("SELECT 1 FROM t FULL JOIN LATERAL (SELECT n) u ON (SELECT true)", "42601", "the combining JOIN type")]
+    [InlineData("SELECT * FROM jsonb_to_recordset('[]') r", "42601", "a column definition list is required")]
+    [InlineData("SELECT * FROM jsonb_to_recordset('[1]') r (n int)", "22023", "jsonb_to_recordset needs an object")]
+    public async Task ARefusalNamesItsCause(string statement, string state, string message)
+    {
+        var error = await _sql.FailsAsync(statement);
+        Assert.Equal(state, error.State);
+        Assert.StartsWith(message, error.Message);
+    }
+
+    [Fact]
     public async Task RowsExpireWithoutARecord()
     {
         await _sql.RunAsync("""

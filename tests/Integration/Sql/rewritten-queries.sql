@@ -46,6 +46,35 @@ SELECT a.id, t.* FROM a, LATERAL (SELECT p.y, c.s FROM (SELECT y FROM b WHERE x 
 SELECT a.id, t.* FROM a, LATERAL (SELECT p.y, q.s FROM (SELECT y FROM b WHERE x = a.x) p, (SELECT s, y FROM c WHERE x > a.y) q WHERE p.y <> q.y + a.x) t
 SELECT a.id, u FROM a, LATERAL (SELECT u FROM b, UNNEST(ARRAY[b.y, a.y]) AS u WHERE b.x = a.x) t
 
+-- group: Subqueries in the condition of an outer join
+SELECT a.id, b.id AS other FROM a LEFT JOIN b ON b.x = a.x AND b.y = (SELECT min(y) FROM c WHERE c.x = a.x)
+SELECT a.*, b.s AS other FROM a LEFT JOIN b ON b.x = a.x AND b.y IN (SELECT y FROM c WHERE c.x >= b.x)
+SELECT a.id, b.id AS other FROM a RIGHT JOIN b ON b.x = (SELECT max(x) FROM c WHERE c.y = a.y) AND b.id > (SELECT min(id) FROM c)
+SELECT a.id, b.id AS other FROM a FULL JOIN b ON b.x = a.x AND EXISTS (SELECT 1 FROM c WHERE c.y = a.y) AND b.y NOT IN (SELECT x FROM c WHERE id < 2)
+SELECT a.id, b.id AS other FROM a LEFT JOIN b ON b.x = a.x AND EXISTS (SELECT 1 FROM c WHERE c.x = a.y AND c.y <= b.y)
+SELECT a.s, b.n FROM (SELECT s, x FROM a) a LEFT JOIN b ON a.x IS NULL OR b.y IN (SELECT y FROM c WHERE c.x = a.x)
+SELECT a.*, b.id AS other FROM (SELECT s, x, y FROM a) a RIGHT JOIN b ON b.x = a.x AND (SELECT count(*) FROM c WHERE c.y = a.y + b.y) = 0
+SELECT a.s AS own, b.* FROM (SELECT s, x, y FROM a) a FULL JOIN b ON b.x = a.x AND a.y > (SELECT min(y) FROM c WHERE c.x = b.y AND c.x <> a.y)
+SELECT a.id, t.y FROM a LEFT JOIN LATERAL (SELECT y FROM b WHERE b.x = a.x) t ON t.y < (SELECT max(y) FROM c WHERE c.x = t.y) + a.y
+SELECT id, (SELECT count(p.id) FROM b LEFT JOIN (SELECT * FROM c WHERE c.y <> a.y) p ON p.x >= a.x AND (SELECT b.y + p.y) > 2) AS c FROM a
+SELECT id, (SELECT count(c.id) FROM b LEFT JOIN c ON c.x = b.x AND c.y >= (SELECT min(y) FROM b d WHERE d.x = a.x)) AS c FROM a
+SELECT a.id, g FROM a LEFT JOIN generate_series(0, x) g ON g IN (SELECT y FROM b WHERE b.x = a.y)
+
+-- group: Subqueries in FILTER, VALUES and functions in FROM
+SELECT x, count(*) FILTER (WHERE y IN (SELECT y FROM b WHERE b.x = a.x)) AS c, max(id) FILTER (WHERE id < (SELECT avg(id) FROM c)) FROM a GROUP BY ROLLUP (x)
+SELECT array_agg(id ORDER BY id DESC) FILTER (WHERE EXISTS (SELECT 1 FROM b WHERE b.x > a.y)) FROM a
+SELECT id, sum(y) FILTER (WHERE x = (SELECT max(x) FROM b WHERE b.y = a.y)) OVER (ORDER BY id) FROM a
+SELECT id, (SELECT sum(a.y) FILTER (WHERE b.y > (SELECT min(y) FROM c WHERE c.x = a.x)) FROM b) AS c FROM a
+SELECT * FROM (VALUES (1, (SELECT max(s) FROM a)), (2.5, 'z'), ((SELECT count(*) FROM b), NULL)) v
+SELECT id, v FROM a, LATERAL (VALUES ((SELECT count(*) FROM b WHERE b.x = a.x)), (y), (7)) t (v)
+SELECT id FROM a WHERE y IN (VALUES ((SELECT min(y) FROM b)), ((SELECT max(y) FROM c WHERE c.x = a.x)))
+SELECT array_agg(v) FROM (VALUES (9), ((SELECT max(id) FROM a)), (-1)) t (v)
+SELECT * FROM generate_series((SELECT min(x) FROM a), (SELECT max(id) FROM b)) g
+SELECT a.*, g FROM a, generate_series(1, (SELECT count(*) FROM b WHERE b.x = a.x)) g
+SELECT id, u.* FROM a LEFT JOIN unnest(ARRAY(SELECT s FROM b WHERE b.x = a.x ORDER BY id)) WITH ORDINALITY u ON true
+SELECT id, g FROM a LEFT JOIN generate_series(0, (SELECT max(y) FROM b WHERE b.x = a.x)) g ON g > y
+SELECT id, g FROM a RIGHT JOIN generate_series(0, (SELECT max(y) FROM b)) g ON g = y
+
 -- group: Set operations
 SELECT x, y FROM a INTERSECT SELECT x, y FROM b
 SELECT x FROM a EXCEPT SELECT y FROM b WHERE id < 3
@@ -104,6 +133,10 @@ SELECT id, g FROM a LEFT JOIN LATERAL generate_series(0, x) AS g ON g > y
 SELECT id, u.* FROM a, unnest(ARRAY[x], ARRAY[s, 'z']) AS u (p, q), upper(s) AS t WHERE t <> 'S0'
 SELECT id, key, value FROM a, jsonb_each_text(jsonb_build_object('x', x, 's', s))
 SELECT id, e, e.value FROM a, jsonb_array_elements_text(jsonb_build_array(x, s)) e
+SELECT id, r.* FROM a, jsonb_to_record(jsonb_build_object('x', x, 'S', s, 'l', ARRAY[x, y], 'j', s, 't', n)) AS r (x int, s text, l bigint[], j jsonb, t numeric(4, 2))
+SELECT id, r.v FROM a LEFT JOIN jsonb_to_recordset((SELECT jsonb_agg(jsonb_build_object('v', y)) FROM b WHERE b.x = a.x)) r (v text) ON true
+SELECT id, d, l, b, o FROM a, json_to_recordset('[{"d": "2024-01-31", "l": "{1,2}", "b": "ab", "o": {"k": 1}}, {}]') AS (d date, l int[], b bytea, o text)
+SELECT id, r.* FROM a, jsonb_to_record(CASE WHEN x > 1 THEN '{"p": true}'::jsonb END) AS r (p boolean, q int)
 SELECT id, ARRAY(SELECT s FROM b WHERE b.x = a.x ORDER BY y DESC, id LIMIT 2) FROM a
 SELECT id, y > ALL (SELECT y FROM b WHERE b.x = a.x) AS c FROM a WHERE x <= ANY (SELECT y FROM c)
 SELECT id FROM a WHERE y >= ALL (SELECT y FROM b WHERE id < 2)
