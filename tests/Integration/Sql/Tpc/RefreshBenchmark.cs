@@ -26,7 +26,7 @@ public sealed class RefreshBenchmark(Servers servers)
         servers.Require();
         await using var database = await TpcDatabase.LoadAsync(servers.Postgres, "h");
         await using var captured = new CapturedTpc(servers.Postgres, database);
-        await captured.StartFromUrlAsync();
+        await captured.StartAsync();
         var ratios = new List<double>();
         FaultRun.Report("| Query | REFRESH, ms | Commit to view, ms | Ratio |");
         foreach (var query in database.Queries)

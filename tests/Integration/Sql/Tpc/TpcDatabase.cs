@@ -7,9 +7,9 @@ namespace Millrace.Integration.Sql.Tpc;
 /// <summary>A query of a benchmark, named q01, q02 and so on.</summary>
 internal sealed record TpcQuery(string Name, string Sql);
 
-/// <summary>A table, with its columns as they are declared.</summary>
+/// <summary>A table, with lists of its columns.</summary>
 /// <param name="Values">The columns outside the key.</param>
-internal sealed record TpcTable(string Name, string Columns, string Key, string Values);
+internal sealed record TpcTable(string Name, string Key, string Values);
 
 /// <summary>
 /// TPC-H or TPC-DS in PostgreSQL, from the folder that <c>tools/make-tpc</c> has filled and MILLRACE_TPC names.
@@ -48,14 +48,13 @@ internal sealed class TpcDatabase : IAsyncDisposable
         var database = new TpcDatabase(name, await postgres.HoldAsync(name, schema), QueriesIn(folder));
         var tables = await QueryRows.ReadAsync(database.Connection, """
             SELECT conrelid::regclass,
-                string_agg(attname || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attnum),
                 string_agg(attname, ', ' ORDER BY attnum) FILTER (WHERE attnum = ANY (conkey)),
                 string_agg(attname, ', ' ORDER BY attnum) FILTER (WHERE attnum <> ALL (conkey))
             FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum > 0
             WHERE contype = 'p' AND connamespace = 'public'::regnamespace GROUP BY 1
             """);
         database.Tables.AddRange(
-            tables.Select(row => row.Split('|')).Select(it => new TpcTable(it[0], it[1], it[2], it[3])));
+            tables.Select(row => row.Split('|')).Select(it => new TpcTable(it[0], it[1], it[2])));
         foreach (var table in database.Tables)
             await database.CopyAsync(table.Name, Path.Combine(folder, "data", $"{table.Name}.tbl"));
         await database.RunAsync(benchmark == "h" ? "CREATE INDEX ON lineitem (l_partkey); ANALYZE" : "ANALYZE");

@@ -31,10 +31,10 @@ public sealed partial class TpcTests(Servers servers)
             return await DifferenceAsync(query);
         });
         await database.DeleteSomeAsync();
-        await captured.CatchUpAsync();
+        await captured.RunAsync("FLUSH");
         await EachQueryAsync("after deletions", DifferenceAsync);
         await database.UpdateAndInsertAsync();
-        await captured.CatchUpAsync();
+        await captured.RunAsync("FLUSH");
         await EachQueryAsync("after updates", DifferenceAsync);
 
         var equal = answers.Where(it => !failures.ContainsKey(it.Key)).Select(it => it.Value).ToList();
