@@ -102,7 +102,7 @@ public sealed class ExpressionTests(Servers servers)
     {
         servers.Require();
         var folder = Environment.GetEnvironmentVariable("MILLRACE_REGRESSION");
-        Assert.True(Directory.Exists(folder), "Run ./dev expressions.");
+        Assert.SkipWhen(string.IsNullOrEmpty(folder), "MILLRACE_REGRESSION is not set");
         await using var connection = await servers.Postgres.HoldAsync("postgres", ExpressionOracle.Setup);
         var trial = new RegressionTrial();
 

@@ -20,7 +20,7 @@ namespace Millrace.Integration.Sql;
 /// </summary>
 internal sealed partial class KsqlCase(string file, JsonNode test)
 {
-    public const string Equal = "equal", Differs = "differs";
+    public const string Equal = "equal", Differs = "differs", Unreadable = "unreadable";
 
     private Dictionary<string, Relation> _topics = [];
 
@@ -62,7 +62,7 @@ internal sealed partial class KsqlCase(string file, JsonNode test)
         catch (Exception e)
             when (e is InvalidOperationException or FormatException or KeyNotFoundException or ArgumentException)
         {
-            return $"unreadable {file}: {test["name"]}: {e.Message}";
+            return $"{Unreadable} {file}: {test["name"]}: {e.Message}";
         }
     }
 

@@ -17,6 +17,12 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
 {
     private const string NoFiles = "ksqlDB's tutorials and tests are not given";
 
+    /// <summary>Of the 1,188 tests that apply, 829 give their records. The others may be refused.</summary>
+    private const int MinEqual = 829;
+
+    /// <summary>The share that a sample of the tests must reach. That of all tests is 70 %.</summary>
+    private const double MinShareOfSample = 0.6;
+
     [Fact(Explicit = true)]
     public async Task MostStatementsOfTheTutorialsRun()
     {
@@ -52,6 +58,7 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
         }
 
         output.WriteLine($"{all - failed} of {all} statements run");
+        Assert.NotEqual(0, all);
         Assert.InRange(failed, 0, all / 4);
     }
 
@@ -73,7 +80,9 @@ public sealed partial class KsqlTrial(ITestOutputHelper output)
                     output.WriteLine(result);
             });
         output.WriteLine(string.Join(", ", results.CountBy(result => result.Split(' ')[0])));
-        Assert.DoesNotContain(results, result => result.StartsWith(KsqlCase.Differs, StringComparison.Ordinal));
+        Assert.DoesNotContain(results, result => result.Split(' ')[0] is KsqlCase.Differs or KsqlCase.Unreadable);
+        var minEqual = every == 1 ? MinEqual : Math.Max(1, (int)(MinShareOfSample * results.Count));
+        Assert.InRange(results.Count(result => result == KsqlCase.Equal), minEqual, int.MaxValue);
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
