@@ -9,11 +9,15 @@ public sealed class SharedMechanisms
     private const string NewHttpClient = @"SocketsHttpHandler|HttpClientHandler|new (HttpClient|HttpMessageInvoker)\b"
         + @"|HttpClient\?? \w+(\([^)]*\)| \{ get; \})?\s*=>?\s*new\b";
 
+    /// <summary>A delay that grows by a shift, a product or a power.</summary>
+    private const string Doubling = @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b|(\*= 2|<<= 1)\b"
+        + @"|Math\.Pow\(([0-9]|.*(attempt|retr|failure|backoff))";
+
     [Theory]
     [InlineData("src/Protocol/Io/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
     [InlineData("src/Protocol/Io/Certificates/", @"\.Import(\w*PrivateKey|FromEncryptedPem)\(")]
-    [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
+    [InlineData("src/Protocol/ExponentialBackoff.cs", Doubling)]
     [InlineData("src/Protocol/Io/Http/", NewHttpClient)]
     [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
     [InlineData("src/ObjectStores/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
@@ -27,6 +31,11 @@ public sealed class SharedMechanisms
         Assert.NotEmpty(users);
         Assert.All(users, path => Assert.StartsWith(owner, path, StringComparison.Ordinal));
     }
+
+    /// <summary>The library behind TokenSource writes every grant, except Snowflake's (decision 0007).</summary>
+    [Fact]
+    public void OnlySnowflakeWritesItsOwnGrant() =>
+        Assert.Equal(["src/Connect.Http/Snowflake/SnowflakeApi.cs"], Matching(@"grant_type|\bGrantType\b"));
 
     /// <summary>Produce requests, fetch loops, transactions and the choice of a node belong to Client.</summary>
     [Theory]
