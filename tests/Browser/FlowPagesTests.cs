@@ -48,6 +48,12 @@ public sealed class FlowPagesTests(Chromium chromium)
             () => server.Errors);
         await page.ButtonAsync("Delete…");
         await page.ButtonAsync("Delete pipeline");
+        await Expect(page.GetByText("in SQL reads the topics of shop")).ToBeVisibleAsync();
+
+        using var http = SecuredHttp.Client($"http://{server.Http}");
+        await http.Send("POST /sql", "DROP TABLE orders CASCADE");
+        await page.ButtonAsync("Delete…");
+        await page.ButtonAsync("Delete pipeline");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Flow", Exact = true })).ToBeVisibleAsync();
         Assert.Equal(0, await postgres.ScalarAsync<long>("postgres", "SELECT count(*) FROM pg_replication_slots"));
     }
