@@ -20,6 +20,7 @@ public sealed class BrokerConnection : IDisposable
     private readonly FrameSocket _frames;
     private readonly Dictionary<short, (short Lowest, short Highest)> _versions = [];
     private readonly Queue<RequestHeader> _inFlight = new();
+    private readonly FrameBuffers _buffers = new();
     private readonly WireWriter _request = new();
     private long _usedAt = Environment.TickCount64;
     private long _expiresAt = long.MaxValue;
@@ -166,12 +167,13 @@ public sealed class BrokerConnection : IDisposable
         where TResponse : IMessage, new() => Parse<TResponse>(ReceiveFrame().ToArray()); // Fields point into it.
 
     /// <summary>Awaits the response to the only request in flight, without a timeout of its own.</summary>
-    public async Task<TResponse> ReceiveAsync<TResponse>(CancellationToken cancellation)
+    /// <param name="reusesMemory">Whether the response is in <see cref="FrameBuffers"/>.</param>
+    public async Task<TResponse> ReceiveAsync<TResponse>(bool reusesMemory, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
         try
         {
-            return Parse<TResponse>(await _frames.ReceiveAsync(cancellation));
+            return Parse<TResponse>(await _frames.ReceiveAsync(cancellation, reusesMemory ? _buffers.Take : null));
         }
         catch (Exception e) when (IsIoFailure(e))
         {
@@ -246,7 +248,7 @@ public sealed class BrokerConnection : IDisposable
             cause);
     }
 
-    private TResponse Parse<TResponse>(byte[] frame)
+    private TResponse Parse<TResponse>(Memory<byte> frame)
         where TResponse : IMessage, new()
     {
         var request = _inFlight.Dequeue();

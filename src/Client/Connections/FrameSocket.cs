@@ -50,12 +50,15 @@ public sealed class FrameSocket(Socket socket) : IDisposable
         return frame;
     }
 
-    /// <summary>Receives the next frame into a new array. Nothing may be buffered from an earlier call.</summary>
-    public async Task<byte[]> ReceiveAsync(CancellationToken cancellation)
+    /// <summary>Receives the next frame. Nothing may be buffered from an earlier call.</summary>
+    /// <param name="allocate">Returns the memory for a frame of some length; by default a new array.</param>
+    public async Task<Memory<byte>> ReceiveAsync(
+        CancellationToken cancellation, Func<int, Memory<byte>>? allocate = null)
     {
         var size = new byte[SizeBytes];
         await FillAsync(size, cancellation);
-        var frame = GC.AllocateUninitializedArray<byte>(LengthOf(size));
+        var length = LengthOf(size);
+        var frame = allocate?.Invoke(length) ?? GC.AllocateUninitializedArray<byte>(length);
         await FillAsync(frame, cancellation);
         return frame;
     }

@@ -44,6 +44,12 @@ public sealed class PartitionFetches(RequestRouter router, IsolationLevel isolat
 
     public int MaxPartitionBytes { get; init; } = 4 << 20;
 
+    /// <summary>
+    /// Whether the batches that one call returns are valid only until the second call after it begins. So one fetch can
+    /// be under way while the previous one is read.
+    /// </summary>
+    public bool ReusesMemory { get; init; }
+
     /// <summary>Whether the last call returned nothing because of an error that is being retried.</summary>
     public bool IsFailing => _failingSince != long.MaxValue;
 
@@ -157,6 +163,7 @@ public sealed class PartitionFetches(RequestRouter router, IsolationLevel isolat
     }, 12, _ => ErrorCode.None)
     {
         BrokerWait = TimeSpan.FromMilliseconds(WaitMs),
+        ReusesMemory = ReusesMemory,
     };
 
     private async Task<IReadOnlyList<FetchedData>> TakeAsync(FetchResponse response, CancellationToken cancellation)

@@ -78,7 +78,7 @@ public sealed class BrokerLink(BrokerEndpoint endpoint) : IDisposable
         try
         {
             connection.Send(request.Key, request.Message, request.Highest);
-            return await connection.ReceiveAsync<TResponse>(stop.Token);
+            return await connection.ReceiveAsync<TResponse>(request.ReusesMemory, stop.Token);
         }
         catch (ClusterUnreachableException) when (connection.Responses == 0 && !endpoint.Settings.UsesSasl)
         {

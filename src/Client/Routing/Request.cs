@@ -16,6 +16,9 @@ public sealed record Request<TResponse>(
 
     /// <summary>How long the request allows the broker to wait; added to request.timeout.ms.</summary>
     public TimeSpan BrokerWait { get; init; }
+
+    /// <summary>Whether the response may be overwritten by the link's second such response after it.</summary>
+    public bool ReusesMemory { get; init; }
 }
 
 /// <summary>The key type of a FindCoordinator request, with Kafka's wire values.</summary>

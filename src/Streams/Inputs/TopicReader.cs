@@ -27,7 +27,9 @@ internal sealed record Fetched(IReadOnlyList<FetchedData> Data, IReadOnlyDiction
 /// <summary>Reads the committed records of one topic. Only one fetch runs at a time.</summary>
 internal interface ITopicReader : IDisposable
 {
-    /// <summary>Returns within about half a second, also without records.</summary>
+    /// <summary>
+    /// Returns within about half a second, also without records. The data are valid until the second call after this.
+    /// </summary>
     Task<Fetched> FetchAsync(IReadOnlySet<int> paused, CancellationToken cancellation);
 }
 
@@ -50,6 +52,7 @@ internal sealed class TopicReader(
     {
         MaxBytes = 4 << 20,
         MaxPartitionBytes = partitionBytes,
+        ReusesMemory = true,
     };
 
     private readonly Dictionary<int, long> _next = [], _ends = [];

@@ -30,10 +30,17 @@ internal sealed class SinkFeed(
     private readonly List<SinkItem> _taken = [];
     private SinkItem[] _returned = [];
     private Task<bool>? _waiting;
+    private volatile TaskCompletionSource? _writeBegun;
     private volatile bool _isAtEnd;
 
     /// <summary>Whether the last fetch found no records, and none wait.</summary>
     public bool IsIdle => _isAtEnd && _chunks.Reader.Count == 0;
+
+    /// <summary>
+    /// Whether a reader that is ahead of the target waits for <see cref="BeginWrite"/>. Its garbage collections then
+    /// happen while the target works, instead of delaying the batch that the target waits for.
+    /// </summary>
+    public bool DecodesDuringWrites { get; init; }
 
     private int PlaceBytes => queueBytes / MaxChunks;
 
@@ -115,13 +122,16 @@ internal sealed class SinkFeed(
         return _returned;
     }
 
+    /// <summary>Announces that the last items are prepared, and that their write now waits for the target.</summary>
+    public void BeginWrite() => _writeBegun?.TrySetResult();
+
     private static int SizeOf(in SinkItem item) => item.Record is { } record
         ? EventOverhead + record.Raw.OwnLength : RecordOverhead;
 
     private async Task ReadAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long>? limits,
         CancellationToken cancellation)
     {
-        using var fetches = new PartitionFetches(router, isolation) { MaxBytes = FetchBytes };
+        using var fetches = new PartitionFetches(router, isolation) { MaxBytes = FetchBytes, ReusesMemory = true };
         foreach (var (id, start) in positions.Where(position => limits?.ContainsKey(position.Key) != false))
             fetches.Add(id.Topic, new() { [id.Partition] = new OffsetRange(start, limits?[id]) });
         while (await fetches.NextAsync(cancellation) is { } fetched)
@@ -146,6 +156,8 @@ internal sealed class SinkFeed(
             return;
         await _waiting;
         _waiting = null;
+        if (DecodesDuringWrites && items.Count == 0)
+            _writeBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
         for (var taken = 0; taken < MaxChunks && _chunks.Reader.TryPeek(out var chunk)
             && items.Count + chunk.Count <= batchSize && _chunks.Reader.TryRead(out _); taken++)
             items.AddRange(chunk);
@@ -176,8 +188,17 @@ internal sealed class SinkFeed(
     private async Task AddAsync(List<SinkItem> chunk, long bytes, CancellationToken cancellation)
     {
         pipeline.Buffers?.EndBuffer();
-        await _chunks.Writer.WriteAsync(chunk, cancellation);
+        await TakePlaceAsync(chunk, cancellation);
         for (var rest = Math.Min(bytes / PlaceBytes, MaxChunks) - 1; rest > 0; rest--)
-            await _chunks.Writer.WriteAsync([], cancellation);
+            await TakePlaceAsync([], cancellation);
+    }
+
+    private async ValueTask TakePlaceAsync(List<SinkItem> chunk, CancellationToken cancellation)
+    {
+        if (_chunks.Writer.TryWrite(chunk))
+            return;
+        await _chunks.Writer.WriteAsync(chunk, cancellation);
+        if (_writeBegun is { } begun)
+            await begun.Task.WaitAsync(cancellation);
     }
 }

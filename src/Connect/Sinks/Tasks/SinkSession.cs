@@ -74,7 +74,10 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var pipeline = new SinkPipeline(
                 context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null);
             var feed = new SinkFeed(router, isolation, pipeline, context.Config[SinkProperties.BatchSize],
-                sink.Buffers ? BufferingQueueBytes : QueueBytes);
+                sink.Buffers ? BufferingQueueBytes : QueueBytes)
+            {
+                DecodesDuringWrites = !sink.Buffers,
+            };
             var token = reading.Token;
             var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);
             var stages = _grown is [] ? null : Guards.Grown!.StagesAsync(_grown, token);
@@ -119,6 +122,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var items = await feed.NextAsync(Tick, ended);
             WarnOfTruncates(items);
             var writing = delivery.WriteAsync(items, abort);
+            feed.BeginWrite();
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (writing.Exception?.InnerException is not ConnectorException)
                 await writing;
