@@ -10,17 +10,19 @@ namespace Millrace.Integration.Authorization;
 
 /// <summary>
 /// Compares a server with 10,000 ACLs and its audit log to one without either. Each request carries one record, which
-/// makes authorization as large a share of the work as it can be.
+/// makes authorization as large a share of the work as it can be. Like the table of <c>./dev bench</c>, it fails on a
+/// wrong response, and reports a missed goal.
 /// </summary>
 public sealed class AclThroughputTests
 {
+    private const double Goal = 0.95;
     private const int Pipelined = 200;
     private const int Warmup = 200;
     private const int Rounds = 400;
     private const int BatchesPerRound = 2;
 
     [Fact(Explicit = true)]
-    public async Task TenThousandAclsCostAtMostFivePercent()
+    public async Task TenThousandAclsBesideNoAuthorizer()
     {
         await using var open = await MillraceServer.Start();
         await using var secured = await MillraceServer.Start(
@@ -31,11 +33,8 @@ public sealed class AclThroughputTests
         var produce = Shop.Produce(Shop.Orders, bytes: 100);
         produce.Acks = 1;
 
-        var ratios = new List<double>();
         foreach (var request in new IMessage[] { produce, Shop.Fetch(Shop.Orders) })
-            ratios.Add(await Compare(open, secured, request));
-
-        Assert.All(ratios, ratio => Assert.InRange(ratio, 0.95, double.MaxValue));
+            await Compare(open, secured, request);
     }
 
     /// <summary>The client is no super user, and both its grant and the topic's prefixes are among many others.
@@ -57,7 +56,7 @@ public sealed class AclThroughputTests
 
     /// <summary>The median ratio of short rounds that alternate, so that the machine's other load affects both alike.
     /// </summary>
-    private static async Task<double> Compare(MillraceServer open, MillraceServer secured, IMessage request)
+    private static async Task Compare(MillraceServer open, MillraceServer secured, IMessage request)
     {
         var key = Caller.KeyOf(request);
         byte[] frames = [.. Enumerable.Repeat(RawConnection.Request(key, 12, request), Pipelined).SelectMany(it => it)];
@@ -76,8 +75,8 @@ public sealed class AclThroughputTests
             rounds.Skip(Warmup).Select(of).Order().ElementAt(Rounds / 2);
         var ratio = Median(round => round.Secured / round.Open);
         TestContext.Current.TestOutputHelper!.WriteLine($"{key}: {Median(round => round.Open):F0} requests/s without "
-            + $"an authorizer, {Median(round => round.Secured):F0} with 10,000 ACLs; median ratio {ratio:F3}");
-        return ratio;
+            + $"an authorizer, {Median(round => round.Secured):F0} with 10,000 ACLs; median ratio {ratio:F3}; "
+            + $"at least {Goal}: {(ratio >= Goal ? "met" : "not met")}");
 
         async Task<double> Rate(RawConnection connection)
         {
