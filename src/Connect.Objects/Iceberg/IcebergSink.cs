@@ -27,6 +27,8 @@ public sealed class IcebergSink : ISink
         .Unsupported($"set {Tables}.upsert-mode-enabled=true, which applies Debezium's events without a transform",
             Tables + ".cdc-field");
 
+    public bool Buffers => true;
+
     public bool IsFamily(string key) => key.Split('.') is ["iceberg", "tables", "auto-create-props", _, ..]
         or ["iceberg", "catalog", "header", _, ..]
         or ["iceberg", "table", _, _, .., "route-regex" or "id-columns" or "partition-by" or "commit-branch"];

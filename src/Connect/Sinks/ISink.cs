@@ -56,7 +56,8 @@ public interface ISink
     /// <summary>Whether the target can parse a source database's own text of a value.</summary>
     bool TakesVerbatim => false;
 
-    /// <summary>Whether a write only fills a buffer, so that a large batch saves the target nothing.</summary>
+    /// <summary>Whether a write only fills a buffer, so that it waits for no target and a large batch saves nothing.
+    /// </summary>
     bool Buffers => false;
 
     /// <summary>
