@@ -22,8 +22,8 @@ internal static class FailoverPart
         var results = report.Alternate(roles, role => Kill(cluster, role == Controller).GetAwaiter().GetResult());
         foreach (var (role, result) in roles.Zip(results))
         {
-            var workload = $"Failover after kill -9 of {role}, beside the goal, s";
-            report.Add(new Row(workload, result[Seconds], Spread.Of([GoalSeconds])) { AtMost = 1 });
+            var workload = $"Failover after kill -9 of {role}, s";
+            report.Add(new Row(workload, result[Seconds], null) { ValueAtMost = GoalSeconds });
         }
 
         report.Note($"The longest failover took {results.Max(result => result[Seconds].Max):0.0} s.");

@@ -65,11 +65,17 @@ internal sealed class ReplicatePart(PrivatePostgres source, PrivatePostgres targ
         report.Add(Row.Of($"{Title}, initial copy, rows/s", results, Copied) with { AtLeast = 0.7 });
         report.Add(Row.Of($"{Title}, catching up on pgbench, transactions/s", results, Applied) with { AtLeast = 1 });
         report.AddLatency($"{Title}, commit to visible at 1,000 transactions/s", results);
-        report.Add(Limited("replicate, commit to visible beside its limit, p50, ms", results[0][Results.P50], 15));
+        report.Add(new Row("replicate, commit to visible, p50, ms", results[0][Results.P50], null)
+        {
+            ValueAtMost = 15,
+        });
 
         var large = report.Alternate(sides, side => Wait(() => LargeAsync(side)), maxRounds: 1);
         report.Add(Row.Of($"{Title}, one transaction of {5 * Plan.Rows} rows, rows/s", large, Large));
-        report.Add(Limited("replicate, memory during that transaction beside its limit, MB", large[0][Memory], 300));
+        report.Add(new Row("replicate, memory during that transaction, MB", large[0][Memory], null)
+        {
+            ValueAtMost = 300,
+        });
 
         var tables = Math.Max(10, Plan.Rows / 2000);
         AddGrowth($"{tables} tables beside a tenth", [(tables, 100), (tables / 10, 100)]);
@@ -81,9 +87,6 @@ internal sealed class ReplicatePart(PrivatePostgres source, PrivatePostgres targ
                 Wait(() => CopyAsync(pipeline, it.Tables, it.Rows)), maxRounds: 1);
             report.Add(Row.Of($"replicate, initial copy of {title}, s", times, Seconds) with { AtMost = 12 });
         }
-
-        static Row Limited(string title, Spread ours, double limit) =>
-            new(title, ours, new(limit, limit, limit)) { AtMost = 1 };
     }
 
     private async Task<Figure[]> FollowAsync(Replica side, int branches)

@@ -14,6 +14,9 @@ internal sealed record Row(string Workload, Spread Ours, Spread? Theirs)
 
     public double? AtMost { get; init; }
 
+    /// <summary>The goal for Millrace's own value, in a row without a peer.</summary>
+    public double? ValueAtMost { get; init; }
+
     public string Cpu { get; init; } = "";
 
     public string Limit { get; init; } = "";
@@ -34,12 +37,16 @@ internal sealed record Row(string Workload, Spread Ours, Spread? Theirs)
     {
         var figure = new ComparedFigure(Workload, Ours, Theirs);
         var (ratio, goal) = ("", "");
-        if (figure.Ratio is { } value)
+        if (ValueAtMost is { } limit)
+        {
+            goal = FormattableString.Invariant($"a value of at most {limit}: {Verdict(Ours.Median > limit)}");
+        }
+        else if (figure.Ratio is { } value)
         {
             ratio = Number(value)
                 + (figure is { RatioMin: { } min, RatioMax: { } max } && min < max
                     ? $" ({Number(min)} to {Number(max)})" : "");
-            var verdict = value < AtLeast || value > AtMost ? "**not met**" : "met";
+            var verdict = Verdict(value < AtLeast || value > AtMost);
             if ((AtLeast ?? AtMost) is { } bound)
                 goal = FormattableString.Invariant($"at {(AtMost is null ? "least" : "most")} {bound}: {verdict}");
         }
@@ -47,6 +54,8 @@ internal sealed record Row(string Workload, Spread Ours, Spread? Theirs)
         return $"| {Workload} | {Number(Ours.Median)} | {(Theirs is null ? "" : Number(Theirs.Median))} | {ratio} "
             + $"| {goal} | {Cpu} | {Limit} |";
     }
+
+    private static string Verdict(bool isMissed) => isMissed ? "**not met**" : "met";
 
     private static string Number(double value) => CompareMarkdown.Number(value);
 }

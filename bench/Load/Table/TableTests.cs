@@ -60,6 +60,14 @@ public sealed class TableTests
             $"{new Row("work", new(200, 100, 300), new(100, 50, 125)) { AtLeast = atLeast, AtMost = atMost }}");
 
     [Theory]
+    [InlineData(200.0, "a value of at most 200: met")]
+    [InlineData(199.0, "a value of at most 199: **not met**")]
+    public void A_goal_without_a_peer_is_checked_against_the_median(double limit, string goal) =>
+        Assert.Equal(
+            $"| work | 200 |  |  | {goal} |  |  |",
+            $"{new Row("work", new(200, 100, 300), null) { ValueAtMost = limit }}");
+
+    [Theory]
     [InlineData(0.5, 0.3, 120.0, "client")]
     [InlineData(1.2, 0.5, null, "client")]
     [InlineData(0.7, 1.1, 500.0, "shared CPU")]
