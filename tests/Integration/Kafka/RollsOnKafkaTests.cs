@@ -1,12 +1,15 @@
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Millrace.Broker.Io.Disk;
+using Millrace.Client;
+using Millrace.Client.Routing;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Integration.Connect;
 using Millrace.Protocol.Records;
 using Millrace.Shared;
 using Offset = Millrace.Core.Model.Offset;
+using Uuid = Millrace.Protocol.Wire.Uuid;
 
 namespace Millrace.Integration.Kafka;
 
@@ -29,12 +32,13 @@ public sealed class RollsOnKafkaTests
         var config = new AdminClientConfig { BootstrapServers = server.Bootstrap };
         using (var admin = new AdminClientBuilder(config).Build())
             await admin.CreateTopicsAsync([new TopicSpecification { Name = "orders", NumPartitions = 3 }]);
+        var topicId = await TopicIdAsync(server);
         Assert.Equal(0, await server.Terminate());
         File.Delete(Path.Combine(server.Data, ".kafka_cleanshutdown"));
         var disk = new FileDisk(server.Data);
-        WriteUntilKilled(disk, partition: 0, hasCheckpoint: true, rolls: false);
-        WriteUntilKilled(disk, partition: 1, hasCheckpoint: true, rolls: true);
-        WriteUntilKilled(disk, partition: 2, hasCheckpoint: false, rolls: true);
+        WriteUntilKilled(disk, topicId, partition: 0, hasCheckpoint: true, rolls: false);
+        WriteUntilKilled(disk, topicId, partition: 1, hasCheckpoint: true, rolls: true);
+        WriteUntilKilled(disk, topicId, partition: 2, hasCheckpoint: false, rolls: true);
         Assert.True(disk.Exists($"orders-0/{PartitionLog.SpareFile}"));
 
         await using var kafka = await PeerKafka.StartOnAsync(logs => BackToKafkaTests.Copy(server.Data, logs));
@@ -52,11 +56,18 @@ public sealed class RollsOnKafkaTests
         }
     }
 
+    private static async Task<Uuid> TopicIdAsync(MillraceServer server)
+    {
+        using var router = new RequestRouter(new ClientSettings(server.Bootstrap));
+        return (await router.MetadataAsync(["orders"], TestContext.Current.CancellationToken)).Topics[0].TopicId;
+    }
+
     /// <summary>The recovery point is the first segment's end, so Kafka skips that segment after a roll.</summary>
-    private static void WriteUntilKilled(FileDisk disk, int partition, bool hasCheckpoint, bool rolls)
+    private static void WriteUntilKilled(FileDisk disk, Uuid topicId, int partition, bool hasCheckpoint, bool rolls)
     {
         var opening = new LogOpening(CleanlyClosed: true, Offset.Zero, Offset.Zero);
         var log = PartitionLog.Open(disk, new("orders", partition), Settings, Start, opening);
+        log.AssignTopicId(topicId); // Kafka sets a folder without it aside as stray.
         for (var i = 0; i < Flushed; i++)
         {
             Append(log);
