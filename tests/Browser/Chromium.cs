@@ -18,8 +18,10 @@ public sealed class Chromium : IAsyncLifetime
     private IBrowser? _browser;
 
     /// <summary>The windows of the current test.</summary>
-    private static ConcurrentQueue<IBrowserContext> Windows => (ConcurrentQueue<IBrowserContext>)TestContext.Current
-        .KeyValueStorage.GetOrAdd(TestContext.Current.Test!.UniqueID, _ => new ConcurrentQueue<IBrowserContext>())!;
+    private static ConcurrentQueue<IBrowserContext> Windows => OfThisTest<IBrowserContext>();
+
+    /// <summary>What their consoles have shown.</summary>
+    private static ConcurrentQueue<string> Messages => OfThisTest<string>();
 
     /// <summary>A window of a user who has never been here.</summary>
     public async Task<IPage> OpenAsync(string address, int width = 1440)
@@ -32,9 +34,10 @@ public sealed class Chromium : IAsyncLifetime
         Windows.Enqueue(context);
         var page = await context.NewPageAsync();
 
-        // A click is lost in silence while the page has no connection, and only the browser's console says so.
-        var test = TestContext.Current;
-        page.Console += (_, message) => test.SendDiagnosticMessage($"{address}: {message.Text}");
+        // Only the browser's console says why a click had no effect.
+        var messages = Messages;
+        page.Console += (_, message) => messages.Enqueue(message.Text);
+        page.PageError += (_, error) => messages.Enqueue(error);
         page.SetDefaultTimeout(120_000);
         Assertions.SetDefaultExpectTimeout(120_000);
         await page.GotoAsync(address);
@@ -63,10 +66,20 @@ public sealed class Chromium : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>A window that stays open after its test keeps drawing and reconnecting until the suite ends.</summary>
+    private static ConcurrentQueue<T> OfThisTest<T>() => (ConcurrentQueue<T>)TestContext.Current.KeyValueStorage
+        .GetOrAdd($"{TestContext.Current.Test!.UniqueID} {typeof(T)}", _ => new ConcurrentQueue<T>())!;
+
+    /// <summary>
+    /// Adds the browser's console to the test's output, which a failure shows, and closes the test's windows. An open
+    /// window keeps drawing and reconnecting until the suite ends.
+    /// </summary>
     internal sealed class CloseWindowsAttribute : BeforeAfterTestAttribute
     {
-        public override void After(MethodInfo methodUnderTest, IXunitTest test) =>
+        public override void After(MethodInfo methodUnderTest, IXunitTest test)
+        {
+            foreach (var message in Messages)
+                TestContext.Current.TestOutputHelper?.WriteLine(message);
             Task.WaitAll(Windows.Select(window => window.CloseAsync()));
+        }
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Components.Server.Circuits;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
@@ -60,6 +61,7 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups,
         builder.Services.AddRazorComponents()
             .AddInteractiveServerComponents(options => options.DisconnectedCircuitRetentionPeriod = Retention)
             .AddHubOptions(options => options.MaximumReceiveMessageSize = MaxInputBytes);
+        builder.Services.AddScoped<CircuitHandler, OrderedInput>();
         builder.Services.AddMudServices(options =>
         {
             options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight;
