@@ -84,7 +84,9 @@ internal sealed class TableWriter(
             if (maintains)
                 await _maintenance.RunAsync(current, changes.Kept, cancellation);
         }
-        _isShapeStale = true;
+
+        // A table that does not exist yet is loaded for its first record, and rows are pending from then on.
+        _isShapeStale = _shape is not null;
     }
 
     private async ValueTask RemoveAsync(SinkRecord record, CancellationToken cancellation)
@@ -247,6 +249,7 @@ internal sealed class TableWriter(
     /// <summary>Takes a table's columns for the next rows. No rows may be pending.</summary>
     private void Adopt(Table current)
     {
+        Invariant.That(_pending.IsEmpty);
         if (current.SchemaId != _shape!.SchemaId)
         {
             _fitting.Clear();

@@ -18,6 +18,7 @@ public sealed partial class IcebergTests
         ["widened"] = await WidenAsync(server),
         ["lossy"] = await LoseOnlyWhatIsAllowedAsync(server),
         ["altered"] = await NoticeOtherColumnsAsync(server),
+        ["late"] = await KeepRowsOfALateTableAsync(server),
         ["cased"] = await IgnoreCaseAsync(server),
         ["documents"] = await TypeDocumentsAsync(server),
         ["fractions"] = await RetypeAsync(server),
@@ -86,6 +87,25 @@ public sealed partial class IcebergTests
         Assert.Collection(sink.Findings, first => Assert.Contains("for note", first.Problem, StringComparison.Ordinal),
             second => Assert.Contains("for more", second.Problem, StringComparison.Ordinal));
         return """[{"id":1,"note":null,"more":null},{"id":2,"note":"b","more":null},{"id":3,"note":null,"more":1}]""";
+    }
+
+    /// <summary>The table is created after the task's first commit, and loses a column while a row is buffered.
+    /// </summary>
+    private static async Task<string> KeepRowsOfALateTableAsync(PrivateSeaweed server)
+    {
+        string[] records = ["""{"id":1,"dropped":"a"}""", """{"id":2}"""];
+        var sink = Sink(server, "iceberg.tables=db.late");
+        await using (var task = (await sink.OpenAsync()).Task)
+        {
+            await sink.WriteAsync(task, 0, """{"id":null}""");
+            await task.FlushAsync(isFinal: true, Cancellation);
+            await sink.WriteAsync(task, 1, records[0]);
+            await AlterAsync(server, "late", 1, "id:long");
+            await sink.WriteAsync(task, 2, records[1]);
+            await Assert.ThrowsAsync<SinkUnavailableException>(() => task.FlushAsync(isFinal: true, Cancellation));
+        }
+        await Sink(server, "iceberg.tables=db.late", Fixed).RunAsync(1, records);
+        return """[{"id":1},{"id":2}]""";
     }
 
     private static async Task<string> IgnoreCaseAsync(PrivateSeaweed server)
