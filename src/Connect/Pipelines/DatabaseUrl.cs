@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Protocol.Config;
+using static Millrace.Connect.Pipelines.TlsFiles;
 
 namespace Millrace.Connect.Pipelines;
 
@@ -8,12 +9,13 @@ public sealed partial class DatabaseUrl
 {
     private const string Login = "USER[:PASSWORD]@HOST[:PORT]/DATABASE";
     private static readonly string[] TlsModes = ["disable", "prefer", "require", "verify-ca", "verify-full"];
+    private static readonly string[] StoreNames = [AuthorityName, CertificateName, PasswordName];
 
     private static readonly Dictionary<string, UrlForm> Forms = new()
     {
-        ["postgresql"] = new(Login, 5432) { IsSource = true },
-        ["mysql"] = new(Login, 3306) { IsSource = true },
-        ["mariadb"] = new(Login, 3306) { IsSource = true },
+        ["postgresql"] = new(Login, 5432) { IsSource = true, Files = [.. StoreNames, KeyName] },
+        ["mysql"] = new(Login, 3306) { IsSource = true, Files = StoreNames },
+        ["mariadb"] = new(Login, 3306) { IsSource = true, Files = StoreNames },
         ["sqlserver"] = new(Login, 1433) { IsSource = true, Tls = "verify-full" },
         ["mongodb"] = new("[USER:PASSWORD@]HOST[:PORT][,...]/DATABASE", 27017) { IsSource = true, Tls = null },
         ["mongodb+srv"] = new("[USER:PASSWORD@]HOST/DATABASE", 0) { IsSource = true, Tls = null },
@@ -46,8 +48,7 @@ public sealed partial class DatabaseUrl
     /// <summary>One of libpq's values of sslmode; empty for a scheme that has its own parameters for TLS.</summary>
     public required string TlsMode { get; init; }
 
-    /// <summary>The file of the certificates that verify the server; empty for the system's.</summary>
-    public required string Authority { get; init; }
+    public required TlsFiles Files { get; init; }
 
     /// <summary>The other parameters: options of MongoDB's driver, or else properties of the sink.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Parameters { get; init; } = [];
@@ -84,6 +85,11 @@ public sealed partial class DatabaseUrl
         if (servers.Contains(null) || (servers.Count > 1 && scheme != "mongodb"))
             throw new ConnectorException($"the {role}'s URL must name one server, as HOST or HOST:PORT", fix);
         var parameters = ParametersOf(role, scheme, parts["query"].Value);
+        var tlsMode = Parameter("sslmode") is { Length: > 0 } given ? given : form.Tls ?? "";
+        var files = new TlsFiles(
+            Parameter(AuthorityName), Parameter(CertificateName), Parameter(KeyName), Parameter(PasswordName));
+        if (WhyIdle(files, tlsMode) is { } idle)
+            throw new ConnectorException($"the {role}'s URL has {idle}", "remove it, or complete the TLS parameters");
         return new DatabaseUrl
         {
             Scheme = scheme,
@@ -92,10 +98,12 @@ public sealed partial class DatabaseUrl
             Database = Decoded("database"),
             User = Decoded("user"),
             Password = parts["password"].Success ? Decoded("password") : password ?? "",
-            TlsMode = parameters.FindLast(it => it.Key == "sslmode").Value ?? form.Tls ?? "",
-            Authority = parameters.FindLast(it => it.Key == "sslrootcert").Value ?? "",
-            Parameters = parameters.FindAll(it => it.Key is not ("sslmode" or "sslrootcert")),
+            TlsMode = tlsMode,
+            Files = files,
+            Parameters = parameters.FindAll(it => !IsAboutTls(it.Key)),
         };
+
+        string Parameter(string name) => parameters.FindLast(it => it.Key == name).Value ?? "";
 
         string Decoded(string part) => Uri.UnescapeDataString(parts[part].Value);
     }
@@ -115,9 +123,21 @@ public sealed partial class DatabaseUrl
         HostPort.Parse(text, defaultPort) is { Host.Length: > 0 } server && server.Port > 0 == defaultPort > 0
             && !server.Host.AsSpan().ContainsAny("; =") ? server : null;
 
+    private static bool IsAboutTls(string name) =>
+        name is "sslmode" or AuthorityName or CertificateName or KeyName or PasswordName;
+
+    /// <summary>Names a parameter that has no effect beside the others; null if there is none.</summary>
+    private static string? WhyIdle(TlsFiles files, string tlsMode)
+    {
+        var hasOwn = files.Certificate.Length > 0 || files.Key.Length > 0;
+        return hasOwn && tlsMode == "disable" ? "a client certificate, which has no effect with sslmode=disable"
+            : !hasOwn && files is { Authority: "", Password.Length: > 0 } ? $"{PasswordName}, but no file that it opens"
+            : null;
+    }
+
     private static List<KeyValuePair<string, string>> ParametersOf(string role, string scheme, string query)
     {
-        var hasTls = Forms[scheme].Tls is not null;
+        var (hasTls, files) = (Forms[scheme].Tls is not null, Forms[scheme].Files);
         var hasOthers = !HasCatalogOf(scheme) && scheme != "sqlserver";
         var parameters = new List<KeyValuePair<string, string>>();
         foreach (var pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(it => it.Split('=', 2)))
@@ -125,7 +145,7 @@ public sealed partial class DatabaseUrl
             var isKnown = pair switch
             {
                 ["sslmode", var mode] => hasTls && TlsModes.Contains(mode),
-                ["sslrootcert", _] => hasTls,
+                [var name, _] when IsAboutTls(name) => hasTls && files.Contains(name),
                 [var name, _] => hasOthers && ParameterName().IsMatch(name),
                 _ => false,
             };
@@ -133,7 +153,7 @@ public sealed partial class DatabaseUrl
                 throw new ConnectorException($"the {role}'s URL has a parameter that is not supported",
                     !hasTls ? $"give each as NAME=VALUE. {scheme}:// takes neither sslmode nor sslrootcert"
                     : $"give {(hasOthers ? "properties of the sink as NAME=VALUE," : "only")} sslmode "
-                        + $"({string.Join(", ", TlsModes)}) and sslrootcert");
+                        + $"({string.Join(", ", TlsModes)}) and {string.Join(", ", files)}");
             parameters.Add(new(pair[0], Uri.UnescapeDataString(pair[1])));
         }
         return parameters;
@@ -170,5 +190,8 @@ public sealed partial class DatabaseUrl
 
         /// <summary>The default of sslmode; null if the scheme does not take it.</summary>
         public string? Tls { get; init; } = "prefer";
+
+        /// <summary>The parameters of <see cref="TlsFiles"/> that the scheme takes together with sslmode.</summary>
+        public string[] Files { get; init; } = [AuthorityName];
     }
 }

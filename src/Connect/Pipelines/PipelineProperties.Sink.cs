@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Pipelines;
@@ -118,9 +119,18 @@ internal static partial class PipelineProperties
     {
         var tls = url.IsMySql ? $"sslMode={MySqlTlsModes[url.TlsMode]}&allowPublicKeyRetrieval=true"
             : $"sslmode={url.TlsMode}";
-        var authority = url.Authority.Length == 0 ? ""
-            : $"&{(url.IsMySql ? "serverSslCert" : "sslrootcert")}={Uri.EscapeDataString(url.Authority)}";
-        return $"jdbc:{url}?{tls}{authority}";
+        var files = url.Files;
+        (string Name, string Value)[] stores = url.IsMySql
+            ? [("serverSslCert", files.Authority), ("trustStorePassword", files.AuthorityPassword),
+                ("keyStore", files.Certificate), ("keyStorePassword", files.CertificatePassword)]
+            : [(TlsFiles.AuthorityName, files.Authority), (TlsFiles.CertificateName, files.Certificate),
+                (TlsFiles.KeyName, files.Key), (TlsFiles.PasswordName, files.Password)];
+        return $"jdbc:{url}?{tls}"
+            + string.Concat(stores.Where(it => it.Value.Length > 0).Select(it => $"&{it.Name}={Escaped(it.Value)}"));
+
+        // A config provider would not recognise its reference after escaping.
+        static string Escaped(string value) =>
+            ConfigReferences.In(value).Any(reference => reference.Text == value) ? value : Uri.EscapeDataString(value);
     }
 
     private static string SqlServerUrl(DatabaseUrl url)
@@ -128,7 +138,7 @@ internal static partial class PipelineProperties
         return $"jdbc:sqlserver://{url.Server};databaseName={Braced(url.Database)}"
             + $";encrypt={(url.TlsMode == "disable" ? "false" : "true")}"
             + $";trustServerCertificate={(Verifies(url) ? "false" : "true")}"
-            + (url.Authority.Length == 0 ? "" : $";serverCertificate={Braced(url.Authority)}");
+            + (url.Files.Authority.Length == 0 ? "" : $";serverCertificate={Braced(url.Files.Authority)}");
 
         static string Braced(string text) => "{" + text.Replace("}", "}}", StringComparison.Ordinal) + "}";
     }
@@ -156,7 +166,7 @@ internal static partial class PipelineProperties
         ["connection.url"] = HttpUrl(url),
         ["connection.username"] = url.User,
         ["connection.password"] = url.Password,
-        ["elastic.https.ssl.truststore.location"] = url.Authority,
+        ["elastic.https.ssl.truststore.location"] = url.Files.Authority,
     };
 
     private static Dictionary<string, string> OfIcebergSink(DatabaseUrl url) => new()
@@ -200,7 +210,7 @@ internal static partial class PipelineProperties
 
     /// <summary>HTTPS always verifies its server, and Iceberg's client trusts only the system's authorities.</summary>
     private static string HttpUrl(DatabaseUrl url) =>
-        url.TlsMode is not ("disable" or "verify-full") || (url.Scheme == "iceberg" && url.Authority.Length > 0)
+        url.TlsMode is not ("disable" or "verify-full") || (url.Scheme == "iceberg" && url.Files.Authority.Length > 0)
             ? throw new ConnectorException($"{url.Scheme}:// does not support the TLS parameters of the target's URL",
                 "give sslmode=disable for HTTP, and none for HTTPS")
             : $"{(url.TlsMode == "disable" ? "http" : "https")}://{url.Server}";

@@ -17,6 +17,10 @@ internal static partial class PipelineProperties
         ["mongodb"] = "io.debezium.connector.mongodb.MongoDbConnector",
     };
 
+    /// <summary>The properties that get the password of <see cref="TlsFiles"/>.</summary>
+    public static IReadOnlyList<string> StorePasswords { get; } =
+        ["database.sslpassword", "database.ssl.truststore.password", "database.ssl.keystore.password"];
+
     public static Dictionary<string, string> OfSource(string prefix, DatabaseUrl url, PipelineRequest request)
     {
         if (url.IsMongo && request.Mask.Count > 0)
@@ -61,15 +65,24 @@ internal static partial class PipelineProperties
             var parts = Given(ConnectionString).Split("://", 2);
             return DatabaseUrl.Parse("source", $"{parts[0]}://{login}{parts[^1]}", Given("mongodb.password"));
         }
-        var (port, database, tls, authority) = scheme switch
+        var (port, database, tls) = scheme switch
         {
-            "postgresql" => (5432, Given("database.dbname"), Given("database.sslmode"), Given("database.sslrootcert")),
+            "postgresql" => (5432, Given("database.dbname"), Given("database.sslmode")),
             "sqlserver" => (1433, Given("database.names"), Given("database.encrypt") == "false" ? "disable"
-                : Given("database.trustServerCertificate") == "true" ? "require" : "verify-full",
-                Given("database.serverCertificate")),
+                : Given("database.trustServerCertificate") == "true" ? "require" : "verify-full"),
             _ => (3306, Regex.Unescape(Given("database.include.list")),
-                MySqlTlsModes.FirstOrDefault(mode => mode.Value == Given("database.ssl.mode")).Key,
-                Given("database.ssl.truststore")),
+                MySqlTlsModes.FirstOrDefault(mode => mode.Value == Given("database.ssl.mode")).Key),
+        };
+        var files = scheme switch
+        {
+            "postgresql" => new TlsFiles(Given("database.sslrootcert"), Given("database.sslcert"),
+                Given("database.sslkey"), Given("database.sslpassword")),
+            "sqlserver" => new TlsFiles(Given("database.serverCertificate")),
+            _ => new TlsFiles(Given("database.ssl.truststore"), Given("database.ssl.keystore"))
+            {
+                AuthorityPassword = Given("database.ssl.truststore.password"),
+                CertificatePassword = Given("database.ssl.keystore.password"),
+            },
         };
         return new DatabaseUrl
         {
@@ -79,7 +92,7 @@ internal static partial class PipelineProperties
             User = Given("database.user"),
             Password = Given("database.password"),
             TlsMode = string.IsNullOrEmpty(tls) ? "prefer" : tls,
-            Authority = authority,
+            Files = files,
         };
 
         string Given(string name) => source.GetValueOrDefault(name, "");
@@ -98,7 +111,10 @@ internal static partial class PipelineProperties
         {
             properties["database.dbname"] = url.Database;
             properties["database.sslmode"] = url.TlsMode;
-            properties["database.sslrootcert"] = url.Authority;
+            properties["database.sslrootcert"] = url.Files.Authority;
+            properties["database.sslcert"] = url.Files.Certificate;
+            properties["database.sslkey"] = url.Files.Key;
+            properties["database.sslpassword"] = url.Files.Password;
             properties["slot.name"] = properties["publication.name"] = $"millrace_{prefix.Replace('-', '_')}";
             properties["publish.via.partition.root"] = "true";
         }
@@ -107,13 +123,16 @@ internal static partial class PipelineProperties
             properties["database.names"] = url.Database;
             properties["database.encrypt"] = url.TlsMode == "disable" ? "false" : "true";
             properties["database.trustServerCertificate"] = Verifies(url) ? "false" : "true";
-            properties["database.serverCertificate"] = url.Authority;
+            properties["database.serverCertificate"] = url.Files.Authority;
         }
         else
         {
             properties["database.include.list"] = OnlyDatabase(url);
             properties["database.ssl.mode"] = MySqlTlsModes[url.TlsMode];
-            properties["database.ssl.truststore"] = url.Authority;
+            properties["database.ssl.truststore"] = url.Files.Authority;
+            properties["database.ssl.truststore.password"] = url.Files.AuthorityPassword;
+            properties["database.ssl.keystore"] = url.Files.Certificate;
+            properties["database.ssl.keystore.password"] = url.Files.CertificatePassword;
             properties["include.schema.changes"] = "false";
         }
         return properties;

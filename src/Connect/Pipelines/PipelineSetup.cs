@@ -151,7 +151,22 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             throw new PipelineException(RefusalKind.Conflict,
                 $"pipeline {found.Name} has another user or other parameters in its target's URL",
                 $"give the URL that it was created with, or first change {property} of connector {found.Name}");
+        if (await ChangedStorePasswordAsync(found.Capture, cancellation) is { } password)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"pipeline {found.Name} has another {TlsFiles.PasswordName} in its source's URL",
+                $"give the URL that it was created with, or first change {password} of connector {found.Capture}");
         return found;
+    }
+
+    /// <summary>The property of a key's or store's password to which the source's URL gives another value.</summary>
+    private async Task<string?> ChangedStorePasswordAsync(string capture, CancellationToken cancellation)
+    {
+        if (_source.Files.Password is not { Length: > 0 } password)
+            return null;
+        var shown = connectors.Properties(capture)!;
+        var resolved = (await connectors.ConfigAsync(capture, cancellation)).Given;
+        return StorePasswords.FirstOrDefault(property =>
+            shown.TryGetValue(property, out var value) && value != password && resolved[property] != password);
     }
 
     /// <summary>A property of the sink to which the target's URL gives another value; null if there is none.</summary>
@@ -162,8 +177,12 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         var wanted = OfSink(pipeline, prefix: "", _source, _target, hasSchemas: false);
         var ofUrl = OfSession(pipeline, _target).Keys.Except([SinkProperties.TopicsRegex.Name]);
         return ofUrl.Except(_target.IsMongo ? [] : [TargetPasswordOf(_target)]).FirstOrDefault(property =>
-            wanted[property] != shown.GetValueOrDefault(property)
+            AsShown(property, wanted[property]) != shown.GetValueOrDefault(property)
             && WithoutPassword(wanted[property]) != WithoutPassword(resolved.GetValueOrDefault(property, "")));
+
+        // A reference within a URL is masked like a password, and is not in the resolved URL either.
+        static string AsShown(string property, string value) =>
+            ConfigReferences.In(value).Any() ? Secrets.Shown(property, value) : value;
 
         static string WithoutPassword(string value) => PasswordInUrl().Replace(value, "@");
     }

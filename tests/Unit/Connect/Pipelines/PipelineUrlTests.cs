@@ -16,6 +16,8 @@ public sealed class PipelineUrlTests
     [
         $"postgres://{Server}/shop?sslmode=require", $"mysql://{Server}/shop", $"mariadb://{Server}:3307/my%20shop",
         $"sqlserver://{Server}/shop?sslmode=require", $"mongodb://{Server},127.0.0.1:27018/shop?replicaSet=rs0",
+        $"postgres://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslkey=/key&sslpassword=hunter2",
+        $"mysql://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslpassword=hunter2",
     ];
 
     [Fact]
@@ -57,6 +59,7 @@ public sealed class PipelineUrlTests
             var back = PipelineProperties.SourceUrl(PipelineProperties.OfSource("shop", url, new("", "")));
             Assert.Equal(
                 ($"{url}", "app", "hunter2", url.TlsMode), ($"{back}", back.User, back.Password, back.TlsMode));
+            Assert.Equal(PipelineProperties.OfSession("shop", url), PipelineProperties.OfSession("shop", back));
         }
     }
 
@@ -67,6 +70,9 @@ public sealed class PipelineUrlTests
     [InlineData("postgresql://app:hunter2/x@127.0.0.1/shop", "%2F")]
     [InlineData("mysql://app:hunter2@127.0.0.1,127.0.0.2/shop", "must name one server")]
     [InlineData("mysql://app@127.0.0.1/shop?password=hunter2", "give only sslmode")]
+    [InlineData("mysql://app@127.0.0.1/shop?sslcert=/own&sslkey=/key", "sslrootcert, sslcert, sslpassword")]
+    [InlineData("postgresql://app@127.0.0.1/shop?sslpassword=hunter2", "no file that it opens")]
+    [InlineData("postgresql://app@127.0.0.1/shop?sslmode=disable&sslcert=/own", "no effect with sslmode=disable")]
     [InlineData("mongodb://app:hunter2@127.0.0.1", "[,...]/DATABASE")]
     [InlineData("redis://:hunter2@127.0.0.1/shop", "[/NUMBER]")]
     [InlineData("redis://127.0.0.1?sslmode=require", "takes neither sslmode")]
