@@ -70,16 +70,16 @@ internal sealed partial class DriverSettings
             ? schema is ['"', .. var exact, '"'] ? exact : schema.ToLowerInvariant() : null;
     }
 
-    /// <summary>As in the JDBC driver, sslkey may be a store with the certificate as well as its key.</summary>
     private void PostgresStores(string mode)
     {
         var (roots, password) = (Parameter("sslrootcert"), Parameter("sslpassword"));
         var (certificate, key) = (Parameter("sslcert"), Parameter("sslkey"));
-        var keystore = !certificate.IsSet || Keystore.IsWholeStore(key) ? new Keystore(key, password)
-            : new Keystore(certificate, password) { KeyLocation = key };
+
+        // Without sslcert, a key's file that has no certificate is reported when it is read.
+        var keystore = Keystore.OfPostgres(certificate.IsSet ? certificate : key, key, password);
         Stores = new DriverStores
         {
-            Truststore = roots.IsSet && Verifies(mode) ? new Truststore(roots, password) : null,
+            Truststore = roots.IsSet && Verifies(mode) ? new(roots, password) { SharesPassword = true } : null,
             Keystore = mode == "Disable" ? null : keystore,
         };
     }

@@ -44,7 +44,7 @@ internal static class MySqlProperties
         Among("disabled", "preferred", "required", "verify_ca", "verify_identity",
             "disable", "trust", "verify-ca", "verify-full"));
     public static readonly StringSetting SslTruststore = new(Own, "database.ssl.truststore", "",
-        "File of trusted certificates: PEM or PKCS #12");
+        "File of trusted certificates: PEM, DER, PKCS12 or JKS");
     public static readonly PasswordSetting SslTruststorePassword = new(Own, "database.ssl.truststore.password", "",
         "Password of the truststore");
     public static readonly StringSetting SslKeystore = new(Own, "database.ssl.keystore", "",

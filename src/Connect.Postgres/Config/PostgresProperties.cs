@@ -25,7 +25,7 @@ internal static class PostgresProperties
     public static readonly StringSetting SslMode = new(Own, "database.sslmode", "prefer",
         "TLS to the server, as with libpq", Among("disable", "allow", "prefer", "require", "verify-ca", "verify-full"));
     public static readonly StringSetting SslRootCert = new(Own, "database.sslrootcert", "",
-        "File of certificates (PEM or DER) to verify the server with");
+        "File of certificates (PEM, DER, PKCS12 or JKS) to verify the server with");
     public static readonly StringSetting SslCert = new(Own, "database.sslcert", "",
         "File of the client certificate and its chain, for mutual TLS");
     public static readonly StringSetting SslKey = new(Own, "database.sslkey", "",

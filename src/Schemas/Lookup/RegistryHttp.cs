@@ -35,8 +35,11 @@ public sealed class RegistryHttp : IDisposable
         _maxRetries = Number("max.retries") ?? 0;
         _backoff = new(Number("retries.wait.ms") ?? 1000, Number("retries.max.wait.ms") ?? 20_000);
         http ??= HttpFactory.Unrestricted;
-        _login = new RegistryLogin(Setting, http);
-        _client = NewClient(http, TimeSpan.FromMilliseconds(timeout));
+        var truststore = Truststore.OfKafka(Named);
+        if (Named("ssl.ca.location") is { IsSet: true } authorities)
+            truststore = truststore with { Location = authorities };
+        _login = new RegistryLogin(Setting, http, truststore);
+        _client = NewClient(http, truststore, TimeSpan.FromMilliseconds(timeout));
     }
 
     /// <summary>The settings that have an effect, without their prefix.</summary>
@@ -138,14 +141,11 @@ public sealed class RegistryHttp : IDisposable
         }
     }
 
-    private HttpClient NewClient(HttpFactory http, TimeSpan timeout)
+    private HttpClient NewClient(HttpFactory http, Truststore truststore, TimeSpan timeout)
     {
         var verifies = true;
         if (Setting(Verification) is { Length: > 0 } text && !bool.TryParse(text, out verifies))
             throw new RegistryException(400, $"{Prefix}{Verification} must be true or false");
-        var truststore = Truststore.OfKafka(Named);
-        if (Named("ssl.ca.location") is { IsSet: true } authorities)
-            truststore = truststore with { Location = authorities };
         try
         {
             return http.Create(new HttpOptions
@@ -160,9 +160,9 @@ public sealed class RegistryHttp : IDisposable
         {
             throw new RegistryException(400, $"{wrong.File.Setting} {wrong.Problem}; {wrong.Remedy}");
         }
-
-        TlsSetting Named(string name) => new(Prefix + name, Setting(name));
     }
+
+    private TlsSetting Named(string name) => new(Prefix + name, Setting(name));
 
     private int? Number(string name) => Setting(name) is not { Length: > 0 } text ? null
         : int.TryParse(text, out var number) ? Math.Max(number, 0)

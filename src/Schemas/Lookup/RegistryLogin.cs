@@ -2,6 +2,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Protocol.Io.Certificates;
 using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Schemas.Lookup;
@@ -21,8 +22,9 @@ internal sealed class RegistryLogin
 
     /// <param name="setting">Returns a setting by its name without prefix; empty if it is not given.</param>
     /// <param name="http">Creates the clients for the token endpoint.</param>
+    /// <param name="truststore">The registry's, which Confluent's client uses for the token endpoint too.</param>
     /// <exception cref="RegistryException">A setting is invalid or missing.</exception>
-    public RegistryLogin(Func<string, string> setting, HttpFactory http)
+    public RegistryLogin(Func<string, string> setting, HttpFactory http, Truststore truststore)
     {
         _setting = setting;
         if (setting("basic.auth.credentials.source").ToUpperInvariant() is not ("" or "USER_INFO" or "URL"))
@@ -39,7 +41,13 @@ internal sealed class RegistryLogin
                 // Each of Confluent's clients has its own name for the endpoint, and its own place for the secret.
                 var isJava = setting(JavaEndpoint).Length > 0;
                 var name = isJava ? JavaEndpoint : Endpoint;
-                var provider = new IdentityProvider(UrlOf(name, Required(name))) { Http = http };
+                var provider = new IdentityProvider(UrlOf(name, Required(name)))
+                {
+                    Http = http,
+
+                    // A registry with a private CA may take the tokens of a public provider.
+                    Truststore = truststore with { KeepsSystem = true },
+                };
                 var tokens = provider.TokensOf(
                     new OAuthClient(Required("bearer.auth.client.id"), Required("bearer.auth.client.secret"))
                     {

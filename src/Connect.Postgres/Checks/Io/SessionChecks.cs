@@ -98,7 +98,7 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
             $"database.sslrootcert has no effect with database.sslmode={_endpoint.EffectiveSslMode}, so the server is "
             + "not verified", "set database.sslmode=verify-full"),
         { SslKey.Length: > 0, SslCertificate: "" } when !PostgresTls.KeystoreOf(_endpoint).Location.IsSet => Hint(
-            "tls_property_unused", "database.sslkey has no effect, because it is no PKCS12 or JKS file and "
+            "tls_property_unused", "database.sslkey has no effect, because it holds no certificate and "
             + "database.sslcert is not set", "set database.sslcert, or correct database.sslkey"),
         _ => null,
     };

@@ -20,6 +20,10 @@ internal static class PostgresErrors
             _ when IsSnapshotLost(error) => null,
             "28P01" => ($"PostgreSQL at {where} refused the password of user {endpoint.User}: {text}",
                 $"correct database.password, or: ALTER ROLE {user} PASSWORD '...';"),
+            "28000" when text.Contains("client certificate", StringComparison.Ordinal) => (
+                $"PostgreSQL at {where} refused user {endpoint.User}: {text}",
+                "check that database.sslcert and database.sslkey name readable files with a certificate that the "
+                + "server trusts, and with its key"),
             "28000" => ($"PostgreSQL at {where} refused user {endpoint.User}: {text}",
                 $"allow it in pg_hba.conf, e.g.: host all {endpoint.User} <client IP>/32 scram-sha-256, then: "
                 + $"SELECT pg_reload_conf(); or create it: CREATE ROLE {user} LOGIN REPLICATION PASSWORD '...';"),

@@ -23,7 +23,8 @@ internal static class PostgresTls
             if (endpoint is { VerifiesServer: true, SslRootCertificate: not ("" or "system") })
             {
                 var roots = new TlsSetting("database.sslrootcert", endpoint.SslRootCertificate);
-                options.CertificateChainPolicy = new Truststore(roots, PasswordOf(endpoint)).Policy();
+                options.CertificateChainPolicy =
+                    new Truststore(roots, PasswordOf(endpoint)) { SharesPassword = true }.Policy();
             }
         }
         catch (CertificateException wrong)
@@ -42,15 +43,9 @@ internal static class PostgresTls
         };
     }
 
-    /// <summary>As in the JDBC driver, database.sslkey may be a store with the certificate as well as its key.
-    /// </summary>
-    public static Keystore KeystoreOf(PostgresEndpoint endpoint)
-    {
-        var key = new TlsSetting("database.sslkey", endpoint.SslKey);
-        var password = PasswordOf(endpoint);
-        return Keystore.IsWholeStore(key) ? new Keystore(key, password)
-            : new Keystore(new("database.sslcert", endpoint.SslCertificate), password) { KeyLocation = key };
-    }
+    public static Keystore KeystoreOf(PostgresEndpoint endpoint) => Keystore.OfPostgres(
+        new("database.sslcert", endpoint.SslCertificate), new("database.sslkey", endpoint.SslKey),
+        PasswordOf(endpoint));
 
     private static TlsSetting PasswordOf(PostgresEndpoint endpoint) =>
         new("database.sslpassword", endpoint.SslPassword);

@@ -105,6 +105,9 @@ internal static class ServerHttp
             why.InnerException is AuthenticationException refused
                 ? $"Cannot set up TLS with {http}: {refused.Message} Give the CA of its certificate with --http-ca, "
                     + "and a host name that the certificate has."
+            : why.StatusCode is null && url.Scheme == Uri.UriSchemeHttps && why.InnerException is IOException
+                ? $"The server at {http} has closed the connection. If it requires a client certificate, give one "
+                    + "with ssl.keystore.location in the profile. Otherwise check its address and --http."
             : why.StatusCode is null ? $"Cannot connect to a server at {http}: {why.Message}. Give its address with "
                 + (why.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse
                     ? "--http, as https://HOST:PORT if it uses TLS." : "--http.")

@@ -66,9 +66,15 @@ internal static class CertificateDecoder
         }
         catch (Exception failure) when (failure is CryptographicException or ArgumentException)
         {
+            if (isEncrypted && !Opens(RSA.Create(), key, password) && !Opens(ECDsa.Create(), key, password))
+            {
+                throw new CertificateException(keyFile,
+                    $"holds an encrypted key that is neither RSA nor ECDSA, or {NotItsPassword(password)}",
+                    password.Name is null ? "give the key without encryption" : $"check {password}");
+            }
+
             throw new CertificateException(keyFile,
-                "holds a private key that is not that of the first certificate, or is neither RSA nor ECDSA"
-                + (isEncrypted ? $", or {NotItsPassword(password)}" : ""),
+                "holds a private key that is not that of the first certificate, or is neither RSA nor ECDSA",
                 "give the certificate first, and its own key");
         }
     }
@@ -119,6 +125,21 @@ internal static class CertificateDecoder
         }
 
         return key.Contains(EncryptedKey, StringComparison.Ordinal);
+    }
+
+    /// <summary>Whether a password opens an encrypted key of an algorithm, which is then disposed.</summary>
+    private static bool Opens(AsymmetricAlgorithm algorithm, string key, TlsSetting password)
+    {
+        using var empty = algorithm;
+        try
+        {
+            empty.ImportFromEncryptedPem(key, password.Value);
+            return true;
+        }
+        catch (Exception failure) when (failure is CryptographicException or ArgumentException)
+        {
+            return false;
+        }
     }
 
     private static string NotItsPassword(TlsSetting password) =>

@@ -27,12 +27,26 @@ internal static class JksDecoder
                 return [];
             var trusted = store.Aliases.Where(store.IsCertificateEntry).Select(store.GetCertificate);
             var own = Converted(store.GetCertificateChain(alias).Concat(trusted));
-            var key = Decode(file, keyPassword, () =>
-                PrivateKeyInfoFactory.CreatePrivateKeyInfo(store.GetKey(alias, keyPassword.Value.AsSpan())));
-            var pem = PemEncoding.WriteString("PRIVATE KEY", key.GetEncoded());
+            var pem = PemEncoding.WriteString("PRIVATE KEY", KeyOf(file, store, alias, password, keyPassword));
             own[0] = CertificateDecoder.WithKey(own[0], pem, file, keyPassword);
             return own;
         });
+
+    private static byte[] KeyOf(
+        CertificateFile file, JksStore store, string alias, TlsSetting password, TlsSetting keyPassword)
+    {
+        var used = keyPassword.Or(password);
+        try
+        {
+            return PrivateKeyInfoFactory.CreatePrivateKeyInfo(store.GetKey(alias, used.Value.AsSpan())).GetEncoded();
+        }
+        catch (IOException)
+        {
+            throw new CertificateException(file, $"holds a key that {used} does not open", keyPassword.Name is null
+                ? "give the key the store's password with keytool -keypasswd"
+                : $"give the key's password in {keyPassword}");
+        }
+    }
 
     /// <summary>As in Java, a store is read without a password too, and its checksum is then not verified.</summary>
     private static JksStore Open(CertificateFile file, TlsSetting password)

@@ -28,20 +28,14 @@ public sealed record Keystore(TlsSetting Location, TlsSetting Password = default
             KeyPassword = setting("ssl.key.password"),
         };
 
-    /// <summary>Whether a file is a readable PKCS12 or JKS file, which has a key together with its certificates.
+    /// <summary>
+    /// Takes PostgreSQL's sslcert, sslkey and sslpassword. As in its JDBC driver, the key's file may have the
+    /// certificate too. The one password is that of the key, so a JKS file may have another.
     /// </summary>
-    public static bool IsWholeStore(TlsSetting location)
-    {
-        try
-        {
-            return location.IsSet
-                && CertificateFile.Read(location).Format() is CertificateFormat.Pkcs12 or CertificateFormat.Jks;
-        }
-        catch (CertificateException)
-        {
-            return false;
-        }
-    }
+    public static Keystore OfPostgres(TlsSetting certificate, TlsSetting key, TlsSetting password) =>
+        IsWholeStore(key, acceptsPem: !certificate.IsSet)
+            ? new(key) { KeyPassword = password }
+            : new(certificate) { KeyLocation = key, KeyPassword = password };
 
     /// <summary>What a TLS client presents; null if no certificate is set.</summary>
     public static SslStreamCertificateContext? ContextOf(X509Certificate2Collection own) =>
@@ -56,7 +50,7 @@ public sealed record Keystore(TlsSetting Location, TlsSetting Password = default
         var file = Location.IsSet ? CertificateFile.Read(Location) : CertificateFile.OfText(ChainText);
         var all = file.Format() switch
         {
-            CertificateFormat.Jks => JksDecoder.Own(file, Password, KeyPassword.Or(Password)),
+            CertificateFormat.Jks => JksDecoder.Own(file, Password, KeyPassword),
             CertificateFormat.Pkcs12 => CertificateDecoder.Pkcs12(file, Password.Or(KeyPassword)),
             _ => ChainWithKey(file),
         };
@@ -67,6 +61,21 @@ public sealed record Keystore(TlsSetting Location, TlsSetting Password = default
     /// <inheritdoc cref="ContextOf"/>
     /// <exception cref="CertificateException">A setting cannot be used.</exception>
     public SslStreamCertificateContext? Context() => ContextOf(Load());
+
+    /// <summary>Whether a file is readable, and of a kind that has a key together with its certificates.</summary>
+    private static bool IsWholeStore(TlsSetting location, bool acceptsPem)
+    {
+        try
+        {
+            return location.IsSet && CertificateFile.Read(location) is var file
+                && (file.Format() is CertificateFormat.Pkcs12 or CertificateFormat.Jks
+                    || (acceptsPem && file.Text.Contains("-----BEGIN CERTIFICATE-----", StringComparison.Ordinal)));
+        }
+        catch (CertificateException)
+        {
+            return false;
+        }
+    }
 
     private X509Certificate2Collection ChainWithKey(CertificateFile file)
     {

@@ -10,6 +10,12 @@ public sealed record Truststore(TlsSetting Location, TlsSetting Password = defau
     /// <summary>More certificates, as PEM text.</summary>
     public TlsSetting Text { get; init; }
 
+    /// <summary>Whether the CAs of the operating system stay trusted beside these.</summary>
+    public bool KeepsSystem { get; init; }
+
+    /// <summary>Whether <see cref="Password"/> is also that of a key. A JKS file is then read without it.</summary>
+    public bool SharesPassword { get; init; }
+
     /// <summary>Takes Kafka's ssl.truststore.* settings.</summary>
     public static Truststore OfKafka(Func<string, TlsSetting> setting) =>
         new(setting("ssl.truststore.location"), setting("ssl.truststore.password"))
@@ -42,7 +48,7 @@ public sealed record Truststore(TlsSetting Location, TlsSetting Password = defau
         var file = CertificateFile.Read(Location);
         var inFile = file.Format() switch
         {
-            CertificateFormat.Jks => JksDecoder.Trusted(file, Password),
+            CertificateFormat.Jks => JksDecoder.Trusted(file, SharesPassword ? default : Password),
             CertificateFormat.Pkcs12 => CertificateDecoder.Pkcs12(file, Password),
             _ => CertificateDecoder.Certificates(file),
         };
@@ -54,5 +60,15 @@ public sealed record Truststore(TlsSetting Location, TlsSetting Password = defau
 
     /// <inheritdoc cref="PolicyOf"/>
     /// <exception cref="CertificateException">A setting cannot be used.</exception>
-    public X509ChainPolicy? Policy() => PolicyOf(Load());
+    public X509ChainPolicy? Policy()
+    {
+        var policy = PolicyOf(Load());
+        if (policy is not null && KeepsSystem)
+        {
+            using var system = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+            policy.CustomTrustStore.AddRange(system.Certificates);
+        }
+
+        return policy;
+    }
 }

@@ -9,13 +9,9 @@ namespace Millrace.Protocol.Io.Http;
 /// <param name="truststorePassword">The password of that file.</param>
 public sealed class IdentityProvider(Uri url, string? truststore = null, string? truststorePassword = null)
 {
-    private readonly HttpOptions _options = new()
-    {
-        Timeout = TimeSpan.FromSeconds(8),
-        MaxResponseBytes = 1 << 20,
-        Truststore =
-            new(new("ssl.truststore.location", truststore), new("ssl.truststore.password", truststorePassword)),
-    };
+    /// <summary>The CAs to trust, for a caller that has more than a file of them.</summary>
+    public Truststore Truststore { get; init; } =
+        new(new("ssl.truststore.location", truststore), new("ssl.truststore.password", truststorePassword));
 
     /// <summary>Decides which hosts may be reached.</summary>
     public HttpFactory Http { get; init; } = HttpFactory.Unrestricted;
@@ -24,7 +20,7 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
     public override string ToString() => Shown(url);
 
     /// <summary>Returns the source of a client's tokens, if this is the token endpoint.</summary>
-    public TokenSource TokensOf(OAuthClient client) => new(url, client, () => Http.Create(_options));
+    public TokenSource TokensOf(OAuthClient client) => new(url, client, NewClient);
 
     /// <exception cref="IOException">The request fails.</exception>
     public async Task<string> GetAsync(params (string Name, string Value)[] headers)
@@ -34,7 +30,7 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
             request.Headers.Add(name, value);
         try
         {
-            using var http = Http.Create(_options);
+            using var http = NewClient();
             using var response = await http.SendAsync(request).ConfigureAwait(false);
             var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false));
             return response.IsSuccessStatusCode
@@ -51,4 +47,7 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
     /// <inheritdoc cref="ToString"/>
     internal static string Shown(Uri address) =>
         address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+
+    private HttpClient NewClient() => Http.Create(
+        new HttpOptions { Timeout = TimeSpan.FromSeconds(8), MaxResponseBytes = 1 << 20, Truststore = Truststore });
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Org.BouncyCastle.Security;
 
 namespace Millrace.Integration.Connect.Sessions;
 
@@ -57,6 +58,21 @@ public sealed class SecuredPostgres : IAsyncLifetime
         File.WriteAllBytes(PathOf("client.pk8"), key.ExportPkcs8PrivateKey());
         File.WriteAllBytes(PathOf("locked.pk8"), key.ExportEncryptedPkcs8PrivateKey(Password, locked));
         File.WriteAllBytes(PathOf("client.p12"), chain.ExportPkcs12(locked, Password));
+        File.WriteAllText(PathOf("both.pem"), $"{key.ExportRSAPrivateKeyPem()}\n{chain.ExportCertificatePems()}");
+
+        var (own, trusted) = (new JksStore(), new JksStore());
+        own.SetKeyEntry("client", PrivateKeyFactory.CreateKey(key.ExportPkcs8PrivateKey()), Password,
+            [.. chain.Select(DotNetUtilities.FromX509Certificate)]);
+        trusted.SetCertificateEntry("root", DotNetUtilities.FromX509Certificate(root));
+        Save(own, "client.jks");
+        Save(trusted, "root.jks");
+
+        // The stores have another password than the key.
+        void Save(JksStore store, string name)
+        {
+            using var file = File.Create(PathOf(name));
+            store.Save(file, "store-pw");
+        }
     }
 
     private static X509Certificate2 Issue(string name, X509Certificate2? issuer)

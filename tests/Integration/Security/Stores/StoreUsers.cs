@@ -42,6 +42,7 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
     public const string JdbcSqlServer = "the JDBC connectors with SQL Server";
     public const string SqlServerSource = "the SQL Server source";
     private const string IdentityClient = "the client of an identity provider";
+    private const string RegistryTokens = "the registry's client at its token endpoint";
     private const string Host = "localhost";
 
     public static IReadOnlyDictionary<string, Func<StoreUsers, Task>> All { get; } =
@@ -51,6 +52,7 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
             ["the Kafka client"] = users => users.SendAsync(users.Client().Tls(Host)),
             ["librdkafka"] = users => users.LibrdkafkaAsync(),
             ["the registry's client"] = users => users.RegistryAsync(),
+            [RegistryTokens] = users => users.RegistryTokenAsync(),
             ["the PostgreSQL source"] = users => users.PostgresAsync(),
             ["the MySQL source"] = users => users.MySqlAsync(),
             ["the MongoDB source"] = users => users.MongoAsync(),
@@ -68,7 +70,8 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
 
     private string Url => $"https://{Host}:{port}";
 
-    public static bool HasKeystore(string name) => name is not (IdentityClient or JdbcSqlServer or SqlServerSource);
+    public static bool HasKeystore(string name) =>
+        name is not (IdentityClient or RegistryTokens or JdbcSqlServer or SqlServerSource);
 
     private static ConnectorConfig Validated(IConnectorPlugin plugin, Dictionary<string, string> properties) =>
         plugin.Validate(new Dictionary<string, string>(properties)
@@ -92,6 +95,19 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
     private async Task RegistryAsync()
     {
         using var registry = new RegistryHttp(new Dictionary<string, string>(files.AsKafkas()) { ["url"] = Url });
+        await registry.SendAsync(HttpMethod.Get, "subjects", null, cancellation);
+    }
+
+    private async Task RegistryTokenAsync()
+    {
+        using var registry = new RegistryHttp(new Dictionary<string, string>(files.AsKafkas())
+        {
+            ["url"] = Url,
+            ["bearer.auth.credentials.source"] = "OAUTHBEARER",
+            ["bearer.auth.issuer.endpoint.url"] = Url,
+            ["bearer.auth.client.id"] = "id",
+            ["bearer.auth.client.secret"] = "secret",
+        });
         await registry.SendAsync(HttpMethod.Get, "subjects", null, cancellation);
     }
 
