@@ -59,8 +59,11 @@ internal sealed class HostedConnector(
             }
 
             var state = ConnectorReports.Of(Name, Status, Target);
+            var isBetweenRuns = Target == TargetState.Started && state.State == "STOPPED"
+                && (_connector is null || _stop.IsCancellationRequested);
             return (state with
             {
+                State = isBetweenRuns ? "UNASSIGNED" : state.State,
                 Type = host.Plugins.TypeOf(_config?.Given ?? Properties),
                 IsStored = IsStored,
                 Trace = state.Trace is null ? null : Redact(state.Trace),

@@ -15,6 +15,9 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
     private string[] _sources = ["spread_a", "spread_b"];
     private int _rows;
 
+    /// <summary>Release 0.2.0 shows a source as stopped between two runs.</summary>
+    private bool _hasRelease;
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -55,6 +58,7 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         var release = MillraceServer.RequireRelease();
         servers.Require();
         _sources = ["mixed_a", "mixed_b"];
+        _hasRelease = true;
         var owner = await SinkWorker.StartAsync(servers.Bootstrap, "mixed");
         await using var killed = owner.Process;
         foreach (var source in _sources)
@@ -114,6 +118,8 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         await Poll.Until(async () =>
         {
             var states = await Task.WhenAll(_sources.Select(source => StatusAsync(asked, source)));
+            if (!_hasRelease)
+                Assert.DoesNotContain("STOPPED", states.Select(it => (string?)it?["state"]));
             addresses = [.. states.Select(it => (string?)it?["state"] == "RUNNING" ? (string?)it?["worker_id"] : null)];
             return addresses.Order().SequenceEqual(workers.Select(worker => worker.Address).Order());
         }, () => $"{string.Join(' ', addresses)}\n{string.Concat(workers.Select(worker => worker.Process.Errors))}");
