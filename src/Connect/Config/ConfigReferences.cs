@@ -44,6 +44,10 @@ public sealed partial class ConfigReferences(IEnumerable<(string Key, string Val
     /// <summary>Returns what looks like a reference in a text, whether or not its provider is declared.</summary>
     public static IEnumerable<ConfigReference> In(string text) => Pattern().Matches(text).Select(ReferenceOf);
 
+    /// <summary>Whether a setting lists providers or gives the class of one.</summary>
+    public static bool IsDeclaration(string key) => key.Split('.') is ["config", "providers"]
+        or ["config", "providers", _, "class"];
+
     /// <summary>Returns the text with each reference replaced by its value.</summary>
     /// <param name="key">The setting, for the error.</param>
     /// <param name="text">Its value as it was written.</param>

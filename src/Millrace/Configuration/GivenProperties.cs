@@ -22,7 +22,15 @@ internal sealed class GivenProperties : Dictionary<string, string>
     public IEnumerable<GivenValue> Host { get; init; } = [];
 
     /// <exception cref="UsageException">The file cannot be read or parsed, or is a server's.</exception>
-    public GivenProperties WithConnectorFile(string path) => With(SettingsFile.OfConnector(path, _report), path);
+    public GivenProperties WithConnectorFile(string path)
+    {
+        With(SettingsFile.OfConnector(path, _report), path);
+
+        // The file's providers have resolved its references, and the connector would report them as without effect.
+        foreach (var key in Keys.Where(ConfigReferences.IsDeclaration).ToList())
+            Remove(key);
+        return this;
+    }
 
     /// <exception cref="UsageException">The file cannot be read or parsed.</exception>
     public GivenProperties WithClientFile(string path) => With(SettingsFile.OfClient(path, _report), path);

@@ -1,3 +1,5 @@
+using Millrace.Configuration;
+
 namespace Millrace.Unit.Configuration;
 
 /// <summary>Set-ups from the common images and from Strimzi, with names from their scripts and docs.</summary>
@@ -67,6 +69,22 @@ public sealed class ImageSetupTests : IDisposable
         Assert.Equal("north", settings.Broker.Text("sql.state.dir"));
         Assert.Equal("north", settings.Connectors[0].All["topic.prefix"]);
         Assert.Equal(Environment.GetEnvironmentVariable("PATH"), settings.Connectors[0].All["database.user"]);
+    }
+
+    [Fact]
+    public void AProviderOfAConnectorsFileIsNotPassedToTheConnector()
+    {
+        var file = _folder.Write("shop.properties", $"""
+            config.providers=vars
+            config.providers.vars.class={Providers}EnvVarConfigProvider
+            database.user=${"{"}vars:PATH{"}"}
+            """);
+
+        var properties = new GivenProperties().WithConnectorFile(file);
+
+        Assert.Equal(
+            KeyValuePair.Create("database.user", Environment.GetEnvironmentVariable("PATH")!),
+            Assert.Single(properties));
     }
 
     [Fact]
