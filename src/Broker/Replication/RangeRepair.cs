@@ -23,15 +23,14 @@ internal sealed class RangeRepair(
     ReplicationSetup setup, ILoop loop, Partition replica, DamagedRange damage, Action refill)
 {
     private const int MaxBytes = 64 << 20;
-    private const long FirstRetryMs = 500;
-    private const long GiveUpAtRetryMs = 8 * FirstRetryMs;
-    private const long MaxRetryMs = 60_000;
+    private const int RetriesBeforeGivingUp = 3;
+    private static readonly ExponentialBackoff Backoff = new(FirstMs: 500, MaxMs: 60_000);
 
     private readonly int _truncations = replica.Log.Truncations;
     private readonly ArrayBufferWriter<byte> _copy = new();
     private Queue<int> _sources = [];
     private IPeerChannel? _channel;
-    private long _retryMs = FirstRetryMs;
+    private int _retries;
     private int _possibleCopies; // the sources of this round that have not said that they are damaged too
 
     private bool IsObsolete =>
@@ -70,10 +69,9 @@ internal sealed class RangeRepair(
         }
 
         // The first rounds give a replica that is only slow or restarting the time to help.
-        if (_possibleCopies == 0 && _retryMs >= GiveUpAtRetryMs)
+        if (_possibleCopies == 0 && _retries >= RetriesBeforeGivingUp)
             replica.Log.GiveUp(damage);
-        loop.Schedule(loop.Steady + _retryMs, Start);
-        _retryMs = Math.Min(2 * _retryMs, MaxRetryMs);
+        loop.Schedule(loop.Steady + Backoff.DelayMs(_retries++), Start);
     }
 
     private void Fetch(int source, Offset from)

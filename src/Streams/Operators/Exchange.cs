@@ -1,3 +1,4 @@
+using Millrace.Protocol;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
@@ -64,6 +65,7 @@ internal sealed class Exchange(
         shards.Finish();
         Emit(_previous);
         shards.Finish();
+        Invariant.That(!Array.Exists(_open, job => job.HasWork) && !Array.Exists(_previous, job => job.HasWork));
         foreach (var shard in _operators)
             context.ReportFailuresOf(shard.Context);
         foreach (var job in _isLargeEpoch ? [] : _open.Concat(_previous))

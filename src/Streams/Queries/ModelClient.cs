@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Millrace.Protocol;
 using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Operators;
@@ -15,7 +16,8 @@ public sealed class ModelClient(HttpFactory http) : IDisposable
 {
     private const int Attempts = 3, MaxResponseBytes = 16 << 20, MaxQuotedBytes = 200;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30), Backoff = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly ExponentialBackoff Backoff = new(FirstMs: 200, MaxMs: 400);
 
     private readonly Lazy<HttpClient> _http =
         new(() => http.Create(new HttpOptions { Timeout = Timeout, MaxResponseBytes = MaxResponseBytes }));
@@ -76,7 +78,7 @@ public sealed class ModelClient(HttpFactory http) : IDisposable
     private (HttpStatusCode Status, byte[] Body) Post(
         ModelEndpoint endpoint, byte[] json, CancellationToken cancellation)
     {
-        for (var attempt = 1; ; cancellation.WaitHandle.WaitOne(Backoff * attempt++))
+        for (var attempt = 1; ; cancellation.WaitHandle.WaitOne(Backoff.Delay(attempt++ - 1)))
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, endpoint.Address)
             {

@@ -10,7 +10,8 @@ public sealed class SharedMechanisms
         + @"|HttpClient\?? \w+(\([^)]*\)| \{ get; \})?\s*=>?\s*new\b";
 
     /// <summary>A delay that grows by a shift, a product or a power.</summary>
-    private const string Doubling = @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b|(\*= 2|<<= 1)\b"
+    private const string Doubling = @"(?i)<< (doublings|Math\.Min)|(\*= 2|<<= 1)\b"
+        + @"|(backoff|delay|retry)\w* \* (2\b|_?(attempt|retr|failure))|\b2 \* \w*(backoff|delay|retry)"
         + @"|Math\.Pow\(([0-9]|.*(attempt|retr|failure|backoff))";
 
     [Theory]
@@ -36,6 +37,14 @@ public sealed class SharedMechanisms
     [Fact]
     public void OnlySnowflakeWritesItsOwnGrant() =>
         Assert.Equal(["src/Connect.Http/Snowflake/SnowflakeApi.cs"], Matching(@"grant_type|\bGrantType\b"));
+
+    /// <summary>Connectors, views and their stores take the factory of their context, which has the allowed hosts.
+    /// </summary>
+    [Fact]
+    public void OnlyAllowedHostsGivesConnectorsAnUnrestrictedClient() => Assert.Equal(
+        ["src/Connect/Config/AllowedHosts.cs"],
+        Matching(@"HttpFactory\.Unrestricted|new HttpFactory\(")
+            .Where(path => Regex.IsMatch(path, "^src/(Connect|Streams|ObjectStores)")));
 
     /// <summary>Produce requests, fetch loops, transactions and the choice of a node belong to Client.</summary>
     [Theory]
