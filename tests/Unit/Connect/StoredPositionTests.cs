@@ -1,10 +1,14 @@
 using System.Text;
+using System.Text.Json.Nodes;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Sources.Io;
+using Millrace.Connect.SqlServer.Reading;
+using ChangeTables = Millrace.Connect.SqlServer.Reading.Coverage;
 
 namespace Millrace.Unit.Connect;
 
-/// <summary>PostgreSQL's position keeps the form in which release 0.2.0 stores it.</summary>
+/// <summary>Positions keep the form in which release 0.2.0 stores them.</summary>
 public sealed class StoredPositionTests
 {
     private const string Position = """
@@ -28,5 +32,26 @@ public sealed class StoredPositionTests
         Assert.Equal("0/16E9058", offset.Log.Describe());
         Assert.Equal(json, Encoding.UTF8.GetString(offset.ToJson()));
         Assert.Null(offset.State); // The core's form of a state would overwrite the stored publication.
+    }
+
+    /// <summary>The other sources continue from the release's program, which cannot reach SQL Server's stand-in.
+    /// </summary>
+    [Fact]
+    public void SqlServersPositionAndStateAreStoredAgainAsTheyWereRead()
+    {
+        var position = """
+            {"commit_lsn":"00000027:00000758:0005","change_lsn":"NULL","event_serial_no":0,
+            "other_databases":{"second":"00000031:00000010:0002"}}
+            """.ReplaceLineEndings("");
+        const string Tables = """{"first.dbo.t":"00000027:00000100:0001"}""";
+        const string State = $$"""{"lists":{"table.include.list":"dbo.t"},"source":{{Tables}}}""";
+
+        var offset = CaptureOffset.Of(
+            SqlServerPosition.Parse, Encoding.UTF8.GetBytes(position), Encoding.UTF8.GetBytes(State));
+
+        Assert.Equal("00000027:00000758:0005, second 00000031:00000010:0002", offset.Log.Describe());
+        Assert.Equal(position, Encoding.UTF8.GetString(offset.ToJson()));
+        Assert.Equal(State, Encoding.UTF8.GetString(offset.State!.ToJson()));
+        Assert.Equal(Tables, Encoding.UTF8.GetString(ChangeTables.Parse(JsonNode.Parse(Tables)!).ToJson()));
     }
 }

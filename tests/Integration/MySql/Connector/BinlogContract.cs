@@ -21,8 +21,8 @@ public abstract partial class BinlogContract : SourceContract
     /// <summary>These restart servers or keep them busy, and run only in the long form.</summary>
     private static readonly string[] Costly =
     [
-        nameof(RandomKillsLoseNothingAndRepeatNothing), nameof(SnapshotUnderLoadJoinsTheStream),
-        nameof(TransactionLargerThanMemorySurvivesALostConnection), nameof(StoppedReplicaIsReported),
+        nameof(SnapshotUnderLoadJoinsTheStream), nameof(TransactionLargerThanMemorySurvivesALostConnection),
+        nameof(StoppedReplicaIsReported),
     ];
 
     private readonly Servers _servers;
