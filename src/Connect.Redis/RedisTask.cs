@@ -69,11 +69,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         await Task.WhenAll(writes).WaitAsync(cancellation);
         await AwaitReplicasAsync().WaitAsync(cancellation);
         foreach (var range in _settings.IsCluster ? [] : batch.Ranges)
-        {
-            if (range.From > 0 && !_written.ContainsKey(range.Partition))
-                ReportMissing(range.Partition, range.From);
             _written[range.Partition] = range.To;
-        }
     }
 
     /// <summary>Notices that Redis has lost writes, also while the topics are idle.</summary>
@@ -84,12 +80,10 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
             return null;
         _sinceCheck.Restart();
         var stored = await ReadOffsetsAsync().WaitAsync(cancellation);
-        foreach (var (partition, offset) in _written.ToList())
+        foreach (var (partition, offset) in _written)
         {
             if (stored.GetValueOrDefault(partition, offset) < offset)
                 throw Lost($"{partition}");
-            if (!stored.ContainsKey(partition))
-                _written.Remove(partition);
         }
         return null;
     }
@@ -112,10 +106,10 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     private static SinkUnavailableException Lost(string partition) =>
         new($"Redis has lost recent writes of {partition}; the task writes them again");
 
-    private void ReportMissing(TopicPartition partition, long offset)
+    private void ReportMissing(string partition, long offset)
     {
         if (_settings.Mode != RedisMode.Invalidate)
-            context.Log($"Redis had no offset of {partition.ToString().As("partition")}, so it may lack the keys "
+            context.Log($"Redis had no offset of {partition.As("partition")}, so it may lack the keys "
                 + $"from before offset {offset.As("offset")}. Reset the connector's offsets to write them again");
     }
 
@@ -145,6 +139,8 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
                 redis.Database, partition, lowest, chunk.Count > 0 ? PositionOf(chunk[0].Record) : next, next);
             if (stored < lowest)
                 throw Lost(partition);
+            if (script.LackedPosition && lowest > 0)
+                ReportMissing(partition, lowest);
             rest = stored is null ? rest[chunk.Count..]
                 : rest[rest.TakeWhile(change => PositionOf(change.Record) < stored).Count()..];
             lowest = range is null ? 0 : stored ?? next;

@@ -15,14 +15,16 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     /// JSON document, N and N names and values of a hash, or x and the same for a stream's entry. Before any of them, t
     /// and a number change the TTL. Positions are compared as text of one width, because Lua's numbers are doubles.
     /// The first write needs memory, because Redis checks maxmemory only before that one. A failed script is not
-    /// undone, so the keys of streams, which cannot be written twice, are checked first.
+    /// undone, so the keys of streams, which cannot be written twice, are checked first. It returns a position that is
+    /// out of range, an empty text if it has written without finding one, and otherwise nil.
     /// </summary>
     private const string Lua = """
-        local call, KEYS, ARGV, ttl, i = redis.call, KEYS, ARGV, ARGV[5], 6
+        local call, KEYS, ARGV, ttl, i, result = redis.call, KEYS, ARGV, ARGV[5], 6, false
         if ARGV[1] ~= '' then
           local at = call('HGET', KEYS[1], ARGV[1])
           if at and (at < ARGV[2] or at > ARGV[3]) then return at end
           call('HSET', KEYS[1], ARGV[1], at or ARGV[3])
+          if not at then result = '' end
         end
         if ARGV[ARGV[i] == 't' and i + 2 or i] == 'x' then
           for k = 2, #KEYS do if KEYS[k] ~= KEYS[k - 1] then call('XLEN', KEYS[k]) end end
@@ -47,7 +49,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
           i = last + 1
         end
         if ARGV[1] ~= '' then call('HSET', KEYS[1], ARGV[1], ARGV[4]) end
-        return false
+        return result
         """;
 
     /// <summary>Lua passes at most 8,000 arguments to a command.</summary>
@@ -57,6 +59,9 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     private readonly List<RedisValue> _arguments = ["", "", "", "", settings.Ttl];
     private int _ttl = settings.Ttl;
     private JsonOutput? _json;
+
+    /// <summary>Whether the script has run, and Redis had no position of the partition before.</summary>
+    public bool LackedPosition { get; private set; }
 
     public static string Text(long position) => position.ToString("D19", CultureInfo.InvariantCulture);
 
@@ -96,7 +101,9 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         (_arguments[0], _arguments[1], _arguments[2], _arguments[3]) =
             (partition, Text(lowest), Text(highest), Text(next));
         var result = await database.ScriptEvaluateAsync(Lua, _keys.ToArray(), _arguments.ToArray());
-        return result.IsNull ? null : Position((string)result!);
+        var stored = (string?)result;
+        LackedPosition = stored is "";
+        return string.IsNullOrEmpty(stored) ? null : Position(stored);
     }
 
     private void Begin(RedisKey key, SinkRecord record)

@@ -137,6 +137,23 @@ public sealed class RedisTests
     }
 
     [Fact]
+    public async Task AFlushBetweenTwoBatchesIsLogged()
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await using var rig = Rig(redis);
+        var task = await rig.OpenAsync();
+        await WriteAsync(task, rig.Record("1", """{"n":1}"""));
+        await WriteAsync(task, rig.Record("2", """{"n":2}"""));
+        Assert.Empty(rig.Logged);
+
+        await redis.Server.FlushAllDatabasesAsync();
+        await WriteAsync(task, rig.Record("3", """{"n":3}"""));
+        await WriteAsync(task, rig.Record("4", """{"n":4}"""));
+
+        Assert.Contains("may lack the keys from before offset 2", Assert.Single(rig.Logged), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ThePreflightNamesWhatIsWrong()
     {
         await using var redis = await StoreTarget.StartAsync(new RedisTarget());

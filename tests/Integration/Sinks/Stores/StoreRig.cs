@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Millrace.Client;
 using Millrace.Client.Consuming;
@@ -38,6 +39,9 @@ internal sealed class StoreRig : IAsyncDisposable
     /// <summary>The names of the tasks' findings.</summary>
     public List<string> Found { get; } = [];
 
+    /// <summary>What the tasks have logged.</summary>
+    public ConcurrentQueue<string> Logged { get; } = [];
+
     public static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public static Task WriteAsync(ISinkTask task, params SinkRecord[] records) => task.WriteAsync(
@@ -57,7 +61,7 @@ internal sealed class StoreRig : IAsyncDisposable
     public async Task<ISinkTask> OpenAsync()
     {
         var task = await _sink.OpenAsync(
-            new SinkContext(Config, 0, [Partition], _ => { })
+            new SinkContext(Config, 0, [Partition], notice => Logged.Enqueue(notice.Text))
             {
                 Cluster = null!,
                 WorkerBootstrapServers = "",
