@@ -35,10 +35,7 @@ public sealed class PipelineStates(IConnectors connectors)
             ?? new ConnectorReport(capture, "FAILED", $"its source connector {capture} has been deleted");
         ConnectorReport[] both = [source, sink];
         var stage = properties.GetValueOrDefault(Stage);
-
-        // A change of the stage restarts the sink, which is then stopped for a moment.
-        var isPaused = source.State is "PAUSED" or "STOPPED" || sink.State == "PAUSED"
-            || (sink.State == "STOPPED" && stage is null);
+        var isPaused = Array.Exists(both, it => it.State is "PAUSED" or "STOPPED");
         var (state, problem) =
             Array.Find(both, it => it.State == "FAILED") is { } failed ? ("failed", failed.Trace)
             : properties.TryGetValue(Refused, out var refusal) ? ("failed", refusal)

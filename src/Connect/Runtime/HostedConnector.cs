@@ -59,8 +59,8 @@ internal sealed class HostedConnector(
             }
 
             var state = ConnectorReports.Of(Name, Status, Target);
-            var isBetweenRuns = Target == TargetState.Started && state.State == "STOPPED"
-                && (_connector is null || _stop.IsCancellationRequested);
+            var hasFinished = _connector?.Status.State == ConnectorState.Stopped && !_stop.IsCancellationRequested;
+            var isBetweenRuns = Target == TargetState.Started && state.State == "STOPPED" && !hasFinished;
             return (state with
             {
                 State = isBetweenRuns ? "UNASSIGNED" : state.State,
