@@ -24,7 +24,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     internal Func<ISqlServerDriver> NewSqlServerDriver { get; init; } = () => new DriverProcess();
 
-    public bool IsFamily(string key) => flavor != JdbcFlavor.Debezium && JdbcProperties.IsDriverParameter(key);
+    public bool IsFamily(string key) =>
+        flavor == JdbcFlavor.Debezium ? JdbcProperties.IsStorePassword(key) : JdbcProperties.IsDriverParameter(key);
 
     public OriginalProperties Original => JdbcOriginals.All;
 

@@ -164,6 +164,10 @@ internal static class JdbcProperties
         _ => [.. Redshift, .. Confluent, .. Shared, .. S3Properties.All],
     };
 
+    /// <summary>The driver's parameters that every flavor takes as properties, so that they need no escaping.</summary>
+    public static bool IsStorePassword(string key) =>
+        key is "connection.sslpassword" or "connection.keyStorePassword" or "connection.trustStorePassword";
+
     /// <summary>Confluent passes connection.NAME to the driver, as if it were a parameter of the URL.</summary>
     public static bool IsDriverParameter(string key) => key.StartsWith("connection.", StringComparison.Ordinal)
         && key is not ("connection.url" or "connection.user" or "connection.username" or "connection.password");

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Pipelines;
@@ -113,24 +112,22 @@ internal static partial class PipelineProperties
         ["connection.url"] = url.Scheme == "sqlserver" ? SqlServerUrl(url) : JdbcUrl(url),
         ["connection.username"] = url.User,
         ["connection.password"] = url.Password,
+
+        // Within the URL, the value of a reference would be decoded.
+        ["connection.sslpassword"] = url.IsMySql ? "" : url.Files.Password,
+        ["connection.trustStorePassword"] = url.IsMySql ? url.Files.AuthorityPassword : "",
+        ["connection.keyStorePassword"] = url.IsMySql ? url.Files.CertificatePassword : "",
     };
 
     private static string JdbcUrl(DatabaseUrl url)
     {
         var tls = url.IsMySql ? $"sslMode={MySqlTlsModes[url.TlsMode]}&allowPublicKeyRetrieval=true"
             : $"sslmode={url.TlsMode}";
-        var files = url.Files;
-        (string Name, string Value)[] stores = url.IsMySql
-            ? [("serverSslCert", files.Authority), ("trustStorePassword", files.AuthorityPassword),
-                ("keyStore", files.Certificate), ("keyStorePassword", files.CertificatePassword)]
-            : [(TlsFiles.AuthorityName, files.Authority), (TlsFiles.CertificateName, files.Certificate),
-                (TlsFiles.KeyName, files.Key), (TlsFiles.PasswordName, files.Password)];
-        return $"jdbc:{url}?{tls}"
-            + string.Concat(stores.Where(it => it.Value.Length > 0).Select(it => $"&{it.Name}={Escaped(it.Value)}"));
-
-        // A config provider would not recognise its reference after escaping.
-        static string Escaped(string value) =>
-            ConfigReferences.In(value).Any(reference => reference.Text == value) ? value : Uri.EscapeDataString(value);
+        var (authority, certificate, key, _) = url.Files;
+        (string Name, string Path)[] files = url.IsMySql ? [("serverSslCert", authority), ("keyStore", certificate)]
+            : [(TlsFiles.AuthorityName, authority), (TlsFiles.CertificateName, certificate), (TlsFiles.KeyName, key)];
+        return $"jdbc:{url}?{tls}" + string.Concat(
+            files.Where(it => it.Path.Length > 0).Select(it => $"&{it.Name}={Uri.EscapeDataString(it.Path)}"));
     }
 
     private static string SqlServerUrl(DatabaseUrl url)

@@ -177,12 +177,8 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         var wanted = OfSink(pipeline, prefix: "", _source, _target, hasSchemas: false);
         var ofUrl = OfSession(pipeline, _target).Keys.Except([SinkProperties.TopicsRegex.Name]);
         return ofUrl.Except(_target.IsMongo ? [] : [TargetPasswordOf(_target)]).FirstOrDefault(property =>
-            AsShown(property, wanted[property]) != shown.GetValueOrDefault(property)
+            wanted[property] != shown.GetValueOrDefault(property)
             && WithoutPassword(wanted[property]) != WithoutPassword(resolved.GetValueOrDefault(property, "")));
-
-        // A reference within a URL is masked like a password, and is not in the resolved URL either.
-        static string AsShown(string property, string value) =>
-            ConfigReferences.In(value).Any() ? Secrets.Shown(property, value) : value;
 
         static string WithoutPassword(string value) => PasswordInUrl().Replace(value, "@");
     }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Connect.Sessions;
 using Millrace.Integration.Migrations;
@@ -11,6 +12,9 @@ namespace Millrace.Integration.Pipelines;
 public sealed class CertificateLoginTests(SecuredPostgres secured, BinlogServers binlogs)
     : IClassFixture<SecuredPostgres>
 {
+    /// <summary>A URL would change it.</summary>
+    private const string StorePassword = "a+b%41&c=d";
+
     [Fact]
     public async Task BothDatabasesAreSourceAndTargetWithKeystores()
     {
@@ -24,10 +28,10 @@ public sealed class CertificateLoginTests(SecuredPostgres secured, BinlogServers
 
         var files = binlogs.Certificates;
         using var own = files.Client("CN=own");
-        var passwordFile = files.Write("certified.password", TestCertificates.Password);
+        var passwordFile = files.Write("certified.password", StorePassword);
         var middle = $"mariadb://certified@127.0.0.1:{mariadb.Port}/certified?sslmode=verify-full"
-            + $"&sslrootcert={files.Pkcs12("certified-ca.p12", files.Authority)}"
-            + $"&sslcert={files.Pkcs12("certified.p12", own)}&sslpassword=${{file:{passwordFile}}}";
+            + $"&sslrootcert={Store("certified-ca.p12", files.Authority)}"
+            + $"&sslcert={Store("certified.p12", own)}&sslpassword=${{file:{passwordFile}}}";
         var first = PostgresUrl("certified", $"sslcert={secured.PathOf("client.p12")}");
         var last = PostgresUrl(
             "returned", $"sslcert={secured.PathOf("client.crt")}&sslkey={secured.PathOf("locked.pk8")}");
@@ -48,9 +52,18 @@ public sealed class CertificateLoginTests(SecuredPostgres secured, BinlogServers
         printed += await server.RunAsync(0, "replicate", first, planned, "--name", "planned", "--dry-run");
         Assert.Contains("first change database.sslpassword of connector",
             await server.RunAsync(1, "replicate", first + "-changed", middle, "--name", "there"));
+        Assert.Contains("StorePassword of connector there",
+            await server.RunAsync(1, "replicate", first, middle + "-changed", "--name", "there"));
         Assert.DoesNotContain(SecuredPostgres.Password, printed + server.Errors);
         await server.RunAsync(0, "pipeline", "delete", "back");
         await server.RunAsync(0, "pipeline", "delete", "there");
+    }
+
+    private string Store(string name, X509Certificate2 certificate)
+    {
+        var path = binlogs.Certificates.Write(name, "");
+        File.WriteAllBytes(path, certificate.Export(X509ContentType.Pkcs12, StorePassword));
+        return path;
     }
 
     private string PostgresUrl(string database, string certificate) =>

@@ -34,7 +34,7 @@
   // contain an @, so one that is typed waits for the / after the host, or until the field is left.
   const movePassword = ({ target: field, type }) => {
     const [, start, password, end] = field.dataset?.password
-      && field.value.match(/^(\s*[\w+]+:\/\/[^:/?]*):([^/?]*)(@[^@]*)$/) || [];
+      && field.value.match(/^(\s*[\w+]+:\/\/[^:/?]*):([^/?]*)(@[^@/?]*(?:[/?].*)?)$/) || [];
     if (!start || (type === 'input' && !end.includes('/')))
       return;
     const masked = document.getElementById(field.dataset.password);
