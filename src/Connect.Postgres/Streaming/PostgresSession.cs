@@ -178,7 +178,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     public override async Task<RangePlan> PlanBlockingAsync(
         Signal signal, IReadOnlyList<string> tables, CaptureOffset offset, CancellationToken cancellation)
     {
-        var ranges = new PageRanges(_reads, offset, context.Log) { SkipsUnreadable = true };
+        var ranges = new PageRanges(_reads, offset, context.Log) { IsBlocking = true };
         try
         {
             await ranges.Source.OpenAsync(_cursor.Published, context.Log, cancellation);

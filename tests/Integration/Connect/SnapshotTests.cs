@@ -1,9 +1,11 @@
 using System.Net;
 using System.Text.Json;
 using Confluent.Kafka;
+using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
+using Millrace.Integration.Connect.Source;
 using Millrace.Protocol.Messages;
 using Millrace.Shared;
 using Millrace.Testing;
@@ -284,6 +286,32 @@ public sealed class SnapshotTests(Servers servers)
         await connector.CaughtUpAsync(servers.Postgres, Name);
         var topics = TopicReader.Topics(servers.Bootstrap, t => t.StartsWith($"{Name}.", StringComparison.Ordinal));
         Assert.Equal($"{Name}.public.c", Assert.Single(TopicReader.Read(servers.Bootstrap, topics)).Topic);
+    }
+
+    /// <summary>After a crash, a stored position is all that is known of the reads.</summary>
+    [Fact]
+    public async Task EveryPositionOfABlockingSnapshotKeepsAQueuedRead()
+    {
+        const string Name = "still_queued";
+        var scene = await CaptureScene.CreateAsync(servers, Name, string.Concat(
+            "ab".Select(table => $"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1);")),
+            "snapshot.mode=no_data");
+        await using var connector = scene.Start();
+        await connector.StreamingAsync();
+        connector.Send("pause-snapshot");
+        connector.Send(Signal.Parse(
+            """{"id":"earlier","type":"execute-snapshot","data":{"data-collections":["public.b"]}}""")!);
+        connector.Send(Signal.Parse(
+            """{"type":"execute-snapshot","data":{"type":"blocking","data-collections":["public.*"]}}""")!);
+        await connector.LoggedAsync("snapshot of 2");
+        Assert.Null(await connector.AskAsync("resume-snapshot"));
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+
+        var unfinished = TopicReader.Read(servers.Bootstrap, [scene.Properties["offset.storage.topic"]])
+            .Select(record => record.Value ?? "")
+            .Where(position => position.Contains("\"initial\"", StringComparison.Ordinal)).ToList();
+        Assert.NotEmpty(unfinished);
+        Assert.All(unfinished, position => Assert.Contains("\"earlier\"", position, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -64,8 +64,8 @@ internal sealed class PageRanges(SnapshotContext context, CaptureOffset? start, 
     /// </summary>
     public RowState? Rows { get; init; }
 
-    /// <summary>Whether an unreadable table is logged and skipped instead of failing the connector.</summary>
-    public bool SkipsUnreadable { get; init; }
+    /// <summary>Whether a signal asks for it. An unreadable table is then logged and skipped.</summary>
+    public bool IsBlocking { get; init; }
 
     public override bool IsOrdered => true;
 
@@ -160,7 +160,7 @@ internal sealed class PageRanges(SnapshotContext context, CaptureOffset? start, 
     {
         var reads = await Source.Planner(context.Schemas).PlanAsync(Tables, cancellation);
         var obstacles = ReadFindings.Of(reads, context.Endpoint.User).ToList();
-        if (obstacles.Count > 0 && !SkipsUnreadable)
+        if (obstacles.Count > 0 && !IsBlocking)
             throw new ConnectorException(obstacles);
         var readable = Tables.Zip(reads).Where(t => !ReadFindings.Of([t.Second], context.Endpoint.User).Any()).ToList();
         foreach (var why in obstacles.Concat(readable.Select(t => ReadFindings.OfOmittedColumns(t.Second)))
@@ -210,6 +210,11 @@ internal sealed class PageRanges(SnapshotContext context, CaptureOffset? start, 
             : new LsnPosition(End.End) { SnapshotCompleted = false }.With(SnapshotQueue.Empty);
     }
 
-    private CaptureOffset WithLeft(IEnumerable<TableSnapshot> left) => End.With((start?.Queue ?? SnapshotQueue.Empty)
-        .Add([.. _skipped, .. left.ExceptBy(_skipped.Select(t => t.Table), t => t.Table)]));
+    /// <summary>A blocking snapshot may read only some rows, so its rest does not replace a queued read.</summary>
+    private CaptureOffset WithLeft(IEnumerable<TableSnapshot> left)
+    {
+        var queue = start?.Queue ?? SnapshotQueue.Empty;
+        TableSnapshot[] rest = [.. _skipped, .. left.ExceptBy(_skipped.Select(t => t.Table), t => t.Table)];
+        return End.With(IsBlocking ? queue with { Tables = [.. queue.Tables, .. rest] } : queue.Add(rest));
+    }
 }
