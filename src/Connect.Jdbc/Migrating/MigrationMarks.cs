@@ -16,6 +16,8 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// <param name="store">Holds one text for each topic.</param>
 internal sealed partial class MigrationMarks(Database database, IOriginStore store)
 {
+    private const string Refused = "refused";
+
     /// <param name="record">The migration's event.</param>
     /// <param name="table">The table after the migration.</param>
     public async Task<bool> HasRunAsync(SinkRecord record, TableName table, CancellationToken cancellation)
@@ -28,7 +30,8 @@ internal sealed partial class MigrationMarks(Database database, IOriginStore sto
         // After a reset of the offsets the topic may be a new one, whose events are all later than the mark's.
         var (marked, markedAt) = (Number(offset), Number(time));
         return marked > record.Offset ? markedAt >= TimeOf(record)
-            : marked == record.Offset && markedAt == TimeOf(record) && digest != await DigestAsync(table, cancellation);
+            : marked == record.Offset && markedAt == TimeOf(record)
+                && digest != Refused && digest != await DigestAsync(table, cancellation);
 
         static long Number(string digits) => long.Parse(digits, CultureInfo.InvariantCulture);
     }
@@ -36,6 +39,15 @@ internal sealed partial class MigrationMarks(Database database, IOriginStore sto
     public async Task MarkAsync(SinkRecord record, TableName table, CancellationToken cancellation) =>
         await store.WriteOriginAsync(record.Partition.Topic,
             $"{record.Offset} {TimeOf(record)} {await DigestAsync(table, cancellation)}", cancellation);
+
+    /// <summary>Removing the cause of a refusal may change the definition, which must not count as the migration.
+    /// A migration that has run in part keeps its mark, because its first statements must not be repeated.</summary>
+    public async Task MarkRefusedAsync(SinkRecord record, TableName table, CancellationToken cancellation)
+    {
+        var mark = $"{record.Offset} {TimeOf(record)} {Refused}";
+        if (!await HasRunAsync(record, table, cancellation))
+            await store.WriteOriginAsync(record.Partition.Topic, mark, cancellation);
+    }
 
     /// <summary>Needed for a statement that leaves the definition as it is.</summary>
     public Task MarkDoneAsync(SinkRecord record, CancellationToken cancellation) =>

@@ -131,10 +131,19 @@ internal sealed partial class Migrator(
         var wasOpen = await database.AbortAsync(cancellation);
         await _marks.MarkAsync(run.Record, run.Name, cancellation);
         RequireConsent(run, steps);
-        foreach (var step in steps)
+        try
         {
-            await database.QueryAsync(plan.SetMode(ofSource: plan.IsReplayed(step)), cancellation);
-            await RunAsync(run, step, cancellation);
+            foreach (var step in steps)
+            {
+                await database.QueryAsync(plan.SetMode(ofSource: plan.IsReplayed(step)), cancellation);
+                await RunAsync(run, step, cancellation);
+            }
+        }
+        catch (ConnectorException)
+        {
+            await database.QueryAsync(plan.SetMode(ofSource: false), cancellation);
+            await _marks.MarkRefusedAsync(run.Record, run.Name, cancellation);
+            throw;
         }
         await database.QueryAsync(plan.SetMode(ofSource: false), cancellation);
         await _marks.MarkDoneAsync(run.Record, cancellation);

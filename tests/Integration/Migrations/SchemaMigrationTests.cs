@@ -123,6 +123,21 @@ public sealed class SchemaMigrationTests(Servers servers)
     [Fact]
     public Task MariaDbGetsTheSourcesStatementsAndCascades() => FollowAsync("mariadb", "mariadb", kills: false);
 
+    [Fact]
+    public async Task AMigrationThatMariaDbRefusesRunsOnceTheCauseIsRemoved()
+    {
+        await using var mariadb = await PrivateMySql.StartWithBinlogAsync("mariadb");
+        var (source, target) = await CreateAsync("mariadb", "mariadb", mariadb);
+        await using var rig = await MigrationRig.StartAsync(source, target);
+        await target.RunAsync("ALTER TABLE items ADD own int");
+        await source.RunAsync("ALTER TABLE items CHANGE old own int");
+        await rig.UntilStoppedAsync("remove the cause and resume");
+
+        await target.RunAsync("ALTER TABLE items DROP own");
+        await rig.ConfigureSinkAsync(new() { ["migrations.drop.enabled"] = "false" });
+        await rig.UntilEqualAsync();
+    }
+
     [Theory(Explicit = true)]
     [InlineData("postgresql", "mysql")]
     [InlineData("mysql", "postgresql")]
