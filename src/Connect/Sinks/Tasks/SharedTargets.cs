@@ -58,6 +58,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
         ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
     {
         var seen = new Dictionary<string, (string Routed, SourceTable Table)>();
+        var hasSampled = false;
         foreach (var record in batch.Records)
         {
             var isSeen = seen.TryGetValue(record.Partition.Topic, out var last)
@@ -79,8 +80,14 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
                     $"a truncate in topic {origin.Topic} was skipped, so {target.Stored} keeps its rows",
                     "delete those rows from the target, and enable truncates in the sink")
                 { Severity = Severity.Hint });
-            if (truncates || (topics.Count > 1 && !ReferenceEquals(_sampledFor, topics)))
+
+            // A topic that was empty at the last sample may have been written by another task since.
+            var needsSample = !ReferenceEquals(_sampledFor, topics) || (!hasSampled && !_recorded.Contains(origin));
+            if (truncates || (topics.Count > 1 && needsSample))
+            {
                 await SampleAsync(task, topics, cancellation);
+                hasSampled = true;
+            }
             foreach (var other in _writers.GetValueOrDefault(target.Stored) ?? [])
                 Compare(origin, target, other, truncates ? record : null);
             if (!truncates)

@@ -33,6 +33,26 @@ public sealed class RowGuardTests
     }
 
     [Fact]
+    public async Task TwoFoldedNamesOfDifferentTasksAreNoticedAlthoughTheirTopicsWereEmpty()
+    {
+        await using var rig = await StartAsync();
+        await rig.Broker.CreateTopicAsync("Orders");
+        await rig.Broker.CreateTopicAsync("busy", 2);
+        await rig.PutAsync("topics=Orders,busy,orders", "tasks.max=2");
+        await rig.UntilAsync(() => rig.Report.Tasks is [{ Partitions.Count: 2 }, { Partitions.Count: 2 }]);
+        Assert.All(rig.Report.Tasks, task => Assert.Single(task.Partitions, id => id.StartsWith("busy", Ordinal)));
+        await rig.ProduceAsync(Rows(0, 20), "busy");
+        await rig.WrittenAsync(20);
+        await rig.ProduceAsync(Rows(0, 1));
+        await rig.WrittenAsync(21);
+
+        await rig.ProduceAsync(Rows(0, 1), "Orders");
+        await rig.UntilAsync(() => rig.Target.Written.Count > 21 || rig.Report.Tasks.Any(it => it.State == "FAILED"));
+
+        Assert.Contains(rig.Report.Tasks, task => task.Trace?.Contains("as one", Ordinal) == true);
+    }
+
+    [Fact]
     public async Task ATruncateKeepsTheRowsOfAnotherTableInItsTopicAlsoInAReplay()
     {
         await using var rig = await StartAsync();
