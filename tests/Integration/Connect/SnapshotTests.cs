@@ -288,30 +288,35 @@ public sealed class SnapshotTests(Servers servers)
         Assert.Equal($"{Name}.public.c", Assert.Single(TopicReader.Read(servers.Bootstrap, topics)).Topic);
     }
 
-    /// <summary>After a crash, a stored position is all that is known of the reads.</summary>
+    /// <summary>After a crash, the stored position is all that is known of the reads.</summary>
     [Fact]
-    public async Task EveryPositionOfABlockingSnapshotKeepsAQueuedRead()
+    public async Task ThePositionWithinABlockingSnapshotKeepsAQueuedRead()
     {
         const string Name = "still_queued";
         var scene = await CaptureScene.CreateAsync(servers, Name, string.Concat(
-            "ab".Select(table => $"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1);")),
+            "abc".Select(table => $"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1);")),
             "snapshot.mode=no_data");
         await using var connector = scene.Start();
-        await connector.StreamingAsync();
+        await connector.CaughtUpAsync(servers.Postgres, Name);
         connector.Send("pause-snapshot");
         connector.Send(Signal.Parse(
-            """{"id":"earlier","type":"execute-snapshot","data":{"data-collections":["public.b"]}}""")!);
-        connector.Send(Signal.Parse(
-            """{"type":"execute-snapshot","data":{"type":"blocking","data-collections":["public.*"]}}""")!);
-        await connector.LoggedAsync("snapshot of 2");
-        Assert.Null(await connector.AskAsync("resume-snapshot"));
-        await connector.CaughtUpAsync(servers.Postgres, Name);
+            """{"id":"earlier","type":"execute-snapshot","data":{"data-collections":["public.c"]}}""")!);
 
-        var unfinished = TopicReader.Read(servers.Bootstrap, [scene.Properties["offset.storage.topic"]])
-            .Select(record => record.Value ?? "")
-            .Where(position => position.Contains("\"initial\"", StringComparison.Ordinal)).ToList();
-        Assert.NotEmpty(unfinished);
-        Assert.All(unfinished, position => Assert.Contains("\"earlier\"", position, StringComparison.Ordinal));
+        // The last table waits for a lock, because a later position could otherwise replace this one before a commit.
+        await using var held = await servers.Postgres.HoldAsync(Name, "SELECT pg_advisory_lock(1)");
+        connector.Send(Signal.Parse("""
+            {"type":"execute-snapshot","data":{"type":"blocking","data-collections":["public.*"],
+            "additional-conditions":[{"data-collection":"public.c",
+            "filter":"SELECT * FROM public.c WHERE pg_advisory_xact_lock(1)::text = ''"}]}}
+            """)!);
+
+        string? position = null;
+        await connector.UntilAsync(() => (position = Unfinished()) is not null);
+        Assert.Contains("\"earlier\"", position, StringComparison.Ordinal);
+
+        string? Unfinished() => TopicReader.Read(servers.Bootstrap, [scene.Properties["offset.storage.topic"]])
+            .Select(record => record.Value)
+            .FirstOrDefault(value => value?.Contains("\"initial\"", StringComparison.Ordinal) == true);
     }
 
     [Fact]
