@@ -66,6 +66,7 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         LogicalKind.Bytes => @"\x" + text,
         _ when text.Contains('\0', StringComparison.Ordinal) => throw new FormatException(NoNul),
         LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => WithEra(text),
+        LogicalKind.Geometry => Shapes.Extended(text),
         _ => text,
     };
 

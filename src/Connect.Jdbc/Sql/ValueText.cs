@@ -214,7 +214,8 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
                 ArrayText(schema.Items ?? schema, item, element),
             _ => Member(schema.Items ?? Schema.String, item, element),
         });
-        return "{" + string.Join(element?.Label == "box" ? ';' : ',', items) + "}";
+        var delimiter = element switch { { Label: "box" } => ';', { Kind: LogicalKind.Geometry } => ':', _ => ',' };
+        return "{" + string.Join(delimiter, items) + "}";
     }
 
     /// <summary>An element of an array or a composite. If its type is unknown, it is taken to be of its own kind.

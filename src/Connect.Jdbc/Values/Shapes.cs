@@ -33,9 +33,29 @@ internal static class Shapes
 
     /// <summary>Splits the text for a spatial column.</summary>
     public static (int Srid, string Wkb) Parts(string text) =>
+        TryParts(text) ?? throw new FormatException("the value is not one of Debezium's geometries");
+
+    /// <summary>
+    /// Moves the reference system into the binary, the only place where PostGIS's geography reads it. Other text, such
+    /// as WKT, stays as it is.
+    /// </summary>
+    public static string Extended(string text)
+    {
+        if (TryParts(text) is not var (srid, wkb) || wkb.Length < 2 * HeaderBytes)
+            return text;
+        var header = Convert.FromHexString(wkb.AsSpan(0, 2 * HeaderBytes));
+        var isLittleEndian = header[0] == 1;
+        var flags = isLittleEndian ? 4 : 1;
+        if ((header[flags] & HasSrid) != 0)
+            return text;
+        header[flags] |= HasSrid;
+        var ordered = isLittleEndian ? BinaryPrimitives.ReverseEndianness(srid) : srid;
+        return $"{Convert.ToHexString(header)}{ordered:X8}{wkb.AsSpan(2 * HeaderBytes)}";
+    }
+
+    private static (int Srid, string Wkb)? TryParts(string text) =>
         text.Split(';') is [['S', 'R', 'I', 'D', '=', .. var number], var wkb] && wkb.All(char.IsAsciiHexDigit)
-            && int.TryParse(number, CultureInfo.InvariantCulture, out var srid) ? (srid, wkb)
-            : throw new FormatException("the value is not one of Debezium's geometries");
+            && int.TryParse(number, CultureInfo.InvariantCulture, out var srid) ? (srid, wkb) : null;
 
     /// <summary>The well-known binary without the reference system that PostGIS puts into it.</summary>
     private static byte[] Wkb(Struct shape)

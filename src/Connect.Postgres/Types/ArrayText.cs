@@ -19,7 +19,7 @@ internal static class ArrayText
         var schema = element.Schema.AsOptional();
         for (var i = 1; i < depth; i++)
             schema = Schema.ArrayOf(schema).AsOptional();
-        var delimiter = (byte)(elementName == "box" ? ';' : ',');
+        var delimiter = (byte)(elementName switch { "box" => ';', "geometry" or "geography" => ':', _ => ',' });
         return new ColumnType(Schema.ArrayOf(schema),
             (text, output) => new Reader(text, delimiter).Write(element.Write, depth, output),
             "[]", Placeholder(element, elementName, depth, modes), HasDefaults: false)

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks.Stored;
 
@@ -21,8 +22,11 @@ internal static class StoredContainers
         if (text is not ['{', ..])
             return Value.OfJson(text).Items; // Also refuses an array with other bounds, such as [0:0]={7}.
         var at = 0;
+
+        // Only a box begins with ( without quotes.
         var isOfBoxes = text.TrimStart('{') is ['(', ..] or ['N', 'U', 'L', 'L', ';', ..];
-        return ReadArray(text, ref at, isOfBoxes).Items;
+        var ends = stored.Type.Element?.Kind == LogicalKind.Geometry ? ":}" : isOfBoxes ? ";}" : ",}";
+        return ReadArray(text, ref at, ends).Items;
     }
 
     /// <summary>The attributes of PostgreSQL's composite; null if the value is none.</summary>
@@ -82,17 +86,16 @@ internal static class StoredContainers
         return members;
     }
 
-    /// <param name="isOfBoxes">Whether semicolons separate the elements. Only a box begins with ( without quotes.
-    /// </param>
-    private static Value ReadArray(string text, ref int at, bool isOfBoxes)
+    /// <param name="ends">The delimiter of the elements' type, and the closing brace.</param>
+    private static Value ReadArray(string text, ref int at, string ends)
     {
         var items = new List<Value>();
         while (CharAt(text, at++) != '}')
         {
             if (CharAt(text, at) == '{')
-                items.Add(ReadArray(text, ref at, isOfBoxes));
+                items.Add(ReadArray(text, ref at, ends));
             else if (text[at] != '}')
-                items.Add(NullOr(ReadElement(text, ref at, isOfBoxes ? ";}" : ",}")));
+                items.Add(NullOr(ReadElement(text, ref at, ends)));
         }
         return Value.OfItems([.. items]);
     }
