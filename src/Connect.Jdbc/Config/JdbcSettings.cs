@@ -67,6 +67,11 @@ internal sealed class JdbcSettings
 
     public bool FollowsTransactions => _config[SinkProperties.Transactions].Length > 0;
 
+    public bool HasOneTask => _config[SinkProperties.TasksMax] == 1;
+
+    public bool TransformsKeys => _config.Given.Any(it => it.Key.StartsWith("transforms.", StringComparison.Ordinal)
+        && it.Value.EndsWith("$Key", StringComparison.Ordinal));
+
     public bool AppliesCascades => _config[JdbcProperties.CascadesEnabled];
 
     public bool FollowsMigrations => _config[JdbcProperties.MigrationsEnabled];

@@ -60,6 +60,9 @@ internal sealed record TableDefinition(TableName Name, string FullName)
     /// <summary>Why the table cannot be copied; null if it can.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>The PostgreSQL extension that creates the table; null for a user's table.</summary>
+    public string? Extension { get; init; }
+
     /// <summary>The statements that create the table with its key and partitions.</summary>
     public List<string> Create { get; } = [];
 

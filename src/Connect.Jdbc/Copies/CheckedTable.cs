@@ -62,14 +62,15 @@ internal sealed class CheckedTable
     /// <summary>The key that ends a range of so many rows; null if there are fewer.</summary>
     public async Task<string[]?> BoundAsync(string[]? after, int rows, CancellationToken cancellation)
     {
-        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} FROM {_table} "
-            + $"WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}", cancellation);
+        var found = await _database.ReadValuesAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} "
+            + $"FROM {_table} WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}",
+            cancellation);
         return found is [var row] ? Array.ConvertAll(row, text => text!) : null;
     }
 
     public async Task<(long Rows, string? Sum)> ChecksumAsync(KeyRange range, CancellationToken cancellation)
     {
-        var found = await _database.QueryAsync(
+        var found = await _database.ReadValuesAsync(
             $"SELECT COUNT(*), CONCAT(SUM({_sql.Checksum(_texts)})) FROM {_table} WHERE {Within(range)}", cancellation);
         var rows = long.Parse(found[0][0]!, CultureInfo.InvariantCulture);
         return (rows, rows == 0 ? null : found[0][1]);
@@ -85,9 +86,9 @@ internal sealed class CheckedTable
         : (await ReadAsync(Among(keys), cancellation)).DistinctBy(row => row.Id).ToDictionary(row => row.Id);
 
     /// <summary>Deletes rows, unless they have changed since they were read.</summary>
-    public Task DeleteAsync(IReadOnlyList<CheckedRow> rows, CancellationToken cancellation) => _database.QueryAsync(
-        $"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} AND {_sql.Checksum(_texts)} IN "
-        + $"({string.Join(", ", rows.Select(row => row.Checksum))})", cancellation);
+    public Task DeleteAsync(IReadOnlyList<CheckedRow> rows, CancellationToken cancellation) =>
+        _database.ReadValuesAsync($"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} "
+            + $"AND {_sql.Checksum(_texts)} IN ({string.Join(", ", rows.Select(row => row.Checksum))})", cancellation);
 
     /// <summary>The condition for the rows of some keys.</summary>
     public string Among(IEnumerable<string[]> keys) => $"({string.Join(", ", _keyNames)}) IN "
@@ -129,7 +130,7 @@ internal sealed class CheckedTable
 
     private async Task<List<CheckedRow>> ReadAsync(string condition, CancellationToken cancellation)
     {
-        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
+        var found = await _database.ReadValuesAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
             + $"FROM {_table} WHERE {condition}", cancellation);
         return found.ConvertAll(row =>
         {

@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.Copies;
 /// </summary>
 internal abstract class ChecksumSql(SqlDialect dialect)
 {
-    /// <summary>Sets what the text of values depends on, for the session.</summary>
+    /// <summary>Prepares the session for a comparison.</summary>
     public abstract string Settings { get; }
 
     protected SqlDialect Dialect => dialect;
@@ -45,8 +45,7 @@ internal sealed class PostgresChecksums(SqlDialect dialect) : ChecksumSql(dialec
     private const int MaxArguments = 90;
 
     /// <summary>Without row security, a policy is an error instead of hiding rows.</summary>
-    public override string Settings => "SET TimeZone = 'UTC'; SET DateStyle = ISO; SET IntervalStyle = postgres; "
-        + "SET extra_float_digits = 3; SET bytea_output = hex; SET jit = off; SET row_security = off";
+    public override string Settings => "SET jit = off; SET row_security = off";
 
     public override string Text(Column column, bool asJson)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Migrations;
 using Npgsql;
@@ -9,6 +10,10 @@ namespace Millrace.Connect.Jdbc.Copies;
 /// <summary>PostgreSQL's tables, with a partitioned table as one, and all that their definitions name.</summary>
 internal sealed class PostgresCatalog(Database database) : Catalog(database)
 {
+    /// <summary>The OID of each relation that an extension creates, and the extension's name.</summary>
+    private const string ExtensionMembers = "SELECT objid, extname FROM pg_depend JOIN pg_extension e "
+        + "ON e.oid = refobjid WHERE classid = 'pg_class'::regclass AND deptype = 'e'";
+
     /// <summary>The keys of each table and its partitions in <see cref="PostgresQueries.Needs"/>.</summary>
     private readonly Dictionary<TableName, List<string>> _members = [];
 
@@ -16,6 +21,7 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     {
         var keys = (await ReadAsync(PostgresQueries.Keys, cancellation)).ToLookup(row => row[0], row => row[1]!);
         var parts = (await ReadAsync(PostgresQueries.Parts, cancellation)).ToLookup(row => row[0]);
+        var extensions = (await ReadAsync(ExtensionMembers, cancellation)).ToDictionary(row => row[0]!, row => row[1]);
         var tables = new List<TableDefinition>();
         foreach (var tree in (await ReadAsync(PostgresQueries.Tables, cancellation)).GroupBy(row => row[1]))
         {
@@ -24,6 +30,7 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
             {
                 EstimatedRows = tree.Sum(row => long.Parse(row[4]!, CultureInfo.InvariantCulture)),
                 Key = [.. keys[root[0]]],
+                Extension = extensions.GetValueOrDefault(root[0]!),
                 Obstacle = tree.Select(row => row[5]).FirstOrDefault(obstacle => obstacle is not null),
             };
             table.Create.AddRange(tree.Select(row => row[6]!));
@@ -155,6 +162,6 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     }
 
     private Task<List<string?[]>> ReadAsync(string query, CancellationToken cancellation) => Database.QueryAsync(
-        "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL DateStyle = ISO; SET LOCAL jit = off; "
-        + $"SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3; {query}; COMMIT", cancellation);
+        "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL jit = off; "
+        + $"{TextSettings.ForReading}; {query}; COMMIT", cancellation);
 }

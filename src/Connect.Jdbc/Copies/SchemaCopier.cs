@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Pipelines;
@@ -14,7 +15,8 @@ namespace Millrace.Connect.Jdbc.Copies;
 internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task<Database>> connect)
     : IRelationalCopier
 {
-    private const string Begin = "BEGIN; SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'";
+    private static readonly string Begin =
+        $"BEGIN; {TextSettings.ForWriting}; SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'";
 
     public async Task<IReadOnlyList<SurveyedTable>> SurveyAsync(ConnectorConfig source, TableSelection selection,
         IReadOnlyList<TableChoice>? listed, CancellationToken cancellation)

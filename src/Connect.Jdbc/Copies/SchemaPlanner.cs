@@ -27,7 +27,12 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
         {
             var (name, wanted) = (table.Source.FullName, translator?.Translate(table) ?? table.Source);
             _masked[name] = [.. table.Columns.Select(it => it.Name).Where(it => pair.Selection.Masks(name, it))];
-            if (existing.TryGetValue(table.Name, out var found))
+            var found = existing.GetValueOrDefault(table.Name);
+            if (!isTranslated && table.Source.Extension is { } extension
+                && (found is null || await target.Database.HasRowsAsync(table.Name, cancellation)))
+                Refuse("table_not_supported", $"table {name} is created and filled by the extension {extension}",
+                    $"leave it out with --exclude {name}, and add your own rows of it to the target");
+            else if (found is not null)
                 await CheckExistingAsync(wanted, [.. table.Expected(target)], found, cancellation);
             else
                 _created.Add(wanted);

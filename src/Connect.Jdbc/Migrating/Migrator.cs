@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Pipelines;
@@ -22,8 +23,8 @@ namespace Millrace.Connect.Jdbc.Migrating;
 internal sealed partial class Migrator(
     Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found)
 {
-    private const string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
-        + "SET LOCAL TimeZone = 'UTC'; SET CONSTRAINTS ALL IMMEDIATE";
+    private static readonly string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
+        + $"{TextSettings.ForWriting}; SET CONSTRAINTS ALL IMMEDIATE";
 
     private readonly MigrationMarks _marks = new(database, marks);
 

@@ -46,6 +46,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         {
             Version = version,
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
+            PrimaryKey = [.. keys.Where(key => key[0] == "PRIMARY").Select(key => key[1]!)],
             Denied = [.. ((string[])["SELECT", "INSERT", "UPDATE"]).Where(
                 right => !columns.Exists(
                     column => column[4]?.Contains(right, StringComparison.OrdinalIgnoreCase) != false))],
@@ -92,13 +93,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SELECT @@read_only", cancellation) is [["1" or "ON"]] ? [ReadOnly()] : [];
 
-    public override string CascadeQuery(TableName name) => "SELECT r.constraint_schema, r.table_name, "
+    public override string CascadeQuery(TableName name, bool inEffect) => "SELECT r.constraint_schema, r.table_name, "
         + "r.constraint_name, column_name, referenced_column_name, delete_rule, update_rule "
         + "FROM information_schema.referential_constraints r JOIN information_schema.key_column_usage k "
         + "ON (k.constraint_schema, k.table_name, k.constraint_name) = (r.constraint_schema, r.table_name, "
-        + $"r.constraint_name) WHERE r.constraint_schema = {SchemaOf(name)} AND k.table_schema = {SchemaOf(name)} "
+        + $"r.constraint_name) WHERE @@foreign_key_checks = {(inEffect ? 1 : 0)} "
+        + (inEffect ? "" : $"AND r.constraint_schema = {SchemaOf(name)} AND k.table_schema = {SchemaOf(name)} ")
         + $"AND unique_constraint_schema = {SchemaOf(name)} AND r.referenced_table_name = {Dialect.Literal(name.Name)} "
-        + "AND referenced_column_name IS NOT NULL AND NOT @@foreign_key_checks "
+        + "AND referenced_column_name IS NOT NULL "
         + "AND (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))";
 
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();

@@ -45,7 +45,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         if (columns.Count == 0)
             return null;
         var keys = await QueryAsync($"""
-            SELECT indexrelid, attname FROM pg_index JOIN pg_attribute
+            SELECT indexrelid, attname, indisprimary FROM pg_index JOIN pg_attribute
               ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
             WHERE indrelid = {table} AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL
               AND indexprs IS NULL
@@ -61,10 +61,14 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         {
             Version = version,
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
+            PrimaryKey = [.. keys.Where(key => key[2] == "t").Select(key => key[1]!)],
             TakesCopy = fact[0] == "t" && !columns.Exists(column => column[2] == "money"),
             Denied = fact[1]?.Split(',') ?? [],
         };
     }
+
+    public override Task<List<string?[]>> ReadValuesAsync(string sql, CancellationToken cancellation) =>
+        QueryAsync($"{TextSettings.ForReading}; {sql}", cancellation);
 
     public override Task EvictAsync(IReadOnlyList<string> owners, CancellationToken cancellation) => QueryAsync(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "
@@ -87,7 +91,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
 
-    public override string CascadeQuery(TableName name) => $"""
+    public override string CascadeQuery(TableName name, bool inEffect) => $"""
         SELECT nspname, relname, conname, own.attname, parent.attname,
           CASE confdeltype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END,
           CASE confupdtype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END
@@ -95,8 +99,9 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
           JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
           JOIN pg_attribute own ON (own.attrelid, own.attnum) = (conrelid, pair.own)
           JOIN pg_attribute parent ON (parent.attrelid, parent.attnum) = (confrelid, pair.parent)
-        WHERE confrelid = {OidOf(name)} AND conparentid = 0 AND (confdeltype IN ('c', 'n') OR confupdtype IN ('c', 'n'))
-          AND current_setting('session_replication_role') = 'replica'
+        WHERE confrelid = {OidOf(name)} AND conparentid = 0
+          AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n'))
+          AND current_setting('session_replication_role') {(inEffect ? "<>" : "=")} 'replica'
         """;
 
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
@@ -139,7 +144,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         try
         {
             var begun = await RunAsync($"{begin}SET LOCAL application_name = '{Owner}'; "
-                + "SET LOCAL TimeZone = 'UTC'; SET LOCAL lock_timeout = '60s'; SET CONSTRAINTS ALL DEFERRED"
+                + $"{TextSettings.ForWriting}; SET LOCAL lock_timeout = '60s'; SET CONSTRAINTS ALL DEFERRED"
                 + (offsets is null ? "" : $"; {offsets.Sql} RETURNING 1::text"), cancellation);
             if (begun.Count != (offsets?.Rows ?? 0))
             {

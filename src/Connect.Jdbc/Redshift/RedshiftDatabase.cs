@@ -23,6 +23,9 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override bool HasTransactionalDdl => true;
 
+    public override async Task<List<string?[]>> ReadValuesAsync(string sql, CancellationToken cancellation) =>
+        (await QueryAsync($"SELECT set_config('extra_float_digits', '2', false); {sql}", cancellation))[1..];
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var columns = await QueryAsync(VersionQuery(name), cancellation);

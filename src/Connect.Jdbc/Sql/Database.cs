@@ -83,6 +83,10 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
         GuardAsync(() => InSavepointAsync(() => RunAsync(sql, cancellation), cancellation));
 
+    /// <summary>Runs a statement that prints stored values, which the server's settings must not change.</summary>
+    public virtual Task<List<string?[]>> ReadValuesAsync(string sql, CancellationToken cancellation) =>
+        QueryAsync(sql, cancellation);
+
     /// <summary>Opens a transaction for several batches.</summary>
     public async Task BeginAsync(CancellationToken cancellation)
     {
@@ -105,10 +109,11 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         }, cancellation));
 
     /// <summary>
-    /// A query for the foreign keys with CASCADE or SET NULL that refer to a table and are turned off. Each column has
+    /// A query for the foreign keys that refer to a table and change their own rows with it. Each column has
     /// a row: schema, table, constraint, column, the column that it refers to, and the actions on delete and on update.
     /// </summary>
-    public virtual string CascadeQuery(TableName name) => throw new NotSupportedException();
+    /// <param name="inEffect">Whether to find those that act in this session, or those that it has turned off.</param>
+    public virtual string CascadeQuery(TableName name, bool inEffect) => throw new NotSupportedException();
 
     /// <summary>Rolls back the open transaction. Returns false if there is none.</summary>
     public async Task<bool> AbortAsync(CancellationToken cancellation)

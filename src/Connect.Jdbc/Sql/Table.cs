@@ -21,6 +21,9 @@ internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
     /// <summary>The column names of each unique index that an upsert can use.</summary>
     public IReadOnlyList<string[]> UniqueKeys { get; init; } = [];
 
+    /// <summary>The names of the primary key's columns, in PostgreSQL and MySQL.</summary>
+    public IReadOnlyList<string> PrimaryKey { get; init; } = [];
+
     public IReadOnlyList<Reaction> Reactions { get; init; } = [];
 
     /// <summary>Those of SELECT, INSERT, UPDATE and DELETE that the user is known to lack.</summary>

@@ -101,11 +101,12 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
 
     /// <summary>
     /// The delete of a changed key could cascade to rows that stay. <see cref="ForeignKeyActions"/> takes it out,
-    /// unless a transform has flattened it.
+    /// unless a transform has flattened it. Then only <see cref="KeyMoves"/> makes it safe.
     /// </summary>
     private void RefuseKeyChange(SinkRecord record, Table table)
     {
-        if (UnchangedValues.BeginsKeyChange(record) && table.Reactions.FirstOrDefault(it => it.IsForeignKey) is { } key)
+        if (UnchangedValues.BeginsKeyChange(record) && !KeyMoves.Supports(_settings.Url.Product)
+            && table.Reactions.FirstOrDefault(it => it.IsForeignKey) is { } key)
             throw new SinkRecordException($"a row's primary key changes, which {key.Name} would see as a delete",
                 record: record)
             {

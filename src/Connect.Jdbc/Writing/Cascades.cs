@@ -10,7 +10,8 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// Carries out CASCADE and SET NULL for the target's foreign keys, which the sink's session has turned off. InnoDB does
 /// not log what they change, so no events bring it. Used in an open transaction.
 /// </summary>
-internal sealed class Cascades(Database database)
+/// <param name="inEffect">Whether it finds the foreign keys that the database itself carries out instead.</param>
+internal sealed class Cascades(Database database, bool inEffect)
 {
     private const int RowsAtOnce = 200;
 
@@ -29,7 +30,7 @@ internal sealed class Cascades(Database database)
         if (_referring.TryGetValue(table, out var known))
             return known;
         var keys = new List<ForeignKey>();
-        foreach (var key in (await database.QueryAsync(database.CascadeQuery(table), cancellation))
+        foreach (var key in (await database.QueryAsync(database.CascadeQuery(table, inEffect), cancellation))
             .GroupBy(row =>
                 (Table: new TableName(row[0], row[1]!), Name: row[2], OnDelete: row[5]!, OnUpdate: row[6]!)))
         {
@@ -38,6 +39,23 @@ internal sealed class Cascades(Database database)
                     key.Key.OnDelete, key.Key.OnUpdate));
         }
         return _referring[table] = keys;
+    }
+
+    /// <summary>The foreign keys through which any row refers to the rows that a condition finds.</summary>
+    public async Task<List<ForeignKey>> WithRowsAsync(Table table, string condition, CancellationToken cancellation)
+    {
+        var found = new List<ForeignKey>();
+        foreach (var key in await ReferringToAsync(table.Name, cancellation))
+        {
+            var own = string.Join(", ", key.Columns.Select(column => Dialect.Quote(column.Own.Name)));
+            var parent = string.Join(", ", key.Columns.Select(column => Dialect.Quote(column.Parent)));
+            var query = $"SELECT 1 FROM {Dialect.Quote(key.Table.Name)} WHERE ({own}) IN "
+                + $"(SELECT {parent} FROM {Dialect.Quote(table.Name)} WHERE {condition}) LIMIT 1";
+            var mayHaveHiddenRows = key.Table.Denied.Contains("SELECT");
+            if (mayHaveHiddenRows || await database.QueryAsync(query, cancellation) is [_])
+                found.Add(key);
+        }
+        return found;
     }
 
     /// <summary>Changes the rows that refer to rows of a table. Call it before those change.</summary>
@@ -74,7 +92,7 @@ internal sealed class Cascades(Database database)
         if (names.Count == 0)
             return [];
         var texts = string.Join(", ", names.Select(name => Dialect.AsText(Named(table, name))));
-        return (await database.QueryAsync($"SELECT {texts} FROM {Dialect.Quote(table.Name)} WHERE {condition}",
+        return (await database.ReadValuesAsync($"SELECT {texts} FROM {Dialect.Quote(table.Name)} WHERE {condition}",
             cancellation)).ConvertAll(row => names.Zip(row).ToDictionary(it => it.First, it => it.Second));
     }
 

@@ -5,9 +5,9 @@ using Millrace.Schemas.Changes;
 namespace Millrace.Connect.Jdbc.Writing;
 
 /// <summary>Records that follow each other in a batch, and what has to run before them.</summary>
-internal sealed class BatchPart
+internal sealed record BatchPart
 {
-    public List<SinkRecord> Records { get; } = [];
+    public List<SinkRecord> Records { get; init; } = [];
 
     /// <summary>The rows that the first records delete, whose cascades come first.</summary>
     public List<Row> Deleted { get; } = [];
@@ -16,7 +16,10 @@ internal sealed class BatchPart
     /// </summary>
     public (Row Old, Row New, List<int> Columns)? Changed { get; init; }
 
-    public bool HasAction => Deleted.Count > 0 || Changed is not null;
+    /// <summary>The first record's row, if that is a delete for <see cref="KeyMoves"/>.</summary>
+    public Row? OldKey { get; init; }
+
+    public bool HasAction => Deleted.Count > 0 || Changed is not null || OldKey is not null;
 }
 
 /// <summary>
@@ -25,7 +28,7 @@ internal sealed class BatchPart
 /// </summary>
 internal sealed class ForeignKeyActions(Database database, Tables tables)
 {
-    private readonly Cascades _cascades = new(database);
+    private readonly Cascades _cascades = new(database, inEffect: false);
     private readonly bool _appliesCascades = database.Settings.AppliesCascades;
 
     /// <summary>The delete of the last changed key, in the batch that is split and in those that are written.</summary>

@@ -118,9 +118,7 @@ internal sealed class JdbcReader(Database database) : ISinkReader
         try
         {
             var sql = string.Join(" UNION ALL ", selects);
-            return StoredColumn.SettingsOf(_settings.Url.Product) is { } settings
-                ? (await database.QueryAsync($"{settings}; {sql}", cancellation))[1..]
-                : await database.QueryAsync(sql, cancellation);
+            return await database.ReadValuesAsync(StoredColumn.SettingsOf(_settings.Url.Product) + sql, cancellation);
         }
         catch (ConnectorException e) when (database.IsAboutValues(e))
         {

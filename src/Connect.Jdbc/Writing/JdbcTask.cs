@@ -22,6 +22,7 @@ internal sealed class JdbcTask : ISinkTask
     private readonly OffsetTable? _offsets;
     private readonly Migrator? _migrator;
     private readonly ForeignKeyActions? _actions;
+    private readonly KeyMoves? _moves;
 
     /// <summary>The tables that the open transaction has written.</summary>
     private readonly HashSet<TableName> _written = [];
@@ -40,6 +41,7 @@ internal sealed class JdbcTask : ISinkTask
         _offsets = database.Settings.OffsetsTable.Length > 0
             ? new OffsetTable(database, _tables, database.Settings.Connector) : null;
         _actions = database.Settings.FollowsTransactions ? new ForeignKeyActions(database, _tables) : null;
+        _moves = KeyMoves.Supports(database.Settings.Url.Product) ? new KeyMoves(database, _tables, partitions) : null;
         _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
             database, new OffsetTable(database, _tables, $"/migrations {database.Settings.Connector}"), log, found);
     }
@@ -76,6 +78,8 @@ internal sealed class JdbcTask : ISinkTask
         }
         var offsets = _offsets?.Advance(_unstored.Count == 0 ? batch.Ranges : WithUnstored(batch.Ranges));
         var parts = _actions is null ? null : await _actions.SplitAsync(batch.Records, cancellation);
+        if (_moves is not null && batch.Records.Any(UnchangedValues.BeginsKeyChange))
+            parts = await _moves.SplitAsync(parts ?? [new() { Records = [.. batch.Records] }], cancellation);
         if (parts?.Exists(part => part.HasAction) == true)
             await WriteAsync(parts, offsets, cancellation);
         else
@@ -103,8 +107,10 @@ internal sealed class JdbcTask : ISinkTask
             await _database.CommitAsync([], offsets, cancellation);
             foreach (var part in parts)
             {
-                await _actions!.ApplyAsync(part, cancellation);
-                await WriteAsync(part.Records, null, isPartial: true, cancellation);
+                if (_actions is not null)
+                    await _actions.ApplyAsync(part, cancellation);
+                var isMoved = part.OldKey is { } delete && await _moves!.TryMoveAsync(delete, cancellation);
+                await WriteAsync(isMoved ? part.Records[1..] : part.Records, null, isPartial: true, cancellation);
             }
         }, cancellation);
     }
@@ -152,6 +158,7 @@ internal sealed class JdbcTask : ISinkTask
         await migrator.ApplyAsync(record, migration, name, cancellation);
         _tables.Forget();
         _actions?.Forget();
+        _moves?.Forget();
     }
 
     private List<SinkRange> WithUnstored(IReadOnlyList<SinkRange> ranges) =>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -34,16 +35,9 @@ internal sealed class StoredColumn(Product product, string declared)
         _ => LogicalKind.Other,
     };
 
-    /// <summary>A statement that returns one row, and makes the statements of its request print values in full.
-    /// </summary>
-    public static string? SettingsOf(Product product) => product switch
-    {
-        Product.Postgres => "SELECT set_config('TimeZone', 'UTC', true), set_config('DateStyle', 'ISO', true), "
-            + "set_config('IntervalStyle', 'iso_8601', true), set_config('extra_float_digits', '3', true), "
-            + "set_config('bytea_output', 'hex', true)",
-        Product.Redshift => "SELECT set_config('extra_float_digits', '2', false)",
-        _ => null,
-    };
+    /// <summary>What precedes a query, so that intervals are printed in the form that verify parses.</summary>
+    public static string SettingsOf(Product product) =>
+        product == Product.Postgres ? $"{TextSettings.Local(("IntervalStyle", "iso_8601"))}; " : "";
 
     /// <param name="column">The column's quoted name.</param>
     public string Expression(string column) => (product, Kind) switch
@@ -82,12 +76,17 @@ internal sealed class StoredColumn(Product product, string declared)
         };
         var isPadded = _type is "char" or "nchar" or "bpchar" or "character"
             && !declared.Contains("varying", StringComparison.Ordinal);
-        var hasDecimals = declared is [.. var element, '[', ']'] && NameOf(element) is "numeric" or "money";
+        var element = (declared is [.. var name, '[', ']'] ? NameOf(name) : null) switch
+        {
+            "numeric" or "money" => new DataType(LogicalKind.Decimal),
+            "geometry" or "geography" => new DataType(LogicalKind.Geometry),
+            _ => null,
+        };
         return new StoredValue(new DataType(Kind)
         {
             Bits = isSingle ? 32 : null,
             IsPadded = isPadded,
-            Element = hasDecimals ? new DataType(LogicalKind.Decimal) : null,
+            Element = element,
         }, value);
     }
 

@@ -25,7 +25,10 @@ internal sealed class UnchangedValues(Database database)
     public bool IsKeyChanging => _planned.Count > 0;
 
     public static bool BeginsKeyChange(SinkRecord record) =>
-        record.Kind == ChangeKind.Delete && Header(record, "__debezium.newkey") is not null;
+        record.Kind == ChangeKind.Delete && NewKeyOf(record) is not null;
+
+    /// <summary>The JSON of the key that a deleted row continues under; null if it has none.</summary>
+    public static string? NewKeyOf(SinkRecord delete) => Header(delete, "__debezium.newkey");
 
     public static bool EndsKeyChange(SinkRecord record, SinkRecord delete) =>
         record.Topic == delete.Topic && Header(record, "__debezium.oldkey") is { } old && old == delete.Key.Text;
@@ -96,7 +99,7 @@ internal sealed class UnchangedValues(Database database)
     {
         try
         {
-            return await database.QueryAsync(sql, cancellation);
+            return await database.ReadValuesAsync(sql, cancellation);
         }
         catch (ConnectorException e) when (database.IsAboutValues(e))
         {

@@ -1,0 +1,23 @@
+namespace Millrace.Connect.Jdbc.Postgres;
+
+/// <summary>
+/// Statements that make the text of values independent of the settings of the server, the database and the role. They
+/// return no rows, and last for the transaction or else the request, so they also hold behind a pooler.
+/// </summary>
+internal static class TextSettings
+{
+    /// <summary>What the meaning of a text depends on. The target's triggers keep their formats for output.</summary>
+    public static readonly string ForWriting = Local(
+        ("TimeZone", "UTC"), ("array_nulls", "on"), ("xmloption", "content"), ("standard_conforming_strings", "on"));
+
+    /// <summary>Also prints values in full, and in a form that any session reads back as they were.</summary>
+    public static readonly string ForReading = $"{ForWriting}; " + Local(
+        ("DateStyle", "ISO"), ("IntervalStyle", "postgres"), ("extra_float_digits", "3"), ("bytea_output", "hex"));
+
+    /// <summary>SET LOCAL would log a warning outside a transaction block.</summary>
+    public static string Local(params (string Name, string Value)[] settings)
+    {
+        var calls = settings.Select(setting => $"set_config('{setting.Name}', '{setting.Value}', true)");
+        return $"SELECT WHERE concat({string.Join(", ", calls)}) = ''";
+    }
+}
