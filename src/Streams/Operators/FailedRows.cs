@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
@@ -11,7 +12,9 @@ internal readonly record struct RecordPlace(string Topic, int Partition, long Of
 /// The rows whose expressions have failed in this epoch. Within an epoch, an operator can get rows that the query never
 /// has, such as an outer row whose count has not arrived yet. Their retraction cancels the failure.
 /// </summary>
-internal sealed class FailedRows(StateTable entries)
+/// <param name="changes">Collects what the epoch changes in the <see cref="LastingFailures"/>.</param>
+/// <param name="whole">For a shard, the failed rows of its view.</param>
+internal sealed class FailedRows(StateTable entries, StateTable changes, FailedRows? whole)
 {
     private readonly Dictionary<PlanNode, Step> _steps = [];
     private readonly List<Step> _numbered = [];
@@ -19,9 +22,33 @@ internal sealed class FailedRows(StateTable entries)
     private readonly RowWriter _key = new();
     private readonly RowWriter _value = new();
     private long _arrivals;
+    private bool _hasChanges;
 
     /// <summary>Declares the columns of a node that are computed. A retraction may differ in the others.</summary>
-    public void Declare(PlanNode node, IEnumerable<int> columns) => StepOf(node).Columns.UnionWith(columns);
+    public void Declare(PlanNode node, IEnumerable<int> columns)
+    {
+        var step = StepOf(node);
+        int[] computed = [.. columns];
+        step.Columns.UnionWith(computed);
+        step.Identity = whole?._steps.GetValueOrDefault(node)?.Identity
+            ?? [.. computed.Intersect(step.Identity ?? computed).Order()];
+    }
+
+    /// <summary>Counts a failure that lasts until its row is retracted.</summary>
+    public void AddLasting(SqlException error, PlanNode node, Datum[] row, long count)
+    {
+        // The key has no message, because a later release may word it differently when the row is retracted.
+        _key.Reset().Value(Datum.Of(error.State)).Columns(row, StepOf(node).Identity ?? []);
+        changes.Add(SHA256.HashData(_key.Span), count, LastingFailures.Encode(error));
+        _hasChanges = true;
+    }
+
+    public void MoveLastingTo(LastingFailures failures)
+    {
+        if (_hasChanges)
+            failures.TakeFrom(changes);
+        _hasChanges = false;
+    }
 
     public void Add(SqlException error, PlanNode node, Datum[] row, long count, RecordPlace? place)
     {
@@ -82,5 +109,9 @@ internal sealed class FailedRows(StateTable entries)
         return step;
     }
 
-    private sealed record Step(PlanNode Node, int Number, SortedSet<int> Columns);
+    private sealed record Step(PlanNode Node, int Number, SortedSet<int> Columns)
+    {
+        /// <summary>The columns that every use of the node computes, so that a row's retraction has them too.</summary>
+        public int[]? Identity { get; set; }
+    }
 }

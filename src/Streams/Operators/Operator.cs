@@ -38,6 +38,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>The size at which a batch of keys without groups or rows is applied to the store.</summary>
     public const int MaxBatchBytes = 2 << 20;
 
+    /// <summary>The table of <see cref="LastingFailures"/>.</summary>
+    public const int FailuresTable = StaleTable + 1;
+
     /// <summary>The table of <see cref="StaleRows"/>, far above the operators' numbers.</summary>
     private const int StaleTable = 1 << 20;
 
@@ -47,12 +50,17 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>Null unless this is the context of one operator in a shard.</summary>
     private Action<int, ReadOnlySpan<byte>>? _emitsAt;
 
+    /// <summary>In a shard, the failed rows of its view.</summary>
+    private FailedRows? _viewsFailedRows;
+
     /// <summary>The declarations of the logged tables, which are complete once all operators exist.</summary>
     public IEnumerable<TableLayout> Layouts => _layouts.Select(layout => layout());
 
     public StaleRows StaleRows => field ??= new StaleRows(store.Table(StaleTable));
 
-    public FailedRows FailedRows => field ??= new FailedRows(store.Scratch());
+    public FailedRows FailedRows => field ??= new FailedRows(store.Scratch(), store.Scratch(), _viewsFailedRows);
+
+    public LastingFailures Failures => field ??= new LastingFailures(store.Table(FailuresTable));
 
     /// <summary>Names the record that is being processed.</summary>
     public Func<RecordPlace?> Place { get; set; } = () => null;
@@ -95,7 +103,13 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// </summary>
     public OperatorContext OfShard(
         StateStore shard, int firstTable, Action<DroppedRow> drop, Action<int, ReadOnlySpan<byte>> emitsAt) =>
-        new(shard, drop, cancellation) { Watermarks = Watermarks, _firstTable = firstTable, _emitsAt = emitsAt };
+        new(shard, drop, cancellation)
+        {
+            Watermarks = Watermarks,
+            _firstTable = firstTable,
+            _emitsAt = emitsAt,
+            _viewsFailedRows = FailedRows,
+        };
 
     /// <summary>Says where the next rows of a flush belong among those of other shards: by phase, and then by key.
     /// </summary>
@@ -113,10 +127,20 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
         is > long.MinValue and var lowest ? long.CreateSaturating((Int128)lowest - bound!.Lag) : long.MinValue;
 
     /// <summary>
-    /// Reports a row of a node whose expression failed. A row that can be retracted waits for the end of the epoch,
-    /// and its retraction fails in the same way. In a shard every row waits.
+    /// Reports a row of a node whose expression failed. A row that can be retracted is among the
+    /// <see cref="Failures"/> until its retraction fails in the same way.
     /// </summary>
     public void Fail(SqlException error, PlanNode node, Datum[] row, long count)
+    {
+        if (!node.IsAppendOnly && BatchTime is null)
+            FailedRows.AddLasting(error, node, row, count);
+        DropFailed(error, node, row, count);
+    }
+
+    /// <summary>
+    /// Only reports a failed row. It waits for the end of the epoch if it can be retracted, or is in a shard.
+    /// </summary>
+    public void DropFailed(SqlException error, PlanNode node, Datum[] row, long count)
     {
         if (!node.IsAppendOnly || _emitsAt is not null)
             FailedRows.Add(error, node, row, count, Place());
@@ -128,12 +152,16 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// </summary>
     public void EndEpoch()
     {
-        FailedRows.Drain(Report);
+        ReportFailuresOf(this);
         store.LogNewEntries();
     }
 
-    /// <summary>The same for an operator of a shard.</summary>
-    public void ReportFailuresOf(OperatorContext shard) => shard.FailedRows.Drain(Report);
+    /// <summary>Reports and stores the epoch's failed rows of this context, or of one of its shards.</summary>
+    public void ReportFailuresOf(OperatorContext context)
+    {
+        context.FailedRows.Drain(Report);
+        context.FailedRows.MoveLastingTo(Failures);
+    }
 
     /// <summary>Evaluates expressions; returns false if one fails, which drops the row.</summary>
     public bool Evaluate(Eval[] exprs, Datum[] row, Datum[] into, PlanNode input, long count)

@@ -36,13 +36,18 @@ internal sealed class Over : Operator
     private readonly Cursor _peers;
     private readonly RowWriter _key = new();
     private readonly RowWriter _value = new();
+    private readonly int _firstTable;
     private long _closed;
+
+    /// <summary>How many more rows fail in the partition that is being computed, and the last new error.</summary>
+    private (long Rows, SqlException? Error) _failed;
 
     public Over(OverNode node, int[] needed, OperatorContext context, Push next)
     {
         _node = node;
         _context = context;
         _next = next;
+        _firstTable = context.NextTable;
         _rows = context.NewTable(node, DeclareRows);
         _partitions = context.NewTable(node, DeclarePartitions);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
@@ -132,13 +137,18 @@ internal sealed class Over : Operator
 
     private void Recompute(byte[] partition)
     {
+        _failed = default;
         if (_changes is null || !TryRecomputeRuns(_changes, partition))
         {
+            _failed = default;
+            _context.Failures.Remove(FailuresKeyOf(partition));
             var all = new KeyRange(partition, partition);
             Compute(partition, new ChangedRun(all, all, all), sign: 1);
             for (var emitted = new Cursor(_partitions).Seek(partition); emitted.MoveNext();)
                 _difference.Add(emitted.Key, -emitted.Count);
         }
+        _context.Failures.Add(
+            FailuresKeyOf(partition), _failed.Rows, _failed.Error is { } error ? LastingFailures.Encode(error) : null);
         for (var changes = new Cursor(_difference).Seek(partition); changes.MoveNext(); changes.Delete())
         {
             var count = changes.Count;
@@ -147,6 +157,10 @@ internal sealed class Over : Operator
             _next(_output, count);
         }
     }
+
+    /// <summary>A window function fails for the rows of its frame together, so failures are counted by partition.
+    /// </summary>
+    private ReadOnlySpan<byte> FailuresKeyOf(byte[] partition) => _key.Reset().Long(_firstTable).Raw(partition).Span;
 
     /// <summary>
     /// Applies a partition's changes, and computes the rows around them before and after. Returns false if an old
@@ -237,10 +251,12 @@ internal sealed class Over : Operator
                 if (AddsEachRow)
                     _frames.Add(state, partition, Inputs, 1);
                 var error = _frames.Next(state, partition, Inputs, _output.AsSpan(_node.Input.Columns.Count));
+                if (error is not null)
+                    _failed = (_failed.Rows + sign, sign > 0 ? error : _failed.Error);
                 if (sign == 0 || (sign < 0 && error is not null))
                     continue;
                 if (error is not null)
-                    _context.Fail(error, _node.Input, _output, 1);
+                    _context.DropFailed(error, _node.Input, _output, 1);
                 else if (_node.Bound is null)
                     _difference.Add(_key.Reset().Raw(partition).Columns(_output, _emitted).Span, sign);
                 else

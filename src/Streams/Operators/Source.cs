@@ -28,6 +28,7 @@ internal sealed class Source
 
     private readonly OperatorContext _context;
     private readonly StateTable _rows;
+    private readonly int _rowsTable;
 
     /// <summary>The rows that a change of key has deleted, by their old key, until their new key is inserted.</summary>
     private readonly StateTable? _moving;
@@ -49,6 +50,7 @@ internal sealed class Source
         _recordTime = RecordTimeOf(relation);
         if (relation.Key is not null)
             _keyColumns = relation.HasCopies ? [.. relation.Key, WidthOf(relation) - 1] : [.. relation.Key];
+        _rowsTable = context.NextTable;
         _rows = context.NewTable(null, () => Declare($"rows of {relation.Name}"));
         if (relation is { IsDebezium: true, Key: not null })
             _moving = context.NewTable(null, () => Declare($"rows of {relation.Name} whose key is changing"));
@@ -76,6 +78,17 @@ internal sealed class Source
 
     /// <summary>Pushes a row of a table that is complete, and so needs no state.</summary>
     public void Insert(Datum[] row) => _next!(row, 1);
+
+    /// <summary>Pushes the rows that this table has in another store of the same plan.</summary>
+    public void InsertRowsOf(StateStore other)
+    {
+        for (var rows = new Cursor(other.Table(_rowsTable)).Seek([]); rows.MoveNext();)
+        {
+            _context.Check();
+            new RowReader(rows.Value).Columns(_before, _stored);
+            Insert(_before);
+        }
+    }
 
     /// <summary>Walks the stored rows whose keys have a prefix.</summary>
     public Cursor Rows(ReadOnlySpan<byte> prefix) => new Cursor(_rows).Seek(prefix);

@@ -1,6 +1,7 @@
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 
 namespace Millrace.Streams.Queries;
@@ -10,6 +11,10 @@ internal static class DroppedTopics
 {
     public static IReadOnlyCollection<string> SourcesOf(Relation query) =>
         [.. query.Plan!.Inputs.Select(input => input.Topic).OfType<string>().Distinct()];
+
+    /// <summary>Whether a query has ever dropped a record.</summary>
+    public static async Task<bool> ExistsAsync(RequestRouter server, Relation query, CancellationToken cancellation) =>
+        (await server.PartitionsAsync(query.OutputTopic + ViewWriter.DroppedSuffix, cancellation)).Count > 0;
 
     /// <summary>Covers the records that an earlier version dropped, also of queries that are paused.</summary>
     public static Task CoverExistingAsync(RequestRouter server, Catalog catalog, CancellationToken cancellation) =>

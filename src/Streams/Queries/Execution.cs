@@ -53,6 +53,8 @@ internal sealed class Execution : IDisposable
 
     public StaleRows StaleRows => _context.StaleRows;
 
+    public LastingFailures Failures => _context.Failures;
+
     /// <summary>If set, only these relations have watermarks, and those rise no higher than these values.</summary>
     public Dictionary<string, long>? Ceilings { get; set; }
 

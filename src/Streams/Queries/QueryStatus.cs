@@ -59,6 +59,9 @@ public sealed record QueryStatus(string Name, string Id, QueryState State)
 
     public long Dropped { get; init; }
 
+    /// <summary>The rows that its result lacks now, because an expression fails for them.</summary>
+    public long FailedRows { get; init; }
+
     public long Epochs { get; init; }
 
     /// <summary>The changelog records that the last start read after its snapshot.</summary>

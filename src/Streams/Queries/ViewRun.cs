@@ -42,6 +42,7 @@ internal sealed class ViewRun : IDisposable
     private long _epochs;
     private long _checkedAt;
     private string? _topicId;
+    private QueryStatus? _status;
 
     public ViewRun(ViewServices services, CatalogEntry entry, Relation view, Action<QueryStatus> report,
         CancellationToken cancellation)
@@ -143,6 +144,7 @@ internal sealed class ViewRun : IDisposable
         _topicId = stored.OutputId;
         CheckTopic();
         var start = Wait(new StateUpgrade(_view, _state, _server, _writer.Warn).ApplyAsync(_cancellation));
+        new FailureRecount(_host, _view, _state, _server, _writer.Warn).ApplyIfDue(_cancellation);
 
         // A table's initial snapshot is in no transaction, and compaction leaves parts of another view's epochs. So the
         // first result over those is published only when it is complete.
@@ -190,6 +192,11 @@ internal sealed class ViewRun : IDisposable
         foreach (var change in _execution.Drain())
             _writer.Publish(change);
         Invariant.That(_state.Store.IsLogged);
+
+        // A warning begins before the rows that it concerns can be read, and ends after their correction can.
+        var warning = WarningAt(positions);
+        if (warning is not null && _status is { Warning: null })
+            _report(_status with { Warning = warning, Message = warning });
         var offsets = positions.Offsets.Values.Concat(positions.Transactions.Values).Sum(it => it.Values.Sum());
         var commits = force || _writer.IsOpen
             || (offsets != _committed.Offsets && Stopwatch.GetElapsedTime(_committed.At) > PositionsInterval);
@@ -208,9 +215,7 @@ internal sealed class ViewRun : IDisposable
         Invariant.That(!_writer.IsOpen);
         var isReplacing = _entry.Previous is not null && positions.Rebuilds is null;
         var waiting = isReplacing ? QueryState.Replacing : QueryState.Starting;
-        var warning = !_writer.IsLive && positions.Rebuilds is not null
-            ? "it is being rebuilt after an upgrade, so its rows may be out of date" : _execution.StaleRows.Warning;
-        _report(new QueryStatus(_entry.Name, _entry.Id, _writer.IsLive ? QueryState.Running : waiting)
+        _report(_status = new QueryStatus(_entry.Name, _entry.Id, _writer.IsLive ? QueryState.Running : waiting)
         {
             IsLive = _writer.IsLive,
             Message = feed.Wait ?? warning,
@@ -221,6 +226,7 @@ internal sealed class ViewRun : IDisposable
             RecordsIn = feed.Records,
             RecordsOut = _writer.Records,
             Dropped = _writer.Dropped,
+            FailedRows = _execution.Failures.Count,
             Epochs = _epochs,
             Restored = _state.Restored,
             Watermark = feed.Watermarks.Count > 0 ? feed.Watermarks.Values.Min() : null,
@@ -230,6 +236,17 @@ internal sealed class ViewRun : IDisposable
         // The report comes first, because a swap that has committed must not be taken back if the snapshot fails.
         if (commits)
             _state.Snapshot(isStopping: false);
+    }
+
+    private string? WarningAt(Positions positions)
+    {
+        if (!_writer.IsLive && positions.Rebuilds is not null)
+            return "it is being rebuilt after an upgrade, so its rows may be out of date";
+        var stale = _execution.StaleRows.Warning;
+        if (_execution.Failures.Warning is not { } failed)
+            return stale;
+        failed += $". Correct the rows, which topic {_view.OutputTopic}{ViewWriter.DroppedSuffix} lists, or the query";
+        return stale is null ? failed : $"{stale}; {failed}";
     }
 
     private Positions CatchUp(Positions start, Positions until)

@@ -64,6 +64,15 @@ internal sealed class ViewState(
         set => Store.Table(OperatorContext.PositionsTable).Put("layout"u8, JsonSerializer.SerializeToUtf8Bytes(value));
     }
 
+    /// <summary>The declaration of the <see cref="LastingFailures"/>; null in the state of releases up to 0.3.0.
+    /// </summary>
+    public TableLayout? FailuresLayout
+    {
+        get => Store.Table(OperatorContext.PositionsTable).TryGet("failed"u8, out var json)
+            ? JsonSerializer.Deserialize<TableLayout>(json) : null;
+        set => Store.Table(OperatorContext.PositionsTable).Put("failed"u8, JsonSerializer.SerializeToUtf8Bytes(value));
+    }
+
     /// <summary>Loads the snapshot and the changelog after it. The previous writer must have been fenced.</summary>
     public async Task RestoreAsync(RequestRouter router, CancellationToken cancellation)
     {

@@ -57,6 +57,9 @@ internal sealed class CreateStatements(SessionContext session)
         SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
         entry = entry with { FirstName = old is null ? catalog.FreeFirstName(entry.Name) : old.FirstName };
         statement = entry.Named(statement);
+        if (statement is CreateView && session.Caller.User is not null)
+            await session.Hidden.BindAsync(catalog, catalog.Context,
+                it => Definitions.Of(statement, entry with { Rules = (old ?? entry).Rules }, it), cancellation);
         var hasDefaultTopic = entry.Kind is ObjectKind.Stream or ObjectKind.Table or ObjectKind.MaterializedView
             && statement.Options.All(option => option.Name.Text is not ("topic" or "kafka_topic"));
         if (old is null && hasDefaultTopic && entry.FirstName is { } topic)

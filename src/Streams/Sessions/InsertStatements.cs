@@ -18,7 +18,8 @@ internal sealed class InsertStatements(SessionContext session)
     public async Task<SqlResult> InsertAsync(
         InsertStatement insert, Catalog catalog, BindContext context, CancellationToken cancellation)
     {
-        var insertion = InsertBinder.Bind(insert, context);
+        var insertion =
+            await session.Hidden.BindAsync(catalog, context, it => InsertBinder.Bind(insert, it), cancellation);
         var target = insertion.Target;
         var rows = await new QueryStatements(session).SelectAsync(insertion.Plan, catalog, cancellation);
         await PrepareTargetAsync(target, cancellation);
@@ -59,7 +60,8 @@ internal sealed class InsertStatements(SessionContext session)
     {
         var entry = await session.Changes.StoreAsync(async (catalog, id, undo) =>
         {
-            var (target, _, plan) = InsertBinder.Bind(insert, catalog.Context);
+            var (target, _, plan) = await session.Hidden.BindAsync(
+                catalog, catalog.Context, it => InsertBinder.Bind(insert, it), cancellation);
             session.Permissions.RequireModels(plan);
             await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
             await PrepareTargetAsync(target, cancellation);

@@ -13,6 +13,11 @@ internal sealed class KsqlStatements(SessionContext session)
     public static Statement Translate(Statement statement, Catalog catalog) =>
         KsqlTranslation.Of(statement, catalog.Context) is { } translation ? Parsed(translation, statement) : statement;
 
+    /// <summary>Returns null for any other statement.</summary>
+    /// <exception cref="SqlException">It is invalid, or names a relation that the user may not describe.</exception>
+    public Task<KsqlTranslation?> CheckAsync(Statement statement, Catalog catalog, CancellationToken cancellation) =>
+        session.Hidden.BindAsync(catalog, catalog.Context, it => KsqlTranslation.Of(statement, it), cancellation);
+
     /// <summary>The places in a translation mean nothing to the user, so its errors are at the statement's start.
     /// </summary>
     public static SqlException Relocated(SqlException error, Position origin) =>
@@ -21,7 +26,7 @@ internal sealed class KsqlStatements(SessionContext session)
     /// <summary>Also gives the notices, and creates the topic of a declaration that has PARTITIONS.</summary>
     public async Task<Statement> PrepareAsync(Statement statement, Catalog catalog, CancellationToken cancellation)
     {
-        if (KsqlTranslation.Of(statement, catalog.Context) is not { } translation)
+        if (await CheckAsync(statement, catalog, cancellation) is not { } translation)
             return statement;
         var translated = Parsed(translation, statement);
         translation.Notices.ForEach(session.Notice);

@@ -19,7 +19,7 @@ internal sealed class Permissions(SessionContext session)
             var visible = new List<(CatalogEntry, Relation)>();
             foreach (var entry in catalog.Entries.Values.Where(it => it.Kind != ObjectKind.Schema))
             {
-                if (await MayAsync(TopicOperation.Describe, entry, catalog, cancellation))
+                if (await MayDescribeAsync(entry, catalog, cancellation))
                     visible.Add((entry, catalog.RelationOf(entry)));
             }
             return visible;
@@ -55,19 +55,31 @@ internal sealed class Permissions(SessionContext session)
     }
 
     public async Task<Relation> DescribableAsync(Name name, Catalog catalog, CancellationToken cancellation) =>
-        await MayAsync(TopicOperation.Describe, catalog.Require(name), catalog, cancellation)
+        await MayDescribeAsync(catalog.Require(name), catalog, cancellation)
             ? catalog.RelationOf(catalog.Require(name))
             : throw new SqlException(
-                SqlState.InsufficientPrivilege, $"\"{name}\" needs the permission Describe on its topics", name.At);
+                SqlState.InsufficientPrivilege, $"\"{name}\" needs the permission Describe on its topics", name.At)
+            {
+                Hint = "Read, which a query needs, and Write, which INSERT needs, each include Describe.",
+            };
+
+    public Task<bool> MayDescribeAsync(CatalogEntry entry, Catalog catalog, CancellationToken cancellation) =>
+        MayAsync(TopicOperation.Describe, entry, catalog, cancellation);
+
+    /// <summary>The topics whose ACLs apply to an object: its own, or else those of its inputs.</summary>
+    public static List<string> TopicsOf(CatalogEntry entry, Catalog catalog)
+    {
+        var relation = catalog.RelationOf(entry);
+        return relation.Topic is { } own ? [own] : [.. relation.Uses.Append(entry.Input).OfType<string>()
+            .Select(name => catalog.RelationOf(catalog.Entries[name]).Topic).OfType<string>()];
+    }
 
     private async Task<bool> MayAsync(
         TopicOperation operation, CatalogEntry entry, Catalog catalog, CancellationToken cancellation)
     {
         if (session.Caller.User is null)
             return true;
-        var relation = catalog.RelationOf(entry);
-        var topics = relation.Topic is { } own ? [own] : relation.Uses.Append(entry.Input).OfType<string>()
-            .Select(name => catalog.RelationOf(catalog.Entries[name]).Topic).OfType<string>().ToList();
+        var topics = TopicsOf(entry, catalog);
         foreach (var topic in topics)
         {
             if (!await session.Router.MayAsync(operation, topic, cancellation))

@@ -34,7 +34,8 @@ internal sealed class QueryHealth(SessionContext session)
         {
             if (await session.Router.MayAsync(TopicOperation.Read, topic, cancellation))
                 continue;
-            var warning = status.Warning is null ? null : $"its rows may be out of date; the reason {Withheld}";
+            var warning = status.Warning is null ? null
+                : $"its rows may be out of date or wrong; the reason {Withheld}";
             return status with { Warning = warning, Message = hasError ? $"its error {Withheld}" : warning };
         }
         return status;
@@ -42,16 +43,17 @@ internal sealed class QueryHealth(SessionContext session)
 
     public bool IsInDoubt(Relation input, Catalog catalog) => input.Plan is null
         ? ConnectorWarningOf(input) is not null
-        : WarningOf(input, StatusOf(catalog.Entries[input.Name], input), catalog) is not null;
+        : WarningOf(input, StatusOf(catalog.Entries[input.Name], input)) is not null;
 
     /// <summary>Returns an action that reports each input of a plan whose rows have become doubtful.</summary>
-    public Action WatchInputs(QueryPlan plan, Catalog catalog)
+    /// <param name="interval">The least time between two checks.</param>
+    public Action WatchInputs(QueryPlan plan, Catalog catalog, TimeSpan interval)
     {
         var reported = plan.Inputs.Where(input => IsInDoubt(input, catalog)).Select(input => input.Name).ToHashSet();
         var checkedAt = session.Engine.Host.Time.GetTimestamp();
         return () =>
         {
-            if (session.Engine.Host.Time.GetElapsedTime(checkedAt) < TimeSpan.FromSeconds(1))
+            if (session.Engine.Host.Time.GetElapsedTime(checkedAt) < interval)
                 return;
             checkedAt = session.Engine.Host.Time.GetTimestamp();
             foreach (var input in plan.Inputs)
@@ -60,7 +62,7 @@ internal sealed class QueryHealth(SessionContext session)
                     reported.Remove(input.Name);
                 else if (reported.Add(input.Name))
                     session.Notice(ConnectorWarningOf(input)
-                        ?? $"the rows of view \"{input.Name}\" may be out of date; see SHOW QUERIES");
+                        ?? $"the rows of view \"{input.Name}\" may be out of date or wrong; see SHOW QUERIES");
             }
         };
     }
@@ -73,13 +75,18 @@ internal sealed class QueryHealth(SessionContext session)
     {
         foreach (var input in plan.Inputs)
         {
+            // This comes first, so that a view which finishes its start meanwhile has its warning in the status.
+            var mayHaveFailedRows = await MayHaveUnreportedFailuresAsync(input, catalog, cancellation);
             var status = input.Plan is null ? null
                 : await StatusOfAsync(catalog.Entries[input.Name], input, cancellation);
             if (status is
                 { State: QueryState.Failed, ErrorState: SqlState.UndefinedColumn or SqlState.InvalidDefinition })
                 throw new SqlException(status.ErrorState, $"view \"{input.Name}\" has failed: {status.Message}");
-            if ((status is null ? ConnectorWarningOf(input) : WarningOf(input, status, catalog)) is { } warning)
+            if ((status is null ? ConnectorWarningOf(input) : WarningOf(input, status)) is { } warning)
                 session.Notice(warning);
+            else if (mayHaveFailedRows)
+                session.Notice($"view \"{input.Name}\" may be wrong: it or a view that it reads has dropped records, "
+                    + "and reports failed rows only once it runs; see SHOW QUERIES");
             if ((isRebuilt || input.Kind == ObjectKind.Table) && await HasLostRecordsAsync(input, cancellation))
                 session.Notice(
                     $"topic {input.Topic} has lost its first records, so rows of \"{input.Name}\" may be missing");
@@ -102,12 +109,33 @@ internal sealed class QueryHealth(SessionContext session)
         return cause is null ? null : $"{cause}, so the rows of \"{input.Name}\" may be out of date";
     }
 
-    /// <summary>A query's status, with a warning if a connector that feeds it is behind, or its input was incomplete.
-    /// </summary>
+    /// <summary>The rows of a view can be read while it restores the state that has its failures.</summary>
+    private async Task<bool> MayHaveUnreportedFailuresAsync(
+        Relation view, Catalog catalog, CancellationToken cancellation)
+    {
+        if (view is not { Plan: { } plan, Key: not null })
+            return false;
+        var state = session.Engine.Supervisor.StatusOf(catalog.Entries[view.Name]).State;
+        if (state is QueryState.Starting or QueryState.Replacing
+            && await DroppedTopics.ExistsAsync(session.Engine.Server, view, cancellation))
+            return true;
+        foreach (var input in plan.Inputs)
+        {
+            if (await MayHaveUnreportedFailuresAsync(input, catalog, cancellation))
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>A query's status, with a warning if an input is behind, in doubt, or was incomplete.</summary>
     private QueryStatus StatusOf(CatalogEntry entry, Relation query)
     {
         var status = session.Engine.Supervisor.StatusOf(entry);
-        if (status is not { State: QueryState.Running, Warning: null })
+        if (status is { Warning: not null } or { State: QueryState.Failed or QueryState.Retrying or QueryState.Paused })
+            return status;
+        if (InheritedWarningOf(query) is { } inherited)
+            return status with { Warning = inherited, Message = status.Message ?? inherited };
+        if (status.State != QueryState.Running)
             return status;
         var warning = query.Plan!.Inputs.Select(ConnectorWarningOf).FirstOrDefault(it => it is not null)
             ?? (entry.IncompleteTopic is { } topic
@@ -116,18 +144,24 @@ internal sealed class QueryHealth(SessionContext session)
         return warning is null ? status : status with { Warning = warning, Message = warning };
     }
 
+    private string? InheritedWarningOf(Relation query)
+    {
+        var catalog = session.Engine.Catalog.Current;
+        var inner = query.Plan!.Inputs.FirstOrDefault(
+            input => input.Plan is not null && catalog.Entries.ContainsKey(input.Name) && IsInDoubt(input, catalog));
+        return inner is null ? null
+            : $"it reads view \"{inner.Name}\", whose rows may be out of date or wrong; see SHOW QUERIES";
+    }
+
     /// <summary>Says why the rows of a view may be wrong; null if nothing is known.</summary>
-    private string? WarningOf(Relation view, QueryStatus status, Catalog catalog)
+    private static string? WarningOf(Relation view, QueryStatus status)
     {
         if (status.State is QueryState.Failed or QueryState.Retrying or QueryState.Paused)
             return $"view \"{view.Name}\" is not running, so its rows may be out of date: "
                 + (status.Message ?? "it is paused");
         if (status.Warning is { } warning)
             return $"view \"{view.Name}\": {warning}";
-        if (status is { State: QueryState.Starting, RecordsIn: > 0 })
-            return $"view \"{view.Name}\" has no rows yet, because it is still being built";
-        var inner = view.Plan!.Inputs.FirstOrDefault(input => input.Plan is not null && IsInDoubt(input, catalog));
-        return inner is null ? null
-            : $"view \"{view.Name}\" reads view \"{inner.Name}\", whose rows may be out of date; see SHOW QUERIES";
+        return status is { State: QueryState.Starting, RecordsIn: > 0 }
+            ? $"view \"{view.Name}\" has no rows yet, because it is still being built" : null;
     }
 }

@@ -1,5 +1,4 @@
 using Millrace.Client.Consuming;
-using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -16,6 +15,7 @@ internal sealed class QueryStatements(SessionContext session)
     {
         session.Permissions.RequireModels(plan);
         await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
+        var checkInputs = session.Health.WatchInputs(plan, catalog, TimeSpan.Zero);
         await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
         var log = new StatementLog(session.Notice);
         var reads = session.Reads;
@@ -24,9 +24,17 @@ internal sealed class QueryStatements(SessionContext session)
         return new SqlResult("SELECT", plan.Columns)
         {
             Batches = session.Run(
-                token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log).RunAsync(token),
+                token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log).RunAsync(token)
+                    .Select(Checked),
                 cancellation),
         };
+
+        // The rows can be of a later epoch than the status that was checked before them.
+        SqlBatch Checked(SqlBatch batch)
+        {
+            checkInputs();
+            return batch;
+        }
 
         // A node's copy of a view has only the latest rows, so it cannot repeat a read.
         CopyView? Copy(CancellationToken token) => reads is not null ? null : (view, constants, into) =>
@@ -39,12 +47,13 @@ internal sealed class QueryStatements(SessionContext session)
         if (statement.Query.OnlyOrdersResult)
             throw SqlException.Unsupported("ORDER BY without LIMIT in a subscription",
                 statement.Query.OrderBy[0].Term.At, "Changes arrive in the order of their epochs.");
-        var plan = Binder.Plan(statement.Query, statement.Emit, context);
+        var plan = await session.Hidden.PlanAsync(statement.Query, statement.Emit, catalog, context, cancellation);
         session.Permissions.RequireModels(plan);
         if (statement.Envelope == Envelope.Upsert && plan is { Key: null, Root.IsAppendOnly: false })
             throw new SqlException(SqlState.InvalidDefinition, "ENVELOPE UPSERT needs a result that has a key",
                 statement.At);
         await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
+        var checkInputs = session.Health.WatchInputs(plan, catalog, TimeSpan.FromSeconds(1));
         await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
         var start = new Positions();
         foreach (var input in plan.Inputs)
@@ -62,13 +71,14 @@ internal sealed class QueryStatements(SessionContext session)
         var subscription = new Subscription(
             statement, plan, session.Engine.Host, TopicReader.On(session.Router), new StatementLog(session.Notice))
         {
-            CheckInputs = session.Health.WatchInputs(plan, catalog),
+            CheckInputs = checkInputs,
         };
         var columns = Subscription.ColumnsOf(statement, plan);
         return new SqlResult("SUBSCRIBE", columns)
         {
             Batches = session.Run(token => subscription.RunAsync(start, token), cancellation),
             IsEndless = true,
+            CheckInputs = checkInputs,
             Key = plan.Root.IsAppendOnly ? null : plan.Key?.Select(i => i + columns.Count - plan.Columns.Count)
                 .ToList(),
         };

@@ -28,6 +28,8 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
 
     public Permissions Permissions => field ??= new Permissions(this);
 
+    public HiddenObjects Hidden => field ??= new HiddenObjects(this);
+
     public QueryHealth Health => field ??= new QueryHealth(this);
 
     public CatalogChanges Changes => field ??= new CatalogChanges(this);

@@ -1,4 +1,3 @@
-using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -117,7 +116,8 @@ internal sealed class ShowStatements(SessionContext session)
     {
         var stored = statement.Name is { } name
             ? (await session.Permissions.DescribableAsync(name, catalog, cancellation)).Plan : null;
-        var plan = stored ?? Binder.Plan(statement.Query, statement.Emit, context);
+        var plan = stored
+            ?? await session.Hidden.PlanAsync(statement.Query, statement.Emit, catalog, context, cancellation);
         if (stored is null)
             await session.Permissions.RequireAsync(TopicOperation.Describe, plan.Inputs, cancellation);
         return TextRows("EXPLAIN", statement, Explain.Lines(plan).Select(line => new[] { line }));

@@ -1,4 +1,3 @@
-using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -46,7 +45,8 @@ internal sealed class SourceWaits(SessionContext session)
         var catalog = await session.Engine.CatalogAsync(cancellation);
         if (catalog.Entries.Values.All(entry => entry.Capture is null))
             return;
-        var inputs = Binder.Plan(view.Query, view.Emit, catalog.Context).Inputs;
+        var inputs =
+            (await session.Hidden.PlanAsync(view.Query, view.Emit, catalog, catalog.Context, cancellation)).Inputs;
         await session.Permissions.RequireAsync(TopicOperation.Read, inputs, cancellation);
         var tables = inputs.Select(it => catalog.Entries[it.Name]).Where(it => it.CapturedTable is not null);
         await AwaitAsync(tables, catalog, cancellation);

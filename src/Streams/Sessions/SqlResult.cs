@@ -22,6 +22,9 @@ public sealed record SqlResult(string Command, IReadOnlyList<Column>? Columns = 
     /// <summary>The indexes of the columns that identify a row of a subscription; null if there are none.</summary>
     public IReadOnlyList<int>? Key { get; init; }
 
+    /// <summary>Gives a subscription's notices of doubtful inputs to a caller that reads the topic itself.</summary>
+    public Action CheckInputs { get; init; } = () => { };
+
     public static SqlResult Of(string command, IReadOnlyList<Column> columns, IEnumerable<Datum[]> rows) =>
         new(command, columns) { Batches = new[] { new SqlBatch([.. rows]) }.ToAsyncEnumerable() };
 }

@@ -50,29 +50,25 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     /// </param>
     public Task<SqlDescription> DescribeAsync(
         Statement statement, IReadOnlyList<SqlType> given, CancellationToken cancellation) =>
-        _session.Guard(() => _session.Sources.RetryAsync(async () =>
+        Guarded(statement, async () =>
         {
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
             var catalog = await _session.Engine.CatalogAsync(cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
-            statement = KsqlStatements.Translate(statement, catalog);
+            if (await new KsqlStatements(_session).CheckAsync(statement, catalog, cancellation) is not null)
+                statement = KsqlStatements.Translate(statement, catalog);
             var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], cancellation) with
             {
                 Inferred = (index, type) => types[index] = types[index].Kind == TypeKind.Unknown ? type : types[index],
             };
-            if (statement is InsertStatement insert)
-                InsertBinder.Bind(insert, insert.IsContinuous ? Continuous(context) : context);
-            var columns = statement switch
+            return await _session.Hidden.BindAsync(catalog, context, it =>
             {
-                SelectStatement select => Binder.Plan(select.Query, new Emit(), context).Columns,
-                SubscribeStatement it =>
-                    Subscription.ColumnsOf(it, Binder.Plan(it.Query, it.Emit, Continuous(context))),
-                _ => ShowStatements.ColumnsOf(statement),
-            };
-            return new SqlDescription([.. types.Select(type => type.Kind == TypeKind.Unknown ? SqlType.Text : type)],
-                columns);
-        }, cancellation), cancellation);
+                var columns = ColumnsOf(statement, it);
+                return new SqlDescription(
+                    [.. types.Select(type => type.Kind == TypeKind.Unknown ? SqlType.Text : type)], columns);
+            }, cancellation);
+        }, cancellation);
 
     /// <param name="cancellation">Also cancels the enumeration of the result.</param>
     public Task<SqlResult> ExecuteAsync(
@@ -82,12 +78,14 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             var catalog = await _session.Engine.CatalogAsync(cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
+            await _session.Hidden.RequireSubjectAsync(statement, catalog, cancellation);
             var context = ContextOf(catalog, parameters, cancellation);
             var continuous = Continuous(context);
             return statement switch
             {
-                SelectStatement it => await new QueryStatements(_session)
-                    .SelectAsync(Binder.Plan(it.Query, new Emit(), context), catalog, cancellation),
+                SelectStatement it => await new QueryStatements(_session).SelectAsync(
+                    await _session.Hidden.PlanAsync(it.Query, new Emit(), catalog, context, cancellation), catalog,
+                    cancellation),
                 SubscribeStatement it =>
                     await new QueryStatements(_session).SubscribeAsync(it, catalog, continuous, cancellation),
                 InsertStatement { IsContinuous: true } it =>
@@ -135,10 +133,26 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     private static BindContext Continuous(BindContext context) =>
         context with { IsBatch = false, Function = null, Evaluate = null };
 
+    private static IReadOnlyList<Column>? ColumnsOf(Statement statement, BindContext context)
+    {
+        if (statement is InsertStatement insert)
+            InsertBinder.Bind(insert, insert.IsContinuous ? Continuous(context) : context);
+        return statement switch
+        {
+            SelectStatement select => Binder.Plan(select.Query, new Emit(), context).Columns,
+            SubscribeStatement it => Subscription.ColumnsOf(it, Binder.Plan(it.Query, it.Emit, Continuous(context))),
+            _ => ShowStatements.ColumnsOf(statement),
+        };
+    }
+
     private static Expr Names(IEnumerable<string> names) =>
         Expr.Literal(Datum.Of([.. names.Select(Datum.Of)]), SqlType.ArrayOf(SqlType.Text));
 
     private List<string> PathIn(Catalog catalog) => [.. SearchPath.Where(catalog.HasSchema).Distinct()];
+
+    private Task<T> Guarded<T>(Statement statement, Func<Task<T>> run, CancellationToken cancellation) =>
+        _session.Guard(() => _session.Hidden.GuardAsync(
+            statement, () => _session.Sources.RetryAsync(run, cancellation), cancellation), cancellation);
 
     /// <param name="statement">Returns the statement, whose names the run may have resolved.</param>
     private async Task<SqlResult> Audited(
@@ -146,7 +160,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     {
         try
         {
-            var result = await _session.Guard(() => _session.Sources.RetryAsync(run, cancellation), cancellation);
+            var result = await Guarded(statement(), run, cancellation);
             await _session.Caller.Audit(AuditedStatement.Of(statement()));
             return result;
         }

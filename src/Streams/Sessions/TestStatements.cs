@@ -20,11 +20,12 @@ internal sealed class TestStatements(SessionContext session)
     {
         var context = stored with { Find = name => FixtureOf(stored.Find(name), test) };
         var fixtures = new Fixtures();
-        var plan = Binder.Plan(test.Query, new Emit(), context);
+        var plan = await session.Hidden.PlanAsync(test.Query, new Emit(), catalog, context, cancellation);
         foreach (var given in test.Given)
         {
             await session.Permissions.DescribableAsync(given.Target, catalog, cancellation);
-            var insertion = InsertBinder.Bind(given, context);
+            var insertion =
+                await session.Hidden.BindAsync(catalog, context, it => InsertBinder.Bind(given, it), cancellation);
             var encoder = new RecordEncoder(insertion.Target);
             var row = new Datum[insertion.Target.Columns.Count];
             foreach (var values in await RowsAsync(insertion.Plan))
@@ -35,7 +36,8 @@ internal sealed class TestStatements(SessionContext session)
         }
         var actual = await RowsAsync(plan);
         var expected = test.Expected is null ? []
-            : await RowsAsync(Binder.PlanInsert(test.Expected, new Emit(), plan.Columns, context));
+            : await RowsAsync(await session.Hidden.BindAsync(
+                catalog, context, it => Binder.PlanInsert(test.Expected, new Emit(), plan.Columns, it), cancellation));
         var missing = Unmatched(expected, actual, plan.Columns);
         var extra = Unmatched(actual, expected, plan.Columns);
         return missing.Count + extra.Count == 0 ? new SqlResult("TEST") : throw new SqlException(SqlState.AssertFailure,

@@ -17,6 +17,9 @@ public sealed class SqlException(string state, string message, Position at = def
     /// <summary>What to do about it, such as the nearest name.</summary>
     public string? Hint { get; init; }
 
+    /// <summary>The name that does not exist, if the hint suggests another.</summary>
+    internal string? UnknownName { get; private init; }
+
     /// <summary>The message with its place, SQLSTATE and hint.</summary>
     public string Describe() => (At.Line > 0 ? $"line {At.Line}, column {At.Column}: " : "")
         + $"{Message} (SQLSTATE {State})" + (Hint is null ? "" : $". {Hint}");
@@ -27,7 +30,7 @@ public sealed class SqlException(string state, string message, Position at = def
     /// <summary>An error for a name that does not exist, with the nearest one that does.</summary>
     public static SqlException Unknown(
         string state, string kind, string name, IEnumerable<string> known, Position at) =>
-        new(state, $"{kind} \"{name}\" does not exist", at) { Hint = Nearest(name, known) };
+        new(state, $"{kind} \"{name}\" does not exist", at) { Hint = Nearest(name, known), UnknownName = name };
 
     internal static string? Nearest(string name, IEnumerable<string> known) =>
         NearestName.Of(name, known, Math.Max(2, name.Length / 3)) is { } near ? $"Did you mean \"{near}\"?" : null;

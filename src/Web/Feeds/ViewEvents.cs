@@ -54,11 +54,12 @@ internal sealed class ViewEvents(EventWriter events, string catalogId, IEnumerab
         if (resumed is var (epoch, end) && key is not null)
         {
             await new ViewEvents(await call.StartEventsAsync(), id, key, check) { _epoch = epoch, _caughtUpAt = end }
-                .FollowTopicAsync(client, relation!.Topic!, call.Cancellation);
+                .FollowTopicAsync(client, relation!.Topic!, result, notices, call.Cancellation);
             return;
         }
 
         hasSnapshot &= resumed is null;
+        notices.Clear(); // The second execution repeats them.
         result = await session.ExecuteAsync(statement with
         {
             Envelope = key is null ? Envelope.Diff : Envelope.Upsert,
@@ -136,8 +137,7 @@ internal sealed class ViewEvents(EventWriter events, string catalogId, IEnumerab
 
             if (batch.Epoch is { } epoch)
                 EndEpoch(epoch);
-            while (!events.IsInEvent && notices.TryDequeue(out var notice))
-                events.Message("notice", notice);
+            Send(notices);
             await check();
             await events.FlushAsync();
             if (events.IsExpired)
@@ -149,7 +149,8 @@ internal sealed class ViewEvents(EventWriter events, string catalogId, IEnumerab
     /// Reads an updating view's topic itself. A subscription would miss the deletion of a row that compaction has
     /// removed since the client saw it.
     /// </summary>
-    private async Task FollowTopicAsync(KafkaClient client, string topic, CancellationToken cancellation)
+    private async Task FollowTopicAsync(KafkaClient client, string topic, SqlResult subscription,
+        ConcurrentQueue<string> notices, CancellationToken cancellation)
     {
         using var fetches = TopicReads.FetchesOf(client);
         var partition = new TopicPartition(topic, 0);
@@ -158,6 +159,8 @@ internal sealed class ViewEvents(EventWriter events, string catalogId, IEnumerab
         {
             if (events.IsQuiet)
                 EndEpoch(_epoch);
+            subscription.CheckInputs();
+            Send(notices);
             await events.FlushAsync();
             await check();
             foreach (var data in await fetches.NextAsync(cancellation) ?? [])
@@ -165,6 +168,12 @@ internal sealed class ViewEvents(EventWriter events, string catalogId, IEnumerab
             if (fetches.PositionOf(partition) is var next && next >= fetches.StableOffsetOf(partition))
                 Boundary(next);
         }
+    }
+
+    private void Send(ConcurrentQueue<string> notices)
+    {
+        while (!events.IsInEvent && notices.TryDequeue(out var notice))
+            events.Message("notice", notice);
     }
 
     private void BeginRow()

@@ -21,6 +21,10 @@ internal static class ViewMetrics
             it => it.Status.State is QueryState.Failed or QueryState.Retrying ? 1 : 0
         },
         {
+            Gauge, "millrace_sql_view_failed_rows", "Rows that its result lacks now, because an expression fails.",
+            it => it.Status.FailedRows
+        },
+        {
             Gauge, "millrace_sql_view_lag_records", "Offsets between what the view has processed and its inputs' ends.",
             it => it.Status.Lag
         },

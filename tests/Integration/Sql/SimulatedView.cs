@@ -59,6 +59,8 @@ internal sealed class SimulatedView : IQueryLog, IDisposable
     /// <summary>The records of the dropped rows.</summary>
     public List<RecordPlace?> DroppedAt { get; } = [];
 
+    public long FailedRows => _execution.Failures.Count;
+
     public int ShardCount => _state.Stores.Shards.Count;
 
     /// <summary>The jobs that were offered to other threads since the last start.</summary>
