@@ -29,7 +29,7 @@ public static class ClientProperties
     { Aliases = ["sasl.oauthbearer.client.secret"] };
     public static readonly StringSetting Scope = new(All, "sasl.oauthbearer.scope", "",
         "Scope to request with the token");
-    public static readonly StringSetting TruststoreLocation = new(All, "ssl.truststore.location", "",
+    public static readonly PathSetting TruststoreLocation = new(All, "ssl.truststore.location", "",
         "File (PEM, PKCS12 or JKS) of trusted CA certificates; the system's trust store if empty")
     { Aliases = ["ssl.ca.location"] };
     public static readonly PasswordSetting TruststorePassword = new(All, "ssl.truststore.password", "",
@@ -37,12 +37,12 @@ public static class ClientProperties
     public static readonly StringSetting TruststoreCertificates = new(All, "ssl.truststore.certificates", "",
         "Trusted CA certificates as PEM")
     { Aliases = ["ssl.ca.pem"] };
-    public static readonly StringSetting KeystoreLocation = new(All, "ssl.keystore.location", "",
+    public static readonly PathSetting KeystoreLocation = new(All, "ssl.keystore.location", "",
         "File (PEM, PKCS12 or JKS) of the client certificate and key, for mutual TLS")
     { Aliases = ["ssl.certificate.location"] };
     public static readonly PasswordSetting KeystorePassword = new(All, "ssl.keystore.password", "",
         "Password of the keystore, if it is PKCS12 or JKS");
-    public static readonly StringSetting KeyLocation = new(All, "ssl.key.location", "",
+    public static readonly PathSetting KeyLocation = new(All, "ssl.key.location", "",
         "File (PEM) of the client's private key, if it is stored separately");
     public static readonly PasswordSetting KeyPassword = new(All, "ssl.key.password", "",
         "Password of the key, if it is PEM or JKS");

@@ -1,6 +1,7 @@
 using Google.Apis.Auth.OAuth2;
 using Millrace.Connect.Config;
 using Millrace.ObjectStores;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.PubSub;
 
@@ -17,8 +18,8 @@ internal sealed class PubSubLogin(ConnectorConfig config)
 
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
-        var given = new[] { PubSubProperties.CredentialsFilePath, PubSubProperties.CredentialsJson }.Where(key =>
-            config[key].Length > 0).ToList();
+        StringSetting[] keys = [PubSubProperties.CredentialsFilePath, PubSubProperties.CredentialsJson];
+        var given = keys.Where(key => config[key].Length > 0).ToList();
         if (config[PubSubProperties.UseEmulator])
             given.ForEach(key => report.Warn(key, "an emulator gets no credentials"));
         else if (given.Count == 2)

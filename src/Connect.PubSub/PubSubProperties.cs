@@ -24,7 +24,7 @@ internal static class PubSubProperties
             && url is { UserInfo: "", PathAndQuery: "/", Fragment: "" }));
     public static readonly BoolSetting UseEmulator = new(All, "cps.useEmulator", false,
         "Connects without TLS and credentials, to an emulator");
-    public static readonly StringSetting CredentialsFilePath = new(All, "gcp.credentials.file.path", "",
+    public static readonly PathSetting CredentialsFilePath = new(All, "gcp.credentials.file.path", "",
         "File with a service account's key")
     { Aliases = ["gcp.sa.credentials.file.path"] };
     public static readonly PasswordSetting CredentialsJson = new(All, "gcp.credentials.json", "",

@@ -33,15 +33,15 @@ internal static class RedisProperties
     public static readonly BoolSetting Tls = new(All, "redis.tls", false,
         "Connects with TLS.")
     { Aliases = ["redis.ssl.enabled"] };
-    public static readonly StringSetting CaCert = new(All, "redis.cacert", "",
+    public static readonly PathSetting CaCert = new(All, "redis.cacert", "",
         "A file of the authorities to trust; the system's if empty.")
     { Aliases = ["redis.ssl.truststore.path"] };
     public static readonly PasswordSetting SslTruststorePassword = new(All, "redis.ssl.truststore.password", "",
         "The password of that file.");
-    public static readonly StringSetting KeyCert = new(All, "redis.key.cert", "",
+    public static readonly PathSetting KeyCert = new(All, "redis.key.cert", "",
         "A file with the client's certificate.")
     { Aliases = ["redis.ssl.keystore.path"] };
-    public static readonly StringSetting KeyFile = new(All, "redis.key.file", "",
+    public static readonly PathSetting KeyFile = new(All, "redis.key.file", "",
         "A file with the client's private key, if it is separate.");
     public static readonly PasswordSetting KeyPassword = new(All, "redis.key.password", "",
         "The password of the client's key or keystore.")

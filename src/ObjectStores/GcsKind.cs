@@ -15,7 +15,7 @@ public sealed class GcsKind : StoreKind
     { Required = true };
     private static readonly PasswordSetting Json = new(Own, "gcs.credentials.json", "",
         "A service account's key; without one, Application Default Credentials.");
-    private static readonly StringSetting KeyFile = new(Own, "gcs.credentials.path", "", "The file of that key.");
+    private static readonly PathSetting KeyFile = new(Own, "gcs.credentials.path", "", "The file of that key.");
     private static readonly StringSetting StoreUrl = new(Own, "store.url", "",
         "The URL of the service; empty for Google's.", Url);
 

@@ -30,7 +30,8 @@ internal static class BigQueryProperties
         "Whether keyfile is a path or the key itself, or Application Default Credentials are used.",
         ConfigRule.Among("FILE", "JSON", DefaultLogin));
     public static readonly PasswordSetting Keyfile = new(All, "keyfile", "",
-        "A service account's JSON key, or the path of its file.");
+        "A service account's JSON key, or the path of its file.")
+    { IsPath = true, HasContentIf = (KeySource.Name, "JSON") };
     public static readonly StringSetting Endpoint = new(All, "bigquery.endpoint", GoogleEndpoint,
         "The API's address, for a regional or private endpoint.", WarehouseHttp.Endpoint);
     public static readonly ListSetting Topic2TableMap = new(All, "topic2TableMap", "",

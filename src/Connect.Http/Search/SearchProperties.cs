@@ -27,13 +27,13 @@ internal static class SearchProperties
     public static readonly PasswordSetting Password = new(All, "connection.password", "", "The user's password.");
     public static readonly PasswordSetting ApiKey = new(All, "connection.api.key", "",
         "An encoded Elasticsearch API key, in place of a user.");
-    public static readonly StringSetting TruststoreLocation = new(All, "elastic.https.ssl.truststore.location", "",
+    public static readonly PathSetting TruststoreLocation = new(All, "elastic.https.ssl.truststore.location", "",
         "A file of the authorities to trust; the system's if empty.")
     { Aliases = [AivenTls + "truststore.location"] };
     public static readonly PasswordSetting TruststorePassword = new(All, "elastic.https.ssl.truststore.password", "",
         "The password of a PKCS12 or JKS truststore.")
     { Aliases = [AivenTls + "truststore.password"] };
-    public static readonly StringSetting KeystoreLocation = new(All, "elastic.https.ssl.keystore.location", "",
+    public static readonly PathSetting KeystoreLocation = new(All, "elastic.https.ssl.keystore.location", "",
         "A file with the client's certificate and key.")
     { Aliases = [AivenTls + "keystore.location"] };
     public static readonly PasswordSetting KeystorePassword = new(All, "elastic.https.ssl.keystore.password", "",

@@ -25,13 +25,13 @@ internal static class SourceSettings
     public static readonly BoolSetting SslEnabled = new(Own, "mongodb.ssl.enabled", false, "Connect with TLS");
     public static readonly BoolSetting SslInvalidHostnameAllowed = new(Own, "mongodb.ssl.invalid.hostname.allowed",
         false, "Accept a trusted certificate that is for another host");
-    public static readonly StringSetting SslTruststore = new(Own, "mongodb.ssl.truststore", "",
+    public static readonly PathSetting SslTruststore = new(Own, "mongodb.ssl.truststore", "",
         "File with the trusted certificates; the system's if empty");
     public static readonly PasswordSetting SslTruststorePassword = new(Own, "mongodb.ssl.truststore.password", "",
         "Password of the truststore");
     public static readonly StringSetting SslTruststoreType = new(Own, "mongodb.ssl.truststore.type", "PKCS12",
         "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS"));
-    public static readonly StringSetting SslKeystore = new(Own, "mongodb.ssl.keystore", "",
+    public static readonly PathSetting SslKeystore = new(Own, "mongodb.ssl.keystore", "",
         "File with the client's certificate and key");
     public static readonly PasswordSetting SslKeystorePassword = new(Own, "mongodb.ssl.keystore.password", "",
         "Password of the keystore");

@@ -43,11 +43,11 @@ internal static class MySqlProperties
         "Whether TLS is used and what it verifies",
         Among("disabled", "preferred", "required", "verify_ca", "verify_identity",
             "disable", "trust", "verify-ca", "verify-full"));
-    public static readonly StringSetting SslTruststore = new(Own, "database.ssl.truststore", "",
+    public static readonly PathSetting SslTruststore = new(Own, "database.ssl.truststore", "",
         "File of trusted certificates: PEM, DER, PKCS12 or JKS");
     public static readonly PasswordSetting SslTruststorePassword = new(Own, "database.ssl.truststore.password", "",
         "Password of the truststore");
-    public static readonly StringSetting SslKeystore = new(Own, "database.ssl.keystore", "",
+    public static readonly PathSetting SslKeystore = new(Own, "database.ssl.keystore", "",
         "File with the client's certificate and key");
     public static readonly PasswordSetting SslKeystorePassword = new(Own, "database.ssl.keystore.password", "",
         "Password of the keystore");
@@ -89,7 +89,7 @@ internal static class MySqlProperties
             "none"));
     public static readonly IntSetting SnapshotLockTimeoutMs = new(Own, "snapshot.lock.timeout.ms", 10_000,
         "How long a snapshot tries to get its lock, one second at a time", AtLeast(0));
-    public static readonly StringSetting StreamingSpoolDirectory = new(Own, "streaming.spool.directory", "",
+    public static readonly PathSetting StreamingSpoolDirectory = new(Own, "streaming.spool.directory", "",
         "Where large transactions wait for their commit; by default the temporary directory");
 
     // Values

@@ -35,7 +35,7 @@ public sealed class FileSink() : ObjectSink("file.compression.type")
 {
     private static readonly SettingList Own = new();
 
-    private static readonly StringSetting StoreUrl = new(Own, "store.url", "",
+    private static readonly PathSetting StoreUrl = new(Own, "store.url", "",
         $"The directory, which {AllowedDirectories.Setting} must allow.",
         new ConfigRule("must be an absolute path or a file:/// URL", text => !text.Any(char.IsControl)
             && (text is "" or ['/', ..] || text.StartsWith("file:///", StringComparison.Ordinal))))

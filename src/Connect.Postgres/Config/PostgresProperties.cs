@@ -24,11 +24,11 @@ internal static class PostgresProperties
     { Required = true };
     public static readonly StringSetting SslMode = new(Own, "database.sslmode", "prefer",
         "TLS to the server, as with libpq", Among("disable", "allow", "prefer", "require", "verify-ca", "verify-full"));
-    public static readonly StringSetting SslRootCert = new(Own, "database.sslrootcert", "",
+    public static readonly PathSetting SslRootCert = new(Own, "database.sslrootcert", "",
         "File of certificates (PEM, DER, PKCS12 or JKS) to verify the server with");
-    public static readonly StringSetting SslCert = new(Own, "database.sslcert", "",
+    public static readonly PathSetting SslCert = new(Own, "database.sslcert", "",
         "File of the client certificate and its chain, for mutual TLS");
-    public static readonly StringSetting SslKey = new(Own, "database.sslkey", "",
+    public static readonly PathSetting SslKey = new(Own, "database.sslkey", "",
         "File of the client's private key (PEM, DER, PKCS12 or JKS)");
     public static readonly PasswordSetting SslPassword = new(Own, "database.sslpassword", "",
         "Password of database.sslkey");
@@ -77,7 +77,7 @@ internal static class PostgresProperties
         "Without effect: snapshots use COPY", AtLeast(1));
     public static readonly IntSetting GapCheckIntervalMs = new(Own, "gap.check.interval.ms", 10_000,
         "Interval of checks for publication changes and new tables", AtLeast(100));
-    public static readonly StringSetting StreamingSpoolDirectory = new(Own, "streaming.spool.directory", "",
+    public static readonly PathSetting StreamingSpoolDirectory = new(Own, "streaming.spool.directory", "",
         "Directory where large transactions are spooled until they commit; the system's temporary directory if empty");
     public static readonly StringSetting LsnFlushMode = new(Own, "lsn.flush.mode", "connector",
         "manual: the connector never advances the slot", Among("connector", "manual", "connector_and_driver"));
@@ -122,7 +122,7 @@ internal static class PostgresProperties
     public static readonly ListSetting RowStateIncludeList = new(Own, "row.state.include.list", "",
         "Tables, as schema.table, whose latest rows are stored on disk, so that events have the full old row and "
         + "unchanged TOASTed values");
-    public static readonly StringSetting RowStateDirectory = new(Own, "row.state.directory", "",
+    public static readonly PathSetting RowStateDirectory = new(Own, "row.state.directory", "",
         "Directory of the row state; must persist across restarts");
 
     // Others

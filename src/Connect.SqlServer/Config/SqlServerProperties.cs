@@ -35,10 +35,10 @@ internal static class SqlServerProperties
     public static readonly BoolSetting TrustServerCertificate = new(Own, "database.trustServerCertificate", false,
         "Accept any certificate of the server")
     { Aliases = ["driver.trustServerCertificate"] };
-    public static readonly StringSetting ServerCertificate = new(Own, "database.serverCertificate", "",
+    public static readonly PathSetting ServerCertificate = new(Own, "database.serverCertificate", "",
         "File of the certificate that the server must present")
     { Aliases = ["driver.serverCertificate"] };
-    public static readonly StringSetting SslTruststore = new(Own, "database.ssl.truststore", "",
+    public static readonly PathSetting SslTruststore = new(Own, "database.ssl.truststore", "",
         "PEM, PKCS12 or JKS file with the CAs to trust in place of the system's")
     { Aliases = ["database.trustStore", "driver.trustStore"] };
     public static readonly PasswordSetting SslTruststorePassword = new(Own, "database.ssl.truststore.password", "",

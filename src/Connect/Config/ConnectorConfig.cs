@@ -129,7 +129,7 @@ public sealed class ConnectorConfig : SettingValues
     /// <summary>The expressions of a property whose name is not in the table.</summary>
     /// <exception cref="ConfigException">An expression is invalid.</exception>
     internal static IReadOnlyList<UserPattern> Regexes(string key, string value) =>
-        [.. Split(value).Select(expression => new UserPattern(key, expression, ignoreCase: true))];
+        [.. Split(value).Select(expression => new UserPattern(key, expression, isForNames: true))];
 
     /// <summary>The properties whose names start with the prefix, sorted by name.</summary>
     public IEnumerable<KeyValuePair<string, string>> Family(string prefix) => _values
@@ -162,6 +162,10 @@ public sealed class ConnectorConfig : SettingValues
     /// <summary>Splits at commas that are not escaped, as Debezium does.</summary>
     internal static IEnumerable<string> Split(string list) => Regex.Split(list, @"(?<!\\),")
         .Select(e => e.Replace("\\,", ",", StringComparison.Ordinal).Trim()).Where(e => e.Length > 0);
+
+    /// <summary>How many regular expressions the lists in these properties have together.</summary>
+    public static int CountPatterns(IReadOnlyDictionary<string, string> properties) =>
+        properties.Where(property => IsPatternList(property.Key.Trim())).Sum(list => Split(list.Value).Count());
 
     /// <summary>Joins a list's items. In a list of expressions, commas are escaped for <see cref="Split"/>.</summary>
     public static string Join(string key, IEnumerable<string> items) =>

@@ -25,7 +25,7 @@ public static partial class Secrets
     public static string Shown(string key, string value) =>
         value.Length == 0 || OnlyReference().IsMatch(value) || IsPathOfKey(key, value) ? value
         : IsSecret(key) || PrivateKey().IsMatch(value) ? Hidden
-        : ShownUrl(value);
+        : UrlSecrets.Shown(value);
 
     /// <summary>The properties as they may be shown.</summary>
     public static Dictionary<string, string> Hide(IReadOnlyDictionary<string, string> properties) =>
@@ -80,23 +80,6 @@ public static partial class Secrets
         return keys;
     }
 
-    private static string ShownUrl(string value)
-    {
-        var authority = value.IndexOf("://", StringComparison.Ordinal) + "://".Length;
-        if (authority < "://".Length)
-            return value;
-        // The last '@', because a password may contain one that is not escaped.
-        if (value.LastIndexOf('@') is var at && at > authority)
-        {
-            var start = Math.Max(authority, value.IndexOf(':', authority, at - authority) + 1);
-            var end = SecretParameter().Matches(value).Where(parameter => parameter.Index < at)
-                .Select(parameter => parameter.Index + parameter.Length).Append(at).Max();
-            value = value[..start] + Hidden + value[end..];
-        }
-
-        return SecretParameter().Replace(value, "$1" + Hidden);
-    }
-
     [GeneratedRegex(@"(password|passwd|pwd|passphrase|secret|token|credentials?|credentials\.json|jaas\.config"
         + @"|user\.?info|connection\.?string|license|factoryarg|(access|api|secret|private|keystore|account)[._-]?key"
         + @"|keyfile|key\.pem|sse\.(customer\.)?key|oauthbearer\.config|endpoint\.query"
@@ -111,11 +94,6 @@ public static partial class Secrets
     /// <summary>A key in PEM, or in a service account's JSON, which may be pasted where its path belongs.</summary>
     [GeneratedRegex("PRIVATE KEY-----|\"private_key\"")]
     private static partial Regex PrivateKey();
-
-    /// <summary>SQL Server's driver takes a value in braces, in which a semicolon is text.</summary>
-    [GeneratedRegex(@"((?:password|passphrase|pwd|secret|token|credentials?|sig|signature|key)=|session_token:)"
-        + @"(?:\{(?:\}\}|[^}])*\}[^&;]*|[^&;]+)", RegexOptions.IgnoreCase)]
-    private static partial Regex SecretParameter();
 
     [GeneratedRegex(@"\A\$\{(env|file|dir):[^}]+\}\z")]
     private static partial Regex OnlyReference();

@@ -53,7 +53,7 @@ internal static class SnapshotProperties
         "The signal table, as schema.table");
     public static readonly StringSetting SignalKafkaTopic = new(All, "signal.kafka.topic", "",
         "The signal topic; NAME-signal by the connector's prefix if empty");
-    public static readonly StringSetting SignalFile = new(All, "signal.file", "file-signals.txt",
+    public static readonly PathSetting SignalFile = new(All, "signal.file", "file-signals.txt",
         "File of the file channel, with one signal per line");
     public static readonly IntSetting SignalPollIntervalMs = new(All, "signal.poll.interval.ms", 5000,
         "Poll interval of signal.file; other channels are immediate", AtLeast(1));

@@ -14,6 +14,9 @@ namespace Millrace.Connect.Config;
 /// </remarks>
 public sealed class UserPattern
 {
+    /// <summary>A parsed expression takes far more memory than its text, so a request's size is no bound.</summary>
+    public const int MaxPerRequest = 20_000;
+
     private static readonly TimeSpan SlowMatch = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(250);
     private readonly string _property;
@@ -23,12 +26,15 @@ public sealed class UserPattern
 
     /// <param name="property">The property that contains the expression, for errors.</param>
     /// <param name="expression">The expression, without anchors.</param>
-    /// <param name="ignoreCase">Whether letter case is ignored.</param>
+    /// <param name="isForNames">
+    /// Whether it matches a database's names. Then letter case is ignored, and a dot also matches a line break.
+    /// </param>
     /// <exception cref="ConfigException">The expression is invalid.</exception>
-    public UserPattern(string property, string expression, bool ignoreCase = false)
+    public UserPattern(string property, string expression, bool isForNames = false)
     {
         (_property, _expression) = (property, expression);
-        _options = RegexOptions.CultureInvariant | (ignoreCase ? RegexOptions.IgnoreCase : RegexOptions.None);
+        _options = RegexOptions.CultureInvariant
+            | (isForNames ? RegexOptions.IgnoreCase | RegexOptions.Singleline : RegexOptions.None);
         try
         {
             _regex = new Regex(Anchored, _options, SlowMatch);

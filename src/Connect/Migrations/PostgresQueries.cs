@@ -48,9 +48,15 @@ internal static class PostgresQueries
         ORDER BY indrelid, array_position(indkey::int2[], attnum)
         """;
 
+    /// <summary>The DDL of the index indexrelid, also for its table's partitions. A name or a condition may have the
+    /// words ON ONLY too.</summary>
+    public const string IndexDefinition = """
+        regexp_replace(pg_get_indexdef(indexrelid), '^(CREATE (UNIQUE )?INDEX ([^" ]+|("[^"]*")+) ON )ONLY ', E'\\1')
+        """;
+
     /// <summary>Table's OID, role, referenced table and DDL of indexes, constraints and the owners of sequences.
     /// </summary>
-    public const string Parts = """
+    public const string Parts = $"""
         SELECT conrelid, CASE WHEN contype = 'p' OR (contype = 'u'
               AND (SELECT indisreplident FROM pg_index WHERE indexrelid = conindid)) THEN 'first' ELSE 'refuses' END,
             (SELECT nspname || '.' || relname FROM pg_class r JOIN pg_namespace n ON n.oid = relnamespace
@@ -59,7 +65,7 @@ internal static class PostgresQueries
           FROM pg_constraint WHERE conrelid >= 16384 AND contype IN ('p', 'u', 'x', 'c', 'f') AND conparentid = 0
             AND coninhcount = 0
         UNION ALL SELECT indrelid, CASE WHEN indisreplident THEN 'first' WHEN indisunique THEN 'refuses' END, NULL,
-            regexp_replace(pg_get_indexdef(indexrelid), ' ON ONLY ', ' ON ')
+            {IndexDefinition}
           FROM pg_index WHERE indrelid >= 16384 AND indisvalid
             AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = indexrelid)
             AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = indexrelid AND contype IN ('p', 'u', 'x'))

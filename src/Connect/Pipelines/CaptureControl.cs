@@ -45,7 +45,7 @@ public sealed class CaptureControl(IConnectors connectors)
             properties[property] = value!;
 
         // The tables are read with the given login, so sharing a capture needs one that works.
-        var config = connectors.Resolve(properties).Config;
+        var config = setup.Admit(properties);
         var plugin = connectors.Plugins.Of(config.Given);
         var all = (await plugin.TablesAsync(config, cancellation)).Select(table => table.Name).ToList();
         if (TableSelection.Unmatched(request.Tables.Concat(request.Exclude), all, 2).FirstOrDefault() is { } unknown)
@@ -56,9 +56,8 @@ public sealed class CaptureControl(IConnectors connectors)
                 "check the database's name and the list of tables, and grant SELECT on the tables");
         var tables = await new CaptureProbe(connectors, config).TablesAsync(cancellation);
         var columns = tables.SelectMany(table => table.Row?.Fields ?? [], (table, it) => $"{table.FullName}.{it.Name}");
-        if (TableSelection.Unmatched(request.Mask, columns, 3).FirstOrDefault() is { } mask)
-            throw new ConnectorException($"the mask '{mask}' matches no column of the captured tables",
-                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
+        if (request.Mask.Count > 0)
+            CheckMasks(request, url, new TableSelection(config), tables);
 
         // A pipeline whose target repeats MySQL's cascades has accepted them, but views would lack them.
         if (shared is not null && (await setup.CheckSharedAsync(config, cancellation))
@@ -90,6 +89,26 @@ public sealed class CaptureControl(IConnectors connectors)
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
         await new PipelineControl(connectors).DeleteCaptureAsync(source);
+    }
+
+    private static void CheckMasks(
+        PipelineRequest request, DatabaseUrl url, TableSelection selection, List<TableShape> tables)
+    {
+        var columns = tables.SelectMany(table => table.Row?.Fields ?? [], (table, it) => $"{NameOf(table)}.{it.Name}");
+        if (TableSelection.Unmatched(request.Mask, [.. columns], 3).FirstOrDefault() is { } mask)
+            throw new ConnectorException($"the mask '{mask}' matches no column of the captured tables",
+                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
+        var maskedKeys =
+            from table in tables
+            from column in table.Key
+            where selection.Masks(NameOf(table), column)
+            select SourceFindings.MaskedKey(NameOf(table), column, "leave the table out");
+        if (maskedKeys.ToList() is [_, ..] errors)
+            throw new ConnectorException(errors);
+
+        // SQL Server's full names begin with the database, which a mask does not name.
+        string NameOf(TableShape table) =>
+            url.HasCatalog ? table.FullName : table.FullName[(url.Database.Length + 1)..];
     }
 
     /// <param name="captured">The columns of the events, each after its table's full name.</param>

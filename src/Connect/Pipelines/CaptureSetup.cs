@@ -43,6 +43,9 @@ internal sealed class CaptureSetup(
         var wanted = OfSource(prefix, url, request);
         wanted.Remove(SourcePasswordOf(url));
         wanted.Remove(KafkaProperties.CompressionType.Name);
+        var list = url.IsMongo ? TableSelection.CollectionsProperty : TableSelection.TablesProperty;
+        if (TableSelection.IsEarlierFormOf(request, shown.GetValueOrDefault(list, "")))
+            wanted.Remove(list);
 
         // MongoDB's address is masked, and reading it needs more rights.
         return Has(shown, Secrets.Hide(wanted))
@@ -50,6 +53,17 @@ internal sealed class CaptureSetup(
 
         static bool Has(IReadOnlyDictionary<string, string> given, Dictionary<string, string> some) =>
             some.All(property => given.GetValueOrDefault(property.Key) == property.Value);
+    }
+
+    /// <summary>
+    /// Validates the source connector's properties. The caller's rights and the request's limits come first, because
+    /// validation compiles expressions, reads files and resolves hosts.
+    /// </summary>
+    public ConnectorConfig Admit(IReadOnlyDictionary<string, string> source)
+    {
+        PipelineException.ThrowIf(connectors.Authorize(source));
+        request.CheckLimits();
+        return connectors.Resolve(source).Config;
     }
 
     /// <summary>Reads the source's tables.</summary>

@@ -5,6 +5,9 @@ namespace Millrace.Connect.Pipelines;
 /// <param name="Target">Another.</param>
 public sealed record PipelineRequest(string Source, string Target)
 {
+    private const int MaxListItems = 5000;
+    private const int MaxItemLength = 500;
+
     /// <summary>Null for the name of the source's database.</summary>
     public string? Name { get; init; }
 
@@ -31,6 +34,26 @@ public sealed record PipelineRequest(string Source, string Target)
 
     /// <summary>A record would print the passwords.</summary>
     public override string ToString() => nameof(PipelineRequest);
+
+    /// <exception cref="ConnectorException">A list, or one of its names, is too long.</exception>
+    internal void CheckLimits()
+    {
+        const string Wildcard = "write * for any text, so that one name stands for several";
+        CheckList("tables", Tables, Wildcard);
+        CheckList("excluded tables", Exclude, Wildcard);
+        CheckList("masks", Mask, Wildcard);
+        CheckList("migrations to skip", SkipMigrations, "give only the id that the pipeline's status names");
+    }
+
+    private static void CheckList(string subject, IReadOnlyList<string> names, string remedy)
+    {
+        if (names.Count > MaxListItems)
+            throw new ConnectorException(
+                $"the list of {subject} has {names.Count} names, and the limit is {MaxListItems}", remedy);
+        if (names.Any(name => name is { Length: > MaxItemLength }))
+            throw new ConnectorException($"a name in the list of {subject} has more than {MaxItemLength} characters",
+                "give each name as an item of its own");
+    }
 }
 
 /// <summary>What a request does, or would do. Passwords are masked.</summary>

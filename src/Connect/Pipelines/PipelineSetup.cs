@@ -26,6 +26,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             throw new ConnectorException("the source and the target are one database", "give another target");
         if (await ExistingAsync(cancellation) is not { } existing)
             return await CreateAsync(isDryRun, cancellation);
+        request.CheckLimits();
         if (!isDryRun)
         {
             await UpdatePasswordsAsync(existing, cancellation);
@@ -40,9 +41,10 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             throw new ConnectorException("a new pipeline has no migration to skip", "remove --skip-migration");
         var shared = await Captures.FindSharedAsync(needsCascades: Migrations.AppliesCascades, cancellation);
         var name = ChooseName(needsCapture: shared is null);
+        PipelineException.ThrowIf(connectors.Authorize(OfSession(name, _target)));
         var prefix = shared?.TopicPrefix ?? name;
         var source = OfSource(prefix, _source, request).Concat(Migrations.OfSource()).ToDictionary();
-        var sourceConfig = connectors.Resolve(source).Config;
+        var sourceConfig = Captures.Admit(source);
         var survey = await Captures.SurveyAsync(sourceConfig, cancellation);
         var sink = SinkOf(name, prefix, survey.Selected);
         var sinkConfig = connectors.Resolve(sink).Config;
@@ -197,7 +199,9 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             var stored = await connectors.ConfigAsync(connector, cancellation);
             if (stored.Given.GetValueOrDefault(property) == password)
                 return;
-            var changed = connectors.Resolve(new Dictionary<string, string>(stored.Given) { [property] = password });
+            var properties = new Dictionary<string, string>(stored.Given) { [property] = password };
+            PipelineException.ThrowIf(connectors.Authorize(properties));
+            var changed = connectors.Resolve(properties);
             var found = await connectors.Plugins.Of(stored.Given)
                 .PreflightAsync(changed.Config, connectors.BootstrapServers, cancellation);
             if (found.FirstOrDefault(it => it.Name is "refused" or "unreachable" or "target") is { } refused)

@@ -27,6 +27,15 @@ internal sealed class SourceFindings(
                 "check the database's name, --tables and --exclude, and grant SELECT on the tables");
     }
 
+    /// <summary>Rows whose keys differ only in a masked column would become one.</summary>
+    /// <param name="exclude">How the user leaves the table out.</param>
+    public static Finding MaskedKey(string table, string column, string exclude) =>
+        Unmaskable(table, column, "part of the key", exclude);
+
+    private static Finding Unmaskable(string table, string column, string reason, string exclude) => new(
+        "mask_not_possible", $"{table}.{column} cannot be masked: it is {reason}",
+        $"mask another column, or {exclude}");
+
     private IEnumerable<Finding> Of(SurveyedTable table)
     {
         var (name, exclude) = (table.FullName, $"leave it out with --exclude {table.FullName}");
@@ -40,11 +49,11 @@ internal sealed class SourceFindings(
         {
             var holdsMask = column is { IsRestricted: false, Type: { Kind: LogicalKind.String, Subtype: null } }
                 && !(column.Type.Length < TableSelection.MaskLength);
-            if (!holdsMask || column.IsKey)
-                yield return new("mask_not_possible", $"{name}.{column.Name} cannot be masked: it is "
-                    + (holdsMask ? "part of the key"
-                        : $"not plain text that can hold {TableSelection.MaskLength} stars"),
-                    $"mask another column, or {exclude}");
+            if (!holdsMask)
+                yield return Unmaskable(
+                    name, column.Name, $"not plain text that can hold {TableSelection.MaskLength} stars", exclude);
+            else if (column.IsKey)
+                yield return MaskedKey(name, column.Name, exclude);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Runtime;
 
@@ -43,6 +44,15 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
         var found = Named(name) ?? throw new ConfigException(
             Property, name, $"is not known; use {string.Join(" or ", installed.Select(plugin => plugin.Class))}");
         return found.Type == ConnectorType.Sink ? _sinks.GetOrAdd(found.Class, _ => found.Load()) : found.Load();
+    }
+
+    /// <summary>What a connector's plugin declares, by name and by alias; nothing for an unknown class.</summary>
+    public ILookup<string, ConfigDefinition> SettingsOf(IReadOnlyDictionary<string, string> properties)
+    {
+        var isKnown = Named(properties.GetValueOrDefault(Property, installed[0].Class)) is not null;
+        return (isKnown ? Of(properties).Properties : [])
+            .SelectMany(setting => setting.Aliases.Prepend(setting.Name), (setting, name) => (setting, name))
+            .ToLookup(it => it.name, it => it.setting);
     }
 
     /// <exception cref="ConfigException">Lists every invalid property.</exception>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
@@ -180,6 +181,9 @@ internal sealed class HostedConnector(
         if (Signal.Parse(signal) is not { } parsed)
             return new(RefusalKind.Invalid, "A signal looks like {\"type\":\"execute-snapshot\","
                 + "\"data\":{\"data-collections\":[\"public.orders\"]}}");
+        if (parsed.Data.Any(member => member.Value is JsonArray { Count: > UserPattern.MaxPerRequest }))
+            return new(RefusalKind.Invalid,
+                $"A list of the signal has more than {UserPattern.MaxPerRequest} items. Send several signals");
         return _connector is not { } connector || await connector.AskAsync(parsed) is not { } refusal ? null
             : new(refusal.IsUnknownTable ? RefusalKind.NotFound : RefusalKind.Conflict, refusal.Reason);
     }

@@ -53,6 +53,9 @@ public interface IConnectors
     Task<ConnectorRefusal?> PatchAsync(
         string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings);
 
+    /// <summary>Checks only the rights that <see cref="Resolve"/> needs. Returns null if the caller has them.</summary>
+    ConnectorRefusal? Authorize(IReadOnlyDictionary<string, string> properties) => null;
+
     /// <summary>Checks properties as <see cref="PutAsync"/> does, with the references that the operator allows.
     /// </summary>
     /// <exception cref="ConfigException">The properties are invalid; the exception lists every problem.</exception>

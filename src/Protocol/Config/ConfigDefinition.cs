@@ -51,6 +51,13 @@ public record ConfigDefinition(
     /// <summary>The setting has no usable default, so a configuration must give it.</summary>
     public bool Required { get; init; }
 
+    /// <summary>The value names a file or a directory of the server, so a connector's author needs the right to it.
+    /// </summary>
+    public bool IsPath { get; init; }
+
+    /// <summary>With this value of another setting, a path's setting has the file's content instead.</summary>
+    public (string Setting, string Value)? HasContentIf { get; init; }
+
     /// <summary>Other names of the same setting.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 

@@ -18,6 +18,13 @@ public sealed record PasswordSetting : StringSetting
         : base(list, name, standard, documentation) => Type = ConfigType.Password;
 }
 
+/// <summary>A file or a directory of the server.</summary>
+public sealed record PathSetting : StringSetting
+{
+    public PathSetting(SettingList list, string name, string? standard, string documentation, ConfigRule? rule = null)
+        : base(list, name, standard, documentation, rule) => IsPath = true;
+}
+
 /// <summary>The name of a Java class, which selects a built-in behaviour.</summary>
 public sealed record ClassSetting : StringSetting
 {

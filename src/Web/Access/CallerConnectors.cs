@@ -37,6 +37,9 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
             ? Task.FromException<ConnectorConfig>(new UnauthorizedAccessException(refusal.Message))
             : all.ConfigAsync(connector, cancellation);
 
+    public ConnectorRefusal? Authorize(IReadOnlyDictionary<string, string> properties) =>
+        Refusal("CheckConnector", Checking(WithPrincipal(properties)));
+
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) =>
         Resolve(properties, missing => Caller.Deny("CheckConnector", missing));
 
@@ -46,9 +49,9 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public Task<ConnectorRefusal?> PutAsync(string connector, IReadOnlyDictionary<string, string> properties,
         TargetState? target, IReadOnlyList<string>? warnings = null)
     {
-        var (own, isNew) = (WithPrincipal(properties), all.Properties(connector) is null);
+        var (own, isNew) = (WithPrincipal(properties), !ExistsForCaller(connector));
         return ChangeAsync(isNew ? "CreateConnector" : "AlterConnector", connector,
-            [.. isNew ? Creating(connector) : Steering(AlterConfigs, connector), .. NeedsOf(own)],
+            (isNew ? Creating(connector) : Steering(AlterConfigs, connector)).Concat(NeedsOf(own)),
             () => isNew && Caller.Security.IsRequired && HiddenSecret(own) is { } refusal
                 ? Task.FromResult<ConnectorRefusal?>(refusal) : all.PutAsync(connector, own, target, warnings),
             Summary(own));
@@ -63,7 +66,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         var own = new Dictionary<string, string?>(changes);
         if (after.TryGetValue(Principal, out var principal))
             own[Principal] = principal;
-        return ChangeAsync("AlterConnector", connector, [.. Steering(AlterConfigs, connector), .. NeedsOf(after)],
+        return ChangeAsync("AlterConnector", connector, Steering(AlterConfigs, connector).Concat(NeedsOf(after)),
             () => all.PatchAsync(connector, own, warnings), Summary(after));
     }
 
@@ -160,7 +163,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         if (connector.Type != ConnectorType.Sink || !connector.Tasks.Any(MayQuoteRecord))
             return connector;
         var needs = Reading(TopicsOfSink(connector.Name)).DefaultIfEmpty(("", Permission.Administer));
-        if (Denial([.. needs], Caller.Explain) is not var (_, denial))
+        if (Denial(needs, Caller.Explain) is not var (_, denial))
             return connector;
         var hidden = $"The cause may quote a record, and {denial}";
         return connector with
@@ -175,8 +178,25 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     private (string Key, Permission Needed)[] Steering(AclOperation operation, string connector) =>
         [.. Needs(operation, connector), .. all.Properties(connector) is { } stored ? ActingAs("", stored) : []];
 
-    private (string Key, Permission Needed)[] NeedsOf(IReadOnlyDictionary<string, string> properties) =>
-        Caller.Security.IsRequired ? [.. ActingAs(Principal, properties), .. ConnectorNeeds.Of(properties)] : [];
+    /// <summary>
+    /// A hidden connector counts as absent, so that a denial does not reveal it. The caller cannot replace it, because
+    /// <see cref="Creating"/> needs Describe.
+    /// </summary>
+    private bool ExistsForCaller(string connector) => all.Properties(connector) is not null
+        && (Caller.May(Permission.OnConnector(Describe, connector))
+            || Caller.May(Permission.OnConnector(AlterConfigs, connector)));
+
+    private IEnumerable<(string Key, Permission Needed)> Checking(IReadOnlyDictionary<string, string> properties)
+    {
+        var name = properties.GetValueOrDefault("name", "");
+        return (ExistsForCaller(name) ? Needs(AlterConfigs, name) : Creating(name)).Concat(NeedsOf(properties));
+    }
+
+    /// <summary>Lazy, so that no plugin is loaded for a caller who lacks the right to the connector.</summary>
+    private IEnumerable<(string Key, Permission Needed)> NeedsOf(IReadOnlyDictionary<string, string> properties) =>
+        Caller.Security.IsRequired
+            ? ActingAs(Principal, properties).Concat(ConnectorNeeds.Of(properties, Plugins))
+            : [];
 
     /// <summary>A connector without a principal has the server's own rights.</summary>
     private (string Key, Permission Needed)[] ActingAs(string key, IReadOnlyDictionary<string, string> properties) =>
@@ -189,17 +209,17 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     private ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, Func<Permission, string> deny)
     {
-        var (name, own) = (properties.GetValueOrDefault("name", ""), WithPrincipal(properties));
-        var operation = all.Properties(name) is null ? Create : AlterConfigs;
-        return Denial([("name", Permission.OnConnector(operation, name)), .. NeedsOf(own)], deny)
-            is var (key, message) ? throw new ConfigException(key, null, message) : all.Resolve(own);
+        var own = WithPrincipal(properties);
+        return Denial(Checking(own), deny) is var (key, message)
+            ? throw new ConfigException(key.Length == 0 ? "name" : key, null, message)
+            : all.Resolve(own);
     }
 
     private (string Key, string Message)? Denial(
-        (string Key, Permission Needed)[] needs, Func<Permission, string> deny) =>
+        IEnumerable<(string Key, Permission Needed)> needs, Func<Permission, string> deny) =>
         needs.FirstOrDefault(need => !Caller.May(need.Needed)) is (var key, { } missing) ? (key, deny(missing)) : null;
 
-    private ConnectorRefusal? Refusal(string action, (string Key, Permission Needed)[] needs) =>
+    private ConnectorRefusal? Refusal(string action, IEnumerable<(string Key, Permission Needed)> needs) =>
         Denial(needs, missing => Caller.Deny(action, missing)) is var (key, message)
             ? new ConnectorRefusal(
                 RefusalKind.Forbidden, key.Length == 0 ? message : $"{Secrets.ShownKey(key)}: {message}")
@@ -211,7 +231,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
             Refusal(action, needs) is { } denied ? Task.FromResult(new Outcome<T>(null, denied)) : read();
 
     private async Task<ConnectorRefusal?> ChangeAsync(string action, string connector,
-        (string Key, Permission Needed)[] needs, Func<Task<ConnectorRefusal?>> change, string detail = "")
+        IEnumerable<(string Key, Permission Needed)> needs, Func<Task<ConnectorRefusal?>> change, string detail = "")
     {
         if (Refusal(action, needs) is { } denied)
             return denied;

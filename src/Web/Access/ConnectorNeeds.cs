@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Web.Access;
 
@@ -12,9 +14,30 @@ internal static partial class ConnectorNeeds
 {
     /// <summary>Returns each property that uses a file or an environment variable, with the permission for that.
     /// </summary>
-    public static IEnumerable<(string Key, Permission Needed)> Of(IReadOnlyDictionary<string, string> properties) =>
-        properties.SelectMany(property => References(property.Value).Concat(Paths(property.Key, property.Value.Trim())
-            .Select(OnFile)), (property, needed) => (property.Key, needed));
+    public static IEnumerable<(string Key, Permission Needed)> Of(
+        IReadOnlyDictionary<string, string> properties, ConnectorPlugins plugins)
+    {
+        var declared = plugins.SettingsOf(properties);
+        foreach (var (key, value) in properties)
+        {
+            var paths = Paths(key, value.Trim(), IsPath(key, declared, properties));
+            foreach (var needed in References(value).Concat(paths.Select(OnFile)))
+                yield return (key, needed);
+        }
+    }
+
+    /// <summary>The name decides only for what the plugin passes on, as to a driver or a converter.</summary>
+    private static bool IsPath(
+        string key, ILookup<string, ConfigDefinition> declared, IReadOnlyDictionary<string, string> properties) =>
+        declared.Contains(key.Trim())
+            ? declared[key.Trim()].Any(setting => setting.IsPath && !HasContent(setting, properties))
+            : UndeclaredPathKey().IsMatch(key);
+
+    /// <summary>A property can be given twice, with white space around its name. Then both must agree.</summary>
+    private static bool HasContent(ConfigDefinition path, IReadOnlyDictionary<string, string> properties) =>
+        path.HasContentIf is var (setting, value) && properties.ContainsKey(setting)
+        && properties.Where(given => given.Key.Trim() == setting)
+            .All(given => given.Value.Trim().Equals(value, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>A provider with a name of its own may be of either kind, so only administrators may use it.</summary>
     private static IEnumerable<Permission> References(string value) => ConfigProviders.ReferencesIn(value).Select(
@@ -25,10 +48,10 @@ internal static partial class ConnectorNeeds
             _ => Permission.Administer,
         });
 
-    private static IEnumerable<string> Paths(string key, string value) =>
+    private static IEnumerable<string> Paths(string key, string value, bool isPath) =>
         value.StartsWith("file:", StringComparison.OrdinalIgnoreCase) ? [value["file:".Length..]]
         : HostKey().IsMatch(key) ? value.Split(',', StringSplitOptions.TrimEntries).Where(IsUnixSocket)
-        : PathKey().IsMatch(key) ? value.Length == 0 ? [] : [value]
+        : isPath ? value.Length == 0 ? [] : [value]
         : UrlKey().IsMatch(key)
             ? PathsInUrl(Uri.UnescapeDataString(value))
         : [];
@@ -39,8 +62,12 @@ internal static partial class ConnectorNeeds
     /// </summary>
     private static IEnumerable<string> PathsInUrl(string url) =>
         url.Contains("/..", StringComparison.Ordinal) && PathParameter().IsMatch(url) ? [".."]
-        : PathParameter().Matches(url).Select(it => it.Groups[1].Value.Trim())
+        : PathParameter().Matches(url).Select(it => Unbraced(url, it.Groups[1].Value.Trim()))
             .Where(path => path.Length > 0 && !bool.TryParse(path, out _));
+
+    private static string Unbraced(string url, string value) =>
+        url.StartsWith("jdbc:sqlserver:", StringComparison.OrdinalIgnoreCase) && value is ['{', .. var inner, '}']
+        && !inner.Contains('}', StringComparison.Ordinal) ? inner : value;
 
     private static bool IsUnixSocket(string host) => host.StartsWith('/') || host.StartsWith('@');
 
@@ -48,11 +75,9 @@ internal static partial class ConnectorNeeds
     private static Permission OnFile(string path) => PlainPath().IsMatch(path) && !path.Split('/').Contains("..")
         ? Permission.OnPath(AclOperation.Read, "/files/" + path.TrimStart('/')) : Permission.Administer;
 
-    /// <summary>topics.dir is a prefix in a bucket.</summary>
-    [GeneratedRegex(@"(?<!\Atopics\.)(location|path|file|dir|directory"
-        + @"|ssl(root)?(cert|key|crl|ca)|(key|trust)store)\s*\z",
-        RegexOptions.IgnoreCase)]
-    private static partial Regex PathKey();
+    [GeneratedRegex(@"(location|path|file|dir|directory|ssl(root)?(cert|key|crl|ca)|(key|trust)store(url)?"
+        + @"|\.servercertificate)\s*\z", RegexOptions.IgnoreCase)]
+    private static partial Regex UndeclaredPathKey();
 
     [GeneratedRegex(@"host(name)?s?\s*\z", RegexOptions.IgnoreCase)]
     private static partial Regex HostKey();

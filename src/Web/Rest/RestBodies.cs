@@ -16,6 +16,7 @@ internal static class RestBodies
 {
     private const int MaxBytes = 1 << 20;
     private const int MaxProperties = 10_000;
+    private const int MaxPatterns = UserPattern.MaxPerRequest;
     private const int MaxKeyLength = 1000;
 
     /// <summary>JSON options that allow NaN, which is the average of zero samples.</summary>
@@ -70,6 +71,8 @@ internal static class RestBodies
             }
             if (json.Properties.Count > MaxProperties)
                 return Refused((400, $"The body has {json.Properties.Count} properties; the limit is {MaxProperties}"));
+            if (ConnectorConfig.CountPatterns(Given(json)) is > MaxPatterns and var patterns)
+                return Refused((400, $"The body's lists have {patterns} expressions; the limit is {MaxPatterns}"));
             return json.Lines.FirstOrDefault(p => p.Key.Length > MaxKeyLength) is { Key: not null } longKey
                 ? Refused((400, $"line {longKey.Value}: a property's name is longer than {MaxKeyLength} characters"))
                 : await handle(json);

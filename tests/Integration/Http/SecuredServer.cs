@@ -14,7 +14,7 @@ namespace Millrace.Integration.Http;
 /// <summary>
 /// One server with HTTPS, logins and ACLs for all tests of this folder, started at its first use. Its users:
 /// reader sees the topic shop and the connectors shop*; writer also manages them; admin is a super user; peer has only
-/// a node's ClusterAction; wide has every operation on the topic and the group "*".
+/// a node's ClusterAction; wide has every operation on the topic and the group "*"; team owns pipelines.
 /// </summary>
 public sealed class SecuredServer : IAsyncDisposable
 {
@@ -42,7 +42,7 @@ public sealed class SecuredServer : IAsyncDisposable
         {
             var certificates = new TestCertificates();
             var server = MillraceServer.In(Path.Combine(Path.GetDirectoryName(certificates.CaFile)!, "data"),
-                SecuredHttp.Arguments(["admin", "reader", "writer", "peer", "wide", "guessed"],
+                SecuredHttp.Arguments(["admin", "reader", "writer", "peer", "wide", "guessed", "team"],
                 [
                     $"listener.name.https.ssl.keystore.location={certificates.ServerFile}",
                     $"listener.name.https.ssl.truststore.location={certificates.CaFile}",

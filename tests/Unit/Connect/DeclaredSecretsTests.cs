@@ -56,6 +56,7 @@ public sealed partial class DeclaredSecretsTests
     [InlineData("s3.sse.customer.key", Value)]
     [InlineData("connection.url", $"jdbc:sqlserver://db;password={{a;{Value}}};encrypt=true")]
     [InlineData("connection.url", $"jdbc:postgresql://db:5432/shop?password=a@{Value}&ssl=true")]
+    [InlineData("connection.url", $"jdbc:sqlserver://db;password={{a;{Value}:b@c}}")]
     [InlineData("connection.uri", $"mongodb://db/?authMechanismProperties=AWS_SESSION_TOKEN:{Value}")]
     public void A_secret_in_another_place_is_masked_and_can_be_sent_back(string key, string value)
     {
@@ -66,6 +67,19 @@ public sealed partial class DeclaredSecretsTests
         Assert.Equal(shown, Secrets.Hide(shown));
         Assert.Equal(stored, Secrets.Restore(stored, shown));
     }
+
+    [Theory]
+    [InlineData("jdbc:sqlserver://db;password=", "a&b", ";encrypt=true")]
+    [InlineData("JDBC:SQLServer://db;Password =", " {a;b}};c&d}", ";encrypt=true")]
+    [InlineData("jdbc:sqlserver://db;password=", "{a;b", "")]
+    [InlineData("jdbc:postgresql://db/shop?password=", "a;b", "&ssl=true")]
+    [InlineData("jdbc:mysql://db/shop?password=", "{a};b", "&useSSL=true")]
+    [InlineData("jdbc:redshift://db/dev;PWD=", "a", ";ssl=true")]
+    [InlineData("jdbc:jtds:sqlserver://db;password=", "a&b;c", "")]
+    [InlineData("https://hooks/in?token=", "a;b", "&team=shop")]
+    [InlineData("redis://ann:", "a@b;c&d", "@cache:6379")]
+    public void A_URL_is_masked_by_its_own_grammar(string before, string secret, string after) =>
+        Assert.Equal(before + Secrets.Hidden + after, Secrets.Shown("connection.url", before + secret + after));
 
     [Fact]
     public void The_path_of_a_key_is_shown() =>

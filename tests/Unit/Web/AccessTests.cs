@@ -2,6 +2,7 @@ using System.Net;
 using System.Reflection;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Routing;
+using Millrace.Configuration;
 using Millrace.Web;
 using Millrace.Web.Access;
 using Millrace.Web.Feeds;
@@ -108,7 +109,11 @@ public sealed class AccessTests
 
     [Theory]
     [InlineData("topic.prefix", "shop", "")]
-    [InlineData("topics.dir", "topics", "")]
+    [InlineData("event.profile", "exact", "")]
+    [InlineData("driver.passfile", "/srv/pgpass", "/files/srv/pgpass")]
+    [InlineData("driver.clientCertificateKeyStoreUrl", "/srv/own.p12", "/files/srv/own.p12")]
+    [InlineData("connection.url", "jdbc:sqlserver://db;serverCertificate={/srv/db.pem}", "/files/srv/db.pem")]
+    [InlineData("connection.url", "jdbc:sqlserver://db;serverCertificate={/srv/a}};b}", "kafka-cluster")]
     [InlineData("database.password", "/looks/like/a/path", "")]
     [InlineData("database.password", "a${env:DB}b", "/env/DB")]
     [InlineData("database.user", "${file:/srv/db.properties:user}", "/files/srv/db.properties")]
@@ -124,7 +129,7 @@ public sealed class AccessTests
     [InlineData("connection.url", "jdbc:postgresql://db/shop?sslkey=true/../node.pem", "kafka-cluster")]
     [InlineData("connection.url", "jdbc:sqlserver://db;trustServerCertificate=true;trustStore = /a", "/files/a")]
     public void FilesAndVariablesOfTheServerNeedAPermission(string key, string value, string resources) => Assert.Equal(
-        resources, string.Join(' ', ConnectorNeeds.Of(new Dictionary<string, string> { [key] = value })
+        resources, string.Join(' ', ConnectorNeeds.Of(new Dictionary<string, string> { [key] = value }, Plugins.All)
             .Select(need => need.Needed.Name)));
 
     /// <summary>Its one timer fires whenever the time advances.</summary>

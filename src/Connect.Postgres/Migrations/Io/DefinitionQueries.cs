@@ -1,3 +1,5 @@
+using Millrace.Connect.Migrations;
+
 namespace Millrace.Connect.Postgres.Migrations.Io;
 
 /// <summary>The catalog queries for migrations. $1 is an array of tables' OIDs, and each row begins with one.</summary>
@@ -72,12 +74,12 @@ internal static class DefinitionQueries
         """;
 
     /// <summary>Id, kind, name and DDL. A constraint's id begins with its contype.</summary>
-    public const string Parts = """
+    public const string Parts = $"""
         SELECT conrelid, concat(contype, oid), 'CONSTRAINT', quote_ident(conname),
             format('ALTER TABLE %s ADD CONSTRAINT %I %s', conrelid::regclass, conname, pg_get_constraintdef(oid))
           FROM pg_constraint WHERE conrelid = ANY ($1) AND contype IN ('u', 'x', 'c', 'f') AND conparentid = 0
         UNION ALL SELECT indrelid, 'i' || indexrelid, 'INDEX', indexrelid::regclass::text,
-            regexp_replace(pg_get_indexdef(indexrelid), ' ON ONLY ', ' ON ')
+            {PostgresQueries.IndexDefinition}
           FROM pg_index WHERE indrelid = ANY ($1) AND indisvalid
             AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = indexrelid AND contype IN ('p', 'u', 'x'))
         UNION ALL SELECT attrelid, 's' || seqrelid, CASE deptype WHEN 'i' THEN 'IDENTITY' ELSE 'SEQUENCE' END,

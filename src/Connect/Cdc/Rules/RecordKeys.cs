@@ -20,7 +20,7 @@ internal sealed class RecordKeys
             var columns = part[(colon + 1)..].Split(',', StringSplitOptions.TrimEntries);
             if (colon < 1 || columns.Any(c => c.Length == 0))
                 throw new ConfigException(Property, text, "must look like schema.table:col,col;schema.t2:col");
-            return new KeyRule(new UserPattern(Property, part[..colon], ignoreCase: true), columns);
+            return new KeyRule(new UserPattern(Property, part[..colon], isForNames: true), columns);
         }
     }
 

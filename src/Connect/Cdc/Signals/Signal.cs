@@ -91,7 +91,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
     {
         try
         {
-            return new UserPattern("data-collections", expression, ignoreCase: true);
+            return new UserPattern("data-collections", expression, isForNames: true);
         }
         catch (ConfigException)
         {

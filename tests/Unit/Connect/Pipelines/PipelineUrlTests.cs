@@ -4,6 +4,7 @@ using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Pipelines;
+using Millrace.Web.Access;
 
 namespace Millrace.Unit.Connect.Pipelines;
 
@@ -47,6 +48,8 @@ public sealed class PipelineUrlTests
         static void Check(Dictionary<string, string> properties)
         {
             Assert.Empty(Plugins.All.Validate(properties).Ignored);
+            Assert.Empty(ConnectorNeeds.Of(properties, Plugins.All).Select(need => need.Needed.Name)
+                .Except(["/files/ca", "/files/own", "/files/key"]));
             Assert.DoesNotMatch("hunter2|PRIVATE KEY", string.Join('\n', Secrets.Hide(properties).Values));
         }
     }

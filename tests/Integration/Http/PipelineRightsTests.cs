@@ -1,0 +1,204 @@
+using System.Net;
+using System.Text.Json;
+using Millrace.Admin.Access;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
+using Millrace.Shared;
+using static Millrace.Integration.Http.SecuredServer.Running;
+
+namespace Millrace.Integration.Http;
+
+/// <summary>Pipelines and SQL's sources of users who are no administrators, of the server or of the database.</summary>
+public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
+{
+    [Fact]
+    public async Task TheManualsRightsSufficeForAPipelineFromCreationToDeletion()
+    {
+        var server = await fixture.StartedAsync();
+        await GrantAsync(server, "team");
+        var source = await DatabaseAsync("team_from", "CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t SELECT");
+        var target = await DatabaseAsync("team_to");
+
+        await RunAsync(server, "team", 0, "replicate", source, target, "--name", "team");
+        await servers.Postgres.SqlAsync("team_from", "ALTER TABLE t ADD n int; INSERT INTO t (n) VALUES (7)");
+        foreach (var verb in new[] { "status", "pause", "resume" })
+            await RunAsync(server, "team", 0, "pipeline", verb, "team");
+        using var client = server.Client("team");
+        await Poll.Until(async () => (await client.Send("GET /pipelines/team")).Body.Contains("\"following\""),
+            () => server.Server.Errors);
+        var data = new Dictionary<string, string[]> { ["data-collections"] = Names(20_001) };
+        var signal = JsonSerializer.Serialize(new { type = "execute-snapshot", data });
+        Assert.Contains("20000 items", (await client.Send("POST /connectors/team-source/signals", signal)).Body);
+        foreach (var verb in new[] { "verify", "cutover", "delete" })
+            await RunAsync(server, "team", 0, "pipeline", verb, "team");
+
+        Assert.Equal("(1,) (2,7)", await servers.Postgres.ScalarAsync<string>(
+            "team_to", "SELECT string_agg(t::text, ' ' ORDER BY id) FROM t"));
+    }
+
+    [Fact]
+    public async Task ADenialComesFirstAndDoesNotRevealAHiddenConnector()
+    {
+        var server = await fixture.StartedAsync();
+        using var admin = server.Client("admin");
+        using var wide = server.Client("wide");
+        var url = NoDatabase(server);
+        var connector = JsonSerializer.Serialize(new
+        {
+            name = "hidden-source",
+            initial_state = "STOPPED",
+            config = new Dictionary<string, string>
+            {
+                ["database.hostname"] = "127.0.0.1",
+                ["database.port"] = $"{new Uri(url).Port}",
+                ["database.user"] = "app",
+                ["database.dbname"] = "shop",
+                ["topic.prefix"] = "hidden",
+            },
+        });
+        var before = await AnswersAsync();
+        Assert.All(before, answer => Assert.Equal(HttpStatusCode.Forbidden, answer.Status));
+        Assert.All(before, answer => Assert.Contains("Create on Topic /connectors/hidden-source", answer.Body));
+        Assert.Contains("42501", before[0].Body);
+        await RunAsync(server, "wide", 4, "replicate", url, url + "2");
+
+        Assert.Equal(HttpStatusCode.Created, (await admin.Send("POST /connectors", connector)).Status);
+        Assert.Equal(before, await AnswersAsync());
+        await admin.Send("DELETE /connectors/hidden-source");
+
+        async Task<(HttpStatusCode Status, string Body)[]> AnswersAsync() =>
+        [
+            await wide.Send("POST /sql", $"CREATE SOURCE hidden FROM '{url}' FOR ALL TABLES"),
+            await wide.Send("POST /connectors", connector),
+            await wide.Send("POST /pipelines?dry_run=true", JsonSerializer.Serialize(
+                new { name = "hidden-source", source = url, target = url + "2", tables = Names(8000) })),
+        ];
+    }
+
+    [Fact]
+    public async Task ListsHaveLimits()
+    {
+        var server = await fixture.StartedAsync();
+        using var writer = server.Client("writer");
+        var (name, source, target) = ("shop-lists", NoDatabase(server), NoDatabase(server) + "2");
+        await RefusesAsync("/pipelines", new { name, source, target, exclude = Names(5001) }, "limit is 5000");
+        await RefusesAsync("/pipelines", new { name, source, target, mask = new[] { new string('m', 501) } }, "500");
+        var config = new Dictionary<string, string[]> { ["table.include.list"] = Names(20_001) };
+        await RefusesAsync("/connectors", new { name, config }, "limit is 20000");
+
+        async Task RefusesAsync(string route, object request, string limit)
+        {
+            var (status, body) = await writer.Send($"POST {route}", JsonSerializer.Serialize(request));
+            Assert.True(status == HttpStatusCode.BadRequest && body.Contains(limit), body);
+        }
+    }
+
+    [Fact]
+    public async Task ASourceRefusesAMaskOnAKey()
+    {
+        var server = await fixture.StartedAsync();
+        await GrantAsync(server, "masks");
+        using var client = server.Client("team");
+        var url = await DatabaseAsync("masks_from", "CREATE TABLE masks_t (email text PRIMARY KEY, name text); "
+            + "INSERT INTO masks_t VALUES ('first', 'a'), ('second', 'b')");
+        var create = $"CREATE SOURCE masks FROM '{url}' FOR ALL TABLES";
+
+        var (_, refusal) = await client.Send("POST /sql", $"{create} WITH (mask = 'masks_t.email')");
+        Assert.True(refusal.Contains("public.masks_t.email cannot be masked: it is part of the key"), refusal);
+
+        var (_, rows) = await client.Send("POST /sql",
+            $"{create} WITH (mask = 'masks_t.name'); FLUSH; SELECT count(*) AS n FROM masks_t WHERE name = '***'");
+        Assert.True(rows.Contains("\"n\":2"), rows);
+        var (status, body) = await client.Send("POST /sql", "DROP SOURCE masks CASCADE");
+        Assert.True(status == HttpStatusCode.OK, body);
+    }
+
+    [Fact]
+    public async Task UnusualNamesAreCopiedAsTheyAre()
+    {
+        const string Contents = """
+            SELECT (SELECT string_agg(indexdef, ';' ORDER BY indexname) FROM pg_indexes
+                WHERE tablename IN ('plain', 'parts', 'part')) || (SELECT sum(id) FROM U&"two\000Alines")
+            """;
+        var source = await DatabaseAsync("odd_from", """
+            CREATE TABLE plain (id int PRIMARY KEY, s text);
+            CREATE INDEX "a ON ONLY b" ON plain (s);
+            CREATE INDEX partial ON plain (id) WHERE s = ' ON ONLY ';
+            CREATE TABLE parts (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
+            CREATE TABLE part PARTITION OF parts DEFAULT;
+            CREATE UNIQUE INDEX "c"" ON ONLY d" ON parts (n, id);
+            CREATE TABLE U&"two\000Alines" (id int PRIMARY KEY);
+            INSERT INTO U&"two\000Alines" VALUES (1)
+            """);
+        await using var server = await MillraceServer.Start();
+        await server.RunAsync(0, "replicate", source, await DatabaseAsync("odd_to"), "--name", "odd");
+        await servers.Postgres.SqlAsync("odd_from", """
+            CREATE INDEX "e ON ONLY f" ON plain (s, id);
+            INSERT INTO plain VALUES (1);
+            INSERT INTO U&"two\000Alines" VALUES (2)
+            """);
+
+        var (expected, found) = (await servers.Postgres.ScalarAsync<string>("odd_from", Contents), "");
+        await Poll.Until(
+            async () => (found = await servers.Postgres.ScalarAsync<string>("odd_to", Contents)) == expected,
+            () => $"{expected}\n{found}\n{server.Errors}");
+        await server.RunAsync(0, "pipeline", "verify", "odd");
+        await servers.Postgres.SqlAsync("odd_to", """DELETE FROM U&"two\000Alines" WHERE id = 1""");
+        await server.RunAsync(1, "pipeline", "verify", "odd");
+        await server.RunAsync(0, "pipeline", "delete", "odd");
+    }
+
+    [Fact]
+    public async Task APipelineWithTheListOfAnEarlierReleaseIsContinued()
+    {
+        var source = await DatabaseAsync("earlier_from", "CREATE TABLE t (id int PRIMARY KEY)");
+        var target = await DatabaseAsync("earlier_to");
+        await using var server = await MillraceServer.Start();
+        using var client = SecuredHttp.Client($"http://{server.Http}");
+        await server.RunAsync(0, "replicate", source, target);
+        const string List = """{"table.include.list": "(?!(?:[^.]+\\.millrace_sink_offsets)$)[^.]+\\..*"}""";
+        var (status, _) = await client.Send("PATCH /connectors/earlier_from-source/config", List);
+        Assert.Equal(HttpStatusCode.OK, status);
+
+        await server.RunAsync(0, "replicate", source, target);
+        await server.RunAsync(0, "pipeline", "delete", "earlier_from");
+    }
+
+    private static string[] Names(int count) => [.. Enumerable.Range(0, count).Select(number => $"t{number}")];
+
+    /// <summary>The server's own port, so a request that gets as far as connecting has another error.</summary>
+    private static string NoDatabase(SecuredServer.Running server) => $"postgresql://app@{server.Server.Bootstrap}/db";
+
+    /// <summary>The table under "Pipelines" in docs/security/http.md.</summary>
+    private static async Task GrantAsync(SecuredServer.Running server, string name)
+    {
+        string[] sharedTopics = ["connect-offsets", "millrace-sink-topics"];
+        AclOperation[] onShared = [AclOperation.Create, AclOperation.Read, AclOperation.Write];
+        await server.Admin.Acls.CreateAsync(
+        [
+            Allow("team", AclOperation.All, $"/connectors/{name}"), Allow("team", AclOperation.All, name),
+            Allow("team", AclOperation.All, $"connect-{name}", AclResourceType.Group),
+            Allow("team", AclOperation.Write, $"millrace-connect-{name}", AclResourceType.TransactionalId),
+            .. sharedTopics.SelectMany(_ => onShared, (topic, operation) => Allow("team", operation, topic)),
+        ], TestContext.Current.CancellationToken);
+    }
+
+    private static Task<string> RunAsync(SecuredServer.Running server, string user, int code, params string[] command)
+    {
+        var profile = server.Certificates.Write($"pipelines-{user}.properties",
+            string.Concat(SecuredHttp.ClientProperties(user).Select(it => $"{it.Key}={it.Value}\n")));
+        return PipelineCommands.RunAsync(code,
+            [.. command, "--http", server.Url, "--http-ca", server.Certificates.CaFile, "--client-config", profile]);
+    }
+
+    /// <summary>Creates a database with an owner of the same name, and returns its URL.</summary>
+    private async Task<string> DatabaseAsync(string name, string contents = "")
+    {
+        servers.Require();
+        await servers.Postgres.SqlAsync("postgres",
+            $"CREATE ROLE {name} LOGIN REPLICATION; GRANT SET ON PARAMETER session_replication_role TO {name}");
+        await servers.Postgres.CreateDatabaseAsync(name, $"OWNER {name}");
+        await servers.Postgres.SqlAsync(name, $"SET ROLE {name}; {contents}");
+        return $"postgresql://{name}@127.0.0.1:{servers.Postgres.Port}/{name}";
+    }
+}
