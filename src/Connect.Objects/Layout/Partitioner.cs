@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Layout;
@@ -69,7 +70,7 @@ internal sealed class Partitioner
             return _extractor == "Record" ? record.Timestamp : clock;
         var name = _config[ObjectProperties.TimestampField];
         return record.Find(name) is { Value.IsNull: false } field
-            ? Gregorian.Floor(Times.Of(new(name, ColumnTypes.TimestampTz), field.Schema, field.Value).AsInt64, 1000)
+            ? MillisecondsOf(name, field.Schema, field.Value)
             : record.Kind != ChangeKind.Upsert ? record.Timestamp
             : throw new FieldException(name, "timestamp.field is missing or null");
     }
@@ -109,6 +110,15 @@ internal sealed class Partitioner
 
     /// <summary>The key of <see cref="TopicWriters"/>. It does not end in the suffix, which readers look for.</summary>
     public string WritersKeyOf(string topic, string suffix) => $"{Root}_millrace/{topic}+{suffix}+writers";
+
+    /// <summary>Text of digits counts milliseconds, as in Confluent's sinks, even if it looks like a date.</summary>
+    private static long MillisecondsOf(string name, Schema schema, Value value)
+    {
+        var isText = schema.Type == "string" && value.Kind == DataKind.String;
+        return isText && long.TryParse(
+            value.Utf8.Span, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var milliseconds)
+            ? milliseconds : Gregorian.Floor(Times.Of(new(name, ColumnTypes.TimestampTz), schema, value).AsInt64, 1000);
+    }
 
     /// <summary>
     /// Joda's Y is the year, which is y in Java's own patterns. Their weeks differ, so those are refused.

@@ -138,6 +138,17 @@ public sealed class ObjectSinkTests : IAsyncDisposable
             (await ListAsync(_files)).Select(line => line.Split("/t+")[0]));
     }
 
+    [Theory]
+    [InlineData("1700000000000", "year=2023/month=11/day=14/hour=22")]
+    [InlineData("20240301", "year=1970/month=01/day=01/hour=05")]
+    [InlineData("-1", "year=1969/month=12/day=31/hour=23")]
+    public async Task ATimeFieldOfDigitsCountsMilliseconds(string digits, string directory)
+    {
+        await Sink("partitioner.class=HourlyPartitioner", "timestamp.extractor=RecordField")
+            .RunAsync(0, $$"""{"timestamp":"{{digits}}"}""");
+        Assert.Equal(directory, Assert.Single(await ListAsync(_files)).Split("/t+")[0]);
+    }
+
     [Fact]
     public async Task FilesStayInAllowedDirectories()
     {
