@@ -87,7 +87,7 @@ internal sealed class Cells(Loss allowed, bool isOfTable = true)
         for (var i = 0; i < fields.Count; i++)
         {
             var value = row.Values[i];
-            if (column.IndexOf(fields[i].Name, i) is var at && (at < 0 || value.IsNull))
+            if (column.IndexOfField(fields[i].Name, i) is var at && (at < 0 || value.IsNull))
                 continue;
             if (!cells[at].IsNull)
                 throw new FieldException(fields[i].Name, "two fields have this column");

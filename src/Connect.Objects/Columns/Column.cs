@@ -23,6 +23,9 @@ internal sealed record Column(string Name, DataType Type, params Column[] Childr
     /// <summary>Whether a struct's field also has the column whose name differs only in case.</summary>
     public bool IgnoresCase { get; init; }
 
+    /// <summary>In a struct: the column's id for each field that a name mapping renames; null for none.</summary>
+    public IReadOnlyDictionary<string, int>? MappedIds { get; init; }
+
     public string? Doc { get; init; }
 
     /// <summary>Whether a decimal's cells are 16 bytes, not a 64-bit integer.</summary>
@@ -30,6 +33,20 @@ internal sealed record Column(string Name, DataType Type, params Column[] Childr
 
     /// <summary>This column and all below it, in depth-first order.</summary>
     public IEnumerable<Column> All => Children.SelectMany(child => child.All).Prepend(this);
+
+    /// <summary>Returns the index of the child that takes a record's field; -1 if there is none.</summary>
+    /// <param name="hint">The index to try first.</param>
+    public int IndexOfField(string name, int hint = 0)
+    {
+        if (MappedIds is null || !MappedIds.TryGetValue(name, out var id))
+            return IndexOf(name, hint);
+        for (var i = 0; i < Children.Length; i++)
+        {
+            if (Children[i].Id == id)
+                return i;
+        }
+        return -1;
+    }
 
     /// <summary>Returns the index of a child; -1 if there is none.</summary>
     /// <param name="hint">The index to try first.</param>

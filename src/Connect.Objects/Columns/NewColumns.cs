@@ -56,7 +56,7 @@ internal sealed class NewColumns(bool typesAllTimes)
         {
             var (name, schema) = fields[i];
             var member = row?.Values[i] ?? default;
-            column = column.IndexOf(name, i) is var at and >= 0
+            column = column.IndexOfField(name, i) is var at and >= 0
                 ? column.With(at, Add(column.Children[at], schema, member, isInferred))
                 : column with { Children = [.. column.Children, Of(name, schema, member, isInferred)] };
         }

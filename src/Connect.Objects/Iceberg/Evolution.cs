@@ -31,7 +31,7 @@ internal static class Evolution
             return column with { Type = type };
         if (column.Kind == LogicalKind.Struct && value.Struct is { } row)
         {
-            var places = row.Schema.Fields!.Select(field => column.IndexOf(field.Name)).ToList();
+            var places = row.Schema.Fields!.Select(field => column.IndexOfField(field.Name)).ToList();
             for (var i = 0; i < column.Children.Length; i++)
             {
                 column = column.With(i, places.IndexOf(i) is var at and >= 0

@@ -17,6 +17,7 @@ internal sealed class IcebergReader(ConnectorConfig config) : ISinkReader
     /// <summary>A tombstone without a route has no row of its own: the delete event before it has.</summary>
     public Value KeyOf(SinkRecord record) => _settings.TablesOf(record) is not [var name, ..] ? default
         : record.Key.IsNull && _settings.IdColumns(name) is { Count: > 0 } ids
+            && ids.All(id => record.Find(id) is not null)
             ? Value.OfItems([Value.Of(name), .. ids.Select(id => record.Find(id)?.Value ?? default)])
         : _settings.IsRouted && !record.Key.IsNull ? Value.OfItems([Value.Of(name), record.Key]) : record.Key;
 
@@ -37,7 +38,7 @@ internal sealed class IcebergReader(ConnectorConfig config) : ISinkReader
             var stored = await index.ReadAsync(keys.Select(k => k.Key!.Value), table.Root, files, cancellation);
             foreach (var (i, key) in keys)
                 rows[i] = stored.TryGetValue(key!.Value, out var cells)
-                    ? StoredCells.RowOf(table.Schema, cells, records[i].Row?.Schema) : null;
+                    ? StoredCells.RowOf(table, cells, records[i].Row) : null;
         }
         return rows;
     }

@@ -19,9 +19,9 @@ internal static class KeyFields
     {
         if (record.Key.Struct is not { } key)
             return [];
-        if (!HasOnlyId(key) || root.IndexOf(DocumentId) < 0)
+        if (!HasOnlyId(key) || root.IndexOfField(DocumentId) < 0)
             return [.. key.Schema.Fields!.Select(field => field.Name)];
-        if (root.IndexOf(KeyId) < 0)
+        if (root.IndexOfField(KeyId) < 0)
             return [DocumentId];
 
         // The key of a relational table has a name.

@@ -23,7 +23,8 @@ internal static class Retyping
         RestCatalog catalog, Table table, Column columns, CancellationToken cancellation)
     {
         var replaced = table.Root.Children.Where((old, i) => Changes(old, columns.Children[i])).ToList();
-        if (!table.HasOneBranch || replaced.SelectMany(column => column.All).Any(c => table.LayoutIds.Contains(c.Id)))
+        var neededIds = table.LayoutIds.Concat(table.Root.All.SelectMany(c => c.MappedIds?.Values ?? [])).ToHashSet();
+        if (!table.HasOneBranch || replaced.SelectMany(column => column.All).Any(c => neededIds.Contains(c.Id)))
             return false;
         using var files = new TableFiles(catalog, table);
         var content = await TableContent.ReadAsync(table, files, cancellation);

@@ -10,6 +10,9 @@ internal sealed class RowKeys
 {
     private readonly Cells _converter;
     private readonly bool _isConfigured;
+
+    /// <summary>The names that a record may have for each id column, by the column's id.</summary>
+    private readonly Dictionary<int, string[]> _fieldNames;
     private Schema? _fittingKey;
 
     /// <summary>Chooses the configured columns, else the table's identifier fields, else those of a record's key.
@@ -22,12 +25,14 @@ internal sealed class RowKeys
         var names = _isConfigured ? configured
             : ids.Count > 0 ? ids.Select(id => table.Root.All.First(column => column.Id == id).Name)
             : KeyFields.ColumnsOf(record, table.Root);
-        var places = names.Select(name => table.Root.IndexOf(name)).ToList();
+        var isOfKey = !_isConfigured && ids.Count == 0;
+        var places = names.Select(name => isOfKey ? table.Root.IndexOfField(name) : table.Root.IndexOf(name)).ToList();
         Column[] columns = [.. table.Root.Children.Where((c, i) => places.Contains(i) && c.Children.Length == 0
             && (ids.Count == 0 || ids.Contains(c.Id))).Select(c => c with { IsRequired = true })];
         Columns = columns.Length > 0 && columns.Length == places.Count ? table.Root with { Children = columns }
             : throw new ConnectorException($"an upsert needs id columns at the top level of table {table.Name}",
                 "set iceberg.tables.default-id-columns to columns of the table");
+        _fieldNames = columns.ToDictionary(column => column.Id, FieldNamesOf);
     }
 
     /// <summary>A struct of the id columns.</summary>
@@ -94,13 +99,32 @@ internal sealed class RowKeys
         _fittingKey = key;
     }
 
-    private (Schema Schema, Value Value)? FindInKey(SinkRecord record, Column column) =>
-        KeyFields.Find(record, column.Name) ?? Find(record.Key.Struct, column);
+    private string[] FieldNamesOf(Column column) =>
+    [
+        .. (Columns.MappedIds?.Keys ?? []).Prepend(column.Name)
+            .Where(name => Columns.IndexOfField(name) == Columns.IndexOf(column.Name)),
+    ];
+
+    private (Schema Schema, Value Value)? FindInKey(SinkRecord record, Column column)
+    {
+        foreach (var name in _fieldNames[column.Id])
+        {
+            if (KeyFields.Find(record, name) is var field && HasValue(field))
+                return field;
+        }
+        return Find(record.Key.Struct, column);
+    }
 
     private (Schema Schema, Value Value)? Find(Struct? owner, Column column)
     {
-        if (owner.Find(column.Name) is var exact && (exact is not null || !Columns.IgnoresCase))
-            return exact;
+        (Schema Schema, Value Value)? found = null;
+        foreach (var name in _fieldNames[column.Id])
+        {
+            if (!HasValue(found))
+                found = owner.Find(name) ?? found;
+        }
+        if (found is not null || !Columns.IgnoresCase)
+            return found;
         return owner?.Schema.Fields!.FirstOrDefault(f => f.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
             is { } field ? owner.Find(field.Name) : null;
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json.Nodes;
+using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -12,22 +13,42 @@ internal static class StoredCells
 {
     private const long NanosPerMicro = 1000;
 
-    /// <param name="schema">The table's schema as the catalog has it.</param>
     /// <param name="cells">A row of a data file.</param>
-    /// <param name="record">Names the fields. A column's name may differ from its field's in case.</param>
-    public static Dictionary<string, StoredValue> RowOf(JsonNode schema, Value cells, Schema? record)
+    /// <param name="record">Names the fields. A column's name may differ in case, or by the name mapping.</param>
+    public static Dictionary<string, StoredValue> RowOf(Table table, Value cells, Struct? record)
     {
-        var columns = Fields(schema, cells).ToList();
+        var columns = Fields(table.Schema, cells).ToList();
+        var root = table.Root with { IgnoresCase = true };
         var row = new Dictionary<string, StoredValue>();
-        foreach (var name in record?.Fields!.Select(field => field.Name) ?? [])
+        foreach (var (field, given) in record?.Schema.Fields!.Zip(record.Values) ?? [])
         {
-            if ((columns.Find(column => column.Name == name).Stored
-                ?? columns.Find(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Stored)
-                is { } stored)
-                row[name] = stored;
+            var at = root.IndexOfField(field.Name);
+            if (at < 0 || at >= columns.Count)
+                continue;
+            var stored = columns[at].Stored;
+            var mayBeMapped = table.Mapping is not null && root.Children[at].Children.Length > 0;
+            row[field.Name] = mayBeMapped ? StoredValue.Of(Named(root.Children[at], stored.Value, given)) : stored;
         }
         return row;
     }
+
+    /// <summary>Gives the members of stored structs the names that they have in the record's value.</summary>
+    private static Value Named(Column column, Value stored, Value given) => column.Kind switch
+    {
+        _ when stored.IsNull => stored,
+        LogicalKind.Array =>
+            Value.OfItems([.. stored.Items.Select((item, i) => Named(column.Children[0], item, given.At(i)))]),
+        LogicalKind.Map => Value.OfEntries([.. stored.Entries.Select((entry, i) =>
+            KeyValuePair.Create(entry.Key, Named(column.Children[1], entry.Value, MemberAt(given, i))))]),
+        LogicalKind.Struct when given.Struct is { } row => Value.OfEntries([.. stored.Entries.Select((entry, i) =>
+            row.Schema.Fields!.FirstOrDefault(it => column.IndexOfField(it.Name) == i) is { } field
+                ? KeyValuePair.Create(Value.Of(field.Name), Named(column.Children[i], entry.Value, row[field.Name]))
+                : entry)]),
+        _ => stored,
+    };
+
+    private static Value MemberAt(Value map, int index) => map.Kind == DataKind.Map
+        ? map.Entries.ElementAtOrDefault(index).Value : map.Struct?.Values.ElementAtOrDefault(index) ?? default;
 
     private static IEnumerable<(string Name, StoredValue Stored)> Fields(JsonNode type, Value cells) =>
         type["fields"]!.AsArray()

@@ -19,6 +19,8 @@ internal sealed class Table
         Schema = Find("schemas", "schema-id", (int)_metadata["current-schema-id"]!);
         Root = IcebergTypes.Parse("", Schema, ignoresCase);
         Properties = RestCatalog.Texts(_metadata["properties"]);
+        if (Mapping is not null)
+            Root = NameMapping.Apply(Root, Mapping, name);
         var vended = result["storage-credentials"]?.AsArray()
             .Where(given => Location.StartsWith((string)given!["prefix"]!, StringComparison.Ordinal))
             .MaxBy(given => ((string)given!["prefix"]!).Length);
@@ -38,6 +40,9 @@ internal sealed class Table
 
     /// <summary>The catalog's settings for the table's files, with the credentials that it hands out.</summary>
     public IReadOnlyDictionary<string, string> Config { get; }
+
+    /// <summary>The text of the <see cref="NameMapping"/>; null if the table has none.</summary>
+    public string? Mapping => Properties.GetValueOrDefault(NameMapping.Property);
 
     public string Uuid => (string)_metadata["table-uuid"]!;
 
@@ -76,6 +81,9 @@ internal sealed class Table
         .Select(item => (int)item!["source-id"]!).Concat(IdentifierIds);
 
     private IEnumerable<JsonNode> References => _metadata["refs"]?.AsObject().Select(pair => pair.Value!) ?? [];
+
+    /// <summary>Whether a record's fields have the same columns in another description of the table.</summary>
+    public bool HasShapeOf(Table other) => SchemaId == other.SchemaId && Mapping == other.Mapping;
 
     /// <summary>The table as it is once it has these columns.</summary>
     public Table With(Column root)

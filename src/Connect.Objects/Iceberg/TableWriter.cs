@@ -124,14 +124,14 @@ internal sealed class TableWriter(
         }
         catch (FieldException refusal)
         {
-            var refusing = _shape.SchemaId;
-            if ((await ReloadAsync(0, cancellation)).SchemaId != refusing)
+            var refusing = _shape;
+            if (!(await ReloadAsync(0, cancellation)).HasShapeOf(refusing))
             {
                 await CommitAsync(maintains: false, cancellation);
                 Adopt(await ReloadAsync(0, cancellation));
             }
             await EvolveAsync(row, promotes: true, cancellation);
-            if (_shape.SchemaId == refusing)
+            if (_shape.HasShapeOf(refusing))
                 throw ReferenceEquals(Promoted(row), _shape.Root) ? refusal : new FieldException(refusal.Field,
                     $"{refusal.Message}. Widen the column"
                     + (settings.Evolves ? "" : $", or set {TableSettings.Tables}.evolve-schema-enabled=true"));
@@ -250,13 +250,13 @@ internal sealed class TableWriter(
     private void Adopt(Table current)
     {
         Invariant.That(_pending.IsEmpty);
-        if (current.SchemaId != _shape!.SchemaId)
+        if (!_shape!.HasShapeOf(current))
         {
             _fitting.Clear();
             _leftOut.Clear();
             if (!Evolution.HasSameCells(_shape.Root, current.Root))
                 _pending = new PendingRows();
-            if (_index?.IsFor(current) == false)
+            if (_index?.IsFor(current) == false || current.Mapping != _shape.Mapping)
                 _index = null;
         }
         _shape = current;
@@ -267,7 +267,9 @@ internal sealed class TableWriter(
     /// <summary>Without evolution, a new column may be for a field that the pending rows have left out.</summary>
     private void RequireColumns(Table current)
     {
-        if (current.SchemaId != _shape!.SchemaId && !(settings.Evolves && Evolution.Keeps(_shape.Root, current.Root)))
+        var keepsColumns = current.SchemaId == _shape!.SchemaId
+            || (settings.Evolves && Evolution.Keeps(_shape.Root, current.Root));
+        if (!keepsColumns || current.Mapping != _shape.Mapping)
             throw new SinkUnavailableException($"the columns of table {name} have changed, so records are read again");
     }
 

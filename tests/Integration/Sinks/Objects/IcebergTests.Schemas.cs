@@ -20,6 +20,8 @@ public sealed partial class IcebergTests
         ["altered"] = await NoticeOtherColumnsAsync(server),
         ["late"] = await KeepRowsOfALateTableAsync(server),
         ["cased"] = await IgnoreCaseAsync(server),
+        ["mapped"] = await FollowMappedNamesAsync(server),
+        ["remapped"] = await NoticeAnotherMappingAsync(server),
         ["documents"] = await TypeDocumentsAsync(server),
         ["fractions"] = await RetypeAsync(server),
         ["log"] = await NameUnchangedFieldsAsync(server),
