@@ -34,6 +34,14 @@ internal static class BsonValues
             ? throw new SinkRecordException(Reserved, reserved, record) : document;
     }
 
+    /// <summary>The fields that a row of the record has in its document, without _id and unchanged ones.</summary>
+    public static BsonDocument FieldsOf(SinkRecord record, Struct row, Loss allowed)
+    {
+        var fields = new BsonDocument();
+        AddFields(fields, record, row, stored: null, allowed);
+        return fields;
+    }
+
     /// <summary>Returns the extended JSON that a string or bytes hold, or that a struct is.</summary>
     public static ReadOnlyMemory<byte> JsonOf(Value value) => value.Kind switch
     {

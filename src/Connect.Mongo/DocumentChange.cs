@@ -68,13 +68,16 @@ internal sealed record DocumentChange(BsonValue Id)
     }
 
     /// <summary>Returns the _id that Debezium's key has as text.</summary>
-    public static BsonValue KeyOf(SinkRecord record) => record.Key.Struct?["id"] is { Kind: DataKind.String } id
+    public static BsonValue KeyOf(SinkRecord record) => IdTextOf(record.Key) is { } id
         ? MongoSettings.Valid(RawDocuments.IdOf(BsonText.Parse(Encoding.UTF8.GetBytes($$"""{"_id":{{id}}}"""))), record)
         : throw new SinkRecordException("the key is not one of Debezium's MongoDB source, or key.converter does not "
             + "read it as a struct", "id", record);
 
     public static Dictionary<int, string> HintsOf(SinkRecord record) =>
         TypeHints.Read(record.Raw.Headers.LastOrDefault(header => header.Key == TypeHints.Header).Value);
+
+    private static string? IdTextOf(Value key) => key.Struct?["id"] is { Kind: DataKind.String } id ? id.Text
+        : (MongoSettings.DocumentInText(key)?.GetValue("id", BsonNull.Value) as BsonString)?.Value;
 
     private static byte[] Part(byte[] document, ReadOnlySpan<byte> name) =>
         RawFields.Find(document, name).Document.ToArray();

@@ -1,4 +1,5 @@
 using Millrace.Connect.Mongo.Tls;
+using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Certificates;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -8,6 +9,8 @@ namespace Millrace.Connect.Mongo;
 /// <summary>A client of its own, which reads from the primary and writes to a majority.</summary>
 internal sealed class MongoConnection : IDisposable
 {
+    private const int Unauthorized = 13;
+
     private MongoConnection(MongoSettings settings)
     {
         var options = MongoClientSettings.FromUrl(settings.Url);
@@ -76,6 +79,31 @@ internal sealed class MongoConnection : IDisposable
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation) => !Settings.OwnsCollection(topic)
         ? null : await Collection(Settings.CollectionOf(topic)).CountDocumentsAsync(new BsonDocument(), null,
             cancellation);
+
+    /// <summary>False too if the user may not read the options of collections.</summary>
+    public async Task<bool> IsCappedAsync(string name, CancellationToken cancellation)
+    {
+        var capped = new ListCollectionsOptions { Filter = new BsonDocument("name", name).Add("options.capped", true) };
+        try
+        {
+            using var found = await Database.ListCollectionsAsync(capped, cancellation);
+            return await found.AnyAsync(cancellation);
+        }
+        catch (MongoCommandException e) when (e.Code == Unauthorized)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns each record's _id. A document that is stored under its JSON key's text keeps that.</summary>
+    public async Task<List<BsonValue>> IdsOfAsync(IMongoCollection<BsonDocument> collection,
+        IClientSessionHandle session, IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        var texts = records.Select(Settings.TextIdOf).ToList();
+        var stored = await FindAsync(collection, session, texts.OfType<BsonValue>(), onlyIds: true, cancellation);
+        return [.. records.Zip(
+            texts, (record, text) => text is not null && stored.ContainsKey(text) ? text : Settings.IdOf(record))];
+    }
 
     /// <summary>Reads documents by _id. As on the server, numbers of different types can be equal.</summary>
     public static async Task<SortedDictionary<BsonValue, BsonDocument>> FindAsync(

@@ -62,7 +62,7 @@ internal static class MongoProperties
         Among(Ids + "BsonOidStrategy", Ids + "KafkaMetaDataStrategy", Ids + "FullKeyStrategy",
             Ids + "ProvidedInKeyStrategy", Ids + "ProvidedInValueStrategy"));
     public static readonly BoolSetting OverwritesId = new(All, "document.id.strategy.overwrite.existing", false,
-        "Whether an ObjectId or Kafka's coordinates replace the _id that a value has. Other strategies always do.");
+        "Whether the _id of document.id.strategy replaces the _id that a value has.");
     public static readonly StringSetting WritemodelStrategy = new(All, "writemodel.strategy",
         Models + "DefaultWriteModelStrategy", "Documents are replaced whole, or inserted if each record has a new _id.",
         Among(Models + "DefaultWriteModelStrategy", Models + "ReplaceOneDefaultStrategy", InsertOne));

@@ -3,6 +3,7 @@ using Millrace.Connect.Mongo.Tls;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
+using MongoDB.Bson.Serialization;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo;
@@ -13,7 +14,6 @@ internal sealed class MongoSettings
     private readonly MongoFlavor _flavor;
     private readonly string _strategy;
     private readonly bool _appliesTombstones;
-    private readonly bool _keepsOwnId;
 
     /// <exception cref="ConfigException">The connection string or a name is invalid.</exception>
     public MongoSettings(ConnectorConfig config, MongoFlavor flavor)
@@ -22,7 +22,8 @@ internal sealed class MongoSettings
         (Config, _flavor, _appliesTombstones) =
             (config, flavor, hasHandler || config[MongoProperties.DeleteOnNullValues]);
         Events = MongoProperties.DocumentHandlers.GetValueOrDefault(config[MongoProperties.Handler]);
-        _keepsOwnId = !config[MongoProperties.OverwritesId];
+        HandlesRows = hasHandler && Events == MongoEvents.None;
+        KeepsOwnId = !config[MongoProperties.OverwritesId];
         _strategy = hasHandler ? "FullKeyStrategy"
             : config[MongoProperties.DocumentIdStrategy][MongoProperties.Ids.Length..];
         try
@@ -65,6 +66,16 @@ internal sealed class MongoSettings
 
     public bool KeysByOffset => _strategy == "KafkaMetaDataStrategy";
 
+    /// <summary>Whether a handler applies the events of a relational source.</summary>
+    public bool HandlesRows { get; }
+
+    /// <summary>Whether a value's _id takes precedence over the strategy's.</summary>
+    public bool KeepsOwnId { get; }
+
+    /// <summary>Whether a value whose _id has a document is refused.</summary>
+    public bool OnlyInserts =>
+        _strategy == "BsonOidStrategy" && Config[MongoProperties.WritemodelStrategy] == MongoProperties.InsertOne;
+
     /// <summary>The name of a topic's collection before its dots are replaced.</summary>
     public string GivenCollectionOf(string topic) => NameTemplate.WithTopic(FormatOf(topic), topic);
 
@@ -82,41 +93,97 @@ internal sealed class MongoSettings
 
     /// <summary>Whether a record changes nothing.</summary>
     public bool Skips(SinkRecord record) => record.IsTombstone
-        ? !IsKeyed || !_appliesTombstones || Events == MongoEvents.ChangeStream
-        : IsKeyed && record.Kind == ChangeKind.Skip;
+        ? !IsKeyed || !_appliesTombstones || Events == MongoEvents.ChangeStream || (HandlesRows && record.Key.IsNull)
+        : (IsKeyed && record.Kind == ChangeKind.Skip) || (HandlesRows && IsSchemaChange(record));
+
+    /// <summary>Whether a record is a change event of a table without a key.</summary>
+    public bool IsKeyless(SinkRecord record) => HandlesRows && record is { Key.IsNull: true, Operation: not null };
 
     /// <summary>Returns an _id that MongoDB takes, and that a query does not take for an operator.</summary>
     public static BsonValue Valid(BsonValue id, SinkRecord record) => id is BsonArray or BsonRegularExpression
         || (id as BsonDocument)?.Names.Any(name => name is ['$', ..] and not ("$ref" or "$id" or "$db")) == true
             ? throw new SinkRecordException("MongoDB does not allow this value as _id", "_id", record) : id;
 
+    /// <summary>The document that a key has as JSON text; null for any other key.</summary>
+    public static BsonDocument? DocumentInText(Value key)
+    {
+        if (key.Kind != DataKind.String || key.Utf8.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
+            return null;
+        try
+        {
+            var bytes = BsonText.Parse(key.Utf8);
+            return RawDocuments.HasReservedName(bytes) ? null : BsonSerializer.Deserialize<BsonDocument>(bytes);
+        }
+        catch (Exception e) when (e is FormatException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
     public BsonValue IdOf(SinkRecord record)
     {
-        if (_strategy == "ProvidedInValueStrategy" && record.Source is not null)
+        var own = OwnIdOf(record);
+        var isOfRow = _strategy == "ProvidedInValueStrategy" ? record.Source is not null : IsKeyed && own is not null;
+        if (isOfRow)
             Fillers.RefuseAsKey(record, ["_id"]);
-        var id = _strategy switch
-        {
-            _ when !IsKeyed && _keepsOwnId && Provided(record.Value.Struct, record.Value) is not BsonNull and var own =>
-                own,
-            "BsonOidStrategy" => ObjectId.GenerateNewId(),
-            "KafkaMetaDataStrategy" => $"{record.Partition.Topic}#{record.Partition.Partition}#{record.Offset}",
-            "FullKeyStrategy" => BsonValues.Of(record.KeySchema, record.Key),
-            "ProvidedInValueStrategy" when !record.IsTombstone =>
-                Provided(record.Row ?? record.Before, record.Value),
-
-            // ExtractNewDocumentState has the _id of a deleted document as id in the key.
-            "ProvidedInValueStrategy" when record.Key.Struct?.Schema.Fields is [{ Name: "id" } key] =>
-                BsonValues.Of(key.Schema, record.Key.Struct.Values[0]),
-            _ => Provided(record.Key.Struct, record.Key),
-        };
+        var id = own ?? StrategyIdOf(record);
         return id is not BsonNull ? Valid(id, record)
             : throw new SinkRecordException($"{_strategy} finds no valid _id in the record", "_id", record);
-
-        static BsonValue Provided(Struct? holder, Value whole) =>
-            holder is null ? whole.IsNull ? BsonNull.Value : RawDocuments.IdOf(BsonText.Parse(BsonValues.JsonOf(whole)))
-            : holder.Schema.IndexOf("_id") is var at and >= 0
-                ? BsonValues.Of(holder.Schema.Fields![at].Schema, holder.Values[at]) : BsonNull.Value;
     }
+
+    /// <summary>The text of a JSON key, which is its _id in a collection that 0.3.0 wrote; null for other keys.
+    /// </summary>
+    public BsonString? TextIdOf(SinkRecord record) => _strategy == "FullKeyStrategy"
+        && DocumentInText(record.Key) is not null && OwnIdOf(record) is null ? new(record.Key.Text) : null;
+
+    /// <summary>The _id that 0.3.0 took from the key, if the value's own differs from it; otherwise null.</summary>
+    public BsonValue? OverriddenIdOf(SinkRecord record)
+    {
+        if (!IsKeyed || OwnIdOf(record) is not { } own)
+            return null;
+        var ofKey = _strategy == "FullKeyStrategy" ? BsonValues.Of(record.KeySchema, record.Key)
+            : record.Key.Struct is { } key ? Provided(key, record.Key)
+            : DocumentInText(record.Key)?.GetValue("_id", BsonNull.Value);
+        return ofKey is null or BsonNull || ofKey.CompareTo(own) == 0 ? null : ofKey;
+    }
+
+    /// <summary>Whether a row has a field _id whose value is neither the document's _id nor a part of it.</summary>
+    public bool LeavesOutId(SinkRecord record)
+    {
+        var takesIdFromKey = IsKeyed && _strategy != "ProvidedInValueStrategy";
+        return takesIdFromKey && KeepsOwnId && (HandlesRows || record.Operation is not null)
+            && record.Row?["_id"] is { IsNull: false, IsUnchanged: false } id
+            && record.Key != id && record.Key.Struct?.Values.AsSpan().Contains(id) != true
+            && DocumentInText(record.Key)?.Contains("_id") != true;
+    }
+
+    /// <summary>A handler ignores the value's _id, and ProvidedInValueStrategy finds it by itself.</summary>
+    private BsonValue? OwnIdOf(SinkRecord record) =>
+        KeepsOwnId && !HandlesRows && _strategy != "ProvidedInValueStrategy"
+        && Provided(record.Value.Struct, record.Value) is not BsonNull and var own ? own : null;
+
+    private BsonValue StrategyIdOf(SinkRecord record) => _strategy switch
+    {
+        "BsonOidStrategy" => ObjectId.GenerateNewId(),
+        "KafkaMetaDataStrategy" => $"{record.Partition.Topic}#{record.Partition.Partition}#{record.Offset}",
+        "FullKeyStrategy" => DocumentInText(record.Key) ?? BsonValues.Of(record.KeySchema, record.Key),
+        "ProvidedInValueStrategy" when !record.IsTombstone => Provided(record.Row ?? record.Before, record.Value),
+
+        // ExtractNewDocumentState has the _id of a deleted document as id in the key.
+        "ProvidedInValueStrategy" when record.Key.Struct?.Schema.Fields is [{ Name: "id" } key] =>
+            BsonValues.Of(key.Schema, record.Key.Struct.Values[0]),
+        _ => Provided(record.Key.Struct, record.Key),
+    };
+
+    private static BsonValue Provided(Struct? holder, Value whole) =>
+        holder is null ? whole.IsNull ? BsonNull.Value : RawDocuments.IdOf(BsonText.Parse(BsonValues.JsonOf(whole)))
+        : holder.Schema.IndexOf("_id") is var at and >= 0 && !holder.Values[at].IsUnchanged
+            ? BsonValues.Of(holder.Schema.Fields![at].Schema, holder.Values[at]) : BsonNull.Value;
+
+    /// <summary>Without a schema's name, only its fields and its key show Debezium's schema change event.</summary>
+    private static bool IsSchemaChange(SinkRecord record) => record is { Operation: null, Row: { } value }
+        && record.Key.Struct?.Schema.Fields is [{ Name: "databaseName" }] && value.Schema.IndexOf("ddl") >= 0
+        && value["source"].Struct is not null;
 
     private static bool IsName(string name) => name is { Length: > 0 and <= 200 } && name[0] != '.'
         && !name.AsSpan().ContainsAny('$', '\0') && !name.StartsWith("system.", StringComparison.Ordinal);

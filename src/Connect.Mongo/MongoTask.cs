@@ -1,6 +1,5 @@
 using Millrace.Client;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -18,6 +17,7 @@ namespace Millrace.Connect.Mongo;
 internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle session, SinkContext context) : ISinkTask
 {
     private const int DeletesPerTransaction = 5000;
+    private const int MaxCollections = 10_000;
 
     /// <summary>How many batches of new rows look for their documents after one was refused without that.</summary>
     private const int InsertBackoff = 50;
@@ -35,6 +35,11 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     private readonly NewDocuments _newDocuments = new(mongo, session);
     private readonly IMongoCollection<BsonDocument> _offsets =
         mongo.Collection(context.Config[MongoProperties.OffsetsCollection]);
+    private readonly WriteFindings _findings = new(context);
+
+    /// <summary>Read once for each collection, and again after the task has failed.</summary>
+    private readonly Dictionary<string, bool> _isCapped = [];
+    private IClientSessionHandle? _plainSession;
     private int _insertPause;
 
     public IOriginStore? Origins => mongo.HasTransactions ? new MongoOrigins(_offsets, context.Name) : null;
@@ -97,7 +102,8 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         mongo.HasTransactions && !batch.IsPartial && !session.IsInTransaction
         && _settings is { IsKeyed: true, Events: MongoEvents.None }
         && mongo.Client.Cluster.Description.Servers.Any(server => server.Type == ServerType.ReplicaSetPrimary)
-        && batch.Records.All(record => record is { Operation: "c" or "r", HasUnchangedFields: false });
+        && batch.Records.All(record => record is { Operation: "c" or "r", HasUnchangedFields: false, Key.IsNull: false }
+            && _settings.TextIdOf(record) is null);
 
     private async Task WriteAsync(SinkBatch batch, bool expectsNew, CancellationToken cancellation)
     {
@@ -116,12 +122,14 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
             foreach (var topic in records.GroupBy(NameOf))
             {
                 var name = topic.Key;
-                var collection = mongo.Collection(name);
+                var writing = await SessionOfAsync(name, cancellation);
+                var writer = new CollectionWriter(mongo, name, writing, context, _findings);
+                if (topic.Any(_settings.LeavesOutId))
+                    _findings.IdLeftOut(name);
                 foreach (var run in isPart ? WithoutRepeatedKeys(topic) : [topic])
                     await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, run, cancellation)
-                        : expectsNew ? _newDocuments.InsertAsync(name, run, cancellation)
-                        : _settings.Events == MongoEvents.None ? WriteAsync(collection, run, cancellation)
-                        : CopyAsync(collection, run, cancellation));
+                        : expectsNew && writing.IsInTransaction ? _newDocuments.InsertAsync(name, run, cancellation)
+                        : writer.WriteAsync(run, cancellation));
             }
         }, cancellation);
     }
@@ -140,6 +148,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
     public ValueTask DisposeAsync() => new(Task.Run(() =>
     {
+        _plainSession?.Dispose();
         session.Dispose();
         mongo.Dispose();
     }));
@@ -216,91 +225,23 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         _ => null,
     };
 
-    private async Task WriteAsync(
-        IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    /// <summary>Returns the session that writes a collection. A capped one takes no transactions.</summary>
+    private async ValueTask<IClientSessionHandle> SessionOfAsync(string name, CancellationToken cancellation)
     {
-        var latest = new Dictionary<BsonValue, SinkRecord>();
-        foreach (var record in records)
+        if (!_isCapped.TryGetValue(name, out var isCapped))
         {
-            var id = _settings.IdOf(record);
-            latest[id] = latest.TryGetValue(id, out var previous) ? record.After(previous) : record;
+            if (_isCapped.Count >= MaxCollections)
+                _isCapped.Clear();
+            _isCapped[name] = isCapped = mongo.HasTransactions && await mongo.IsCappedAsync(name, cancellation);
         }
-        var upserts = latest.Where(change => !_settings.IsKeyed || change.Value.Kind == ChangeKind.Upsert).ToList();
-        var deletes = latest.Where(change => _settings.IsKeyed && change.Value.Kind == ChangeKind.Delete);
-        await DeleteAsync(collection, deletes.Select(change => change.Key), cancellation);
-
-        // An insert is several times faster than an upsert, and the transaction keeps what was read true.
-        var existing = await MongoConnection.FindAsync(collection, session,
-            mongo.HasTransactions ? upserts.Select(it => it.Key) : [], onlyIds: true, cancellation);
-        var stored = await MongoConnection.FindAsync(collection, session,
-            upserts.Where(change => Documents.IsPartial(change.Value)).Select(c => c.Key), onlyIds: false,
-            cancellation);
-        var allowed = context.Config.AllowedLosses;
-        var writes = upserts.ConvertAll<WriteModel<BsonDocument>>(change =>
-        {
-            var (id, record) = change;
-            if (_settings.IsKeyed && !stored.ContainsKey(id))
-                Documents.RefuseIfPartial(record);
-            var document = BsonValues.Document(record, id, !_settings.IsKeyed, stored.GetValueOrDefault(id), allowed);
-            return mongo.HasTransactions && !existing.ContainsKey(id) ? new InsertOneModel<BsonDocument>(document)
-                : new ReplaceOneModel<BsonDocument>(new BsonDocument("_id", id), document) { IsUpsert = true };
-        });
-        await BulkWriteAsync(collection, writes, cancellation);
+        if (!isCapped)
+            return session;
+        if (context.Config[SinkProperties.Transactions].Length > 0)
+            throw new ConnectorException($"collection {name} is capped, so it cannot take whole transactions",
+                $"write to an ordinary collection, or remove {SinkProperties.Transactions}");
+        _findings.Capped(name);
+        return _plainSession ??= await mongo.Client.StartSessionAsync(null, CancellationToken.None);
     }
-
-    private async Task CopyAsync(
-        IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records, CancellationToken cancellation)
-    {
-        var writes = new DocumentWrites(records.Select(ChangeOf).OfType<DocumentChange>());
-        await DeleteAsync(collection, writes.Deleted, cancellation);
-        var existing = await MongoConnection.FindAsync(
-            collection, session, mongo.HasTransactions ? writes.Replaced : [], onlyIds: true, cancellation);
-        await BulkWriteAsync(
-            collection, [.. writes.Whole(id => !mongo.HasTransactions || existing.ContainsKey(id))], cancellation);
-        var updates = writes.Partial();
-        if (await BulkWriteAsync(collection, updates, cancellation) is { } result
-            && result.MatchedCount < updates.Count)
-            context.Log($"{collection.CollectionNamespace.FullName.As("collection")} lacks documents whose partial "
-                + $"updates were skipped. Take a snapshot of the source collection to copy them");
-    }
-
-    private DocumentChange? ChangeOf(SinkRecord record)
-    {
-        if (_settings.Events == MongoEvents.Debezium)
-        {
-            // A later event deletes the document, which may already be in a state that this update does not fit.
-            return record.Raw.Headers.Any(header => header.Key == Transforms.DocumentEvents.DeletedHeader) ? null
-                : DocumentChange.OfDebezium(record);
-        }
-        var change = DocumentChange.OfChangeStream(record);
-        if (change is null)
-            context.Log($"skipped {record.Id.As("record")}: its operationType changes no single document");
-        return change;
-    }
-
-    private async Task DeleteAsync(
-        IMongoCollection<BsonDocument> collection, IEnumerable<BsonValue> ids, CancellationToken cancellation)
-    {
-        foreach (var some in ids.Chunk(DeletesPerTransaction))
-        {
-            // Under a collection's collation, a text also finds the document of another key, which must stay.
-            var texts = new SortedSet<BsonValue>(some.Where(HasText));
-            var found = await MongoConnection.FindAsync(collection, session, texts, onlyIds: true, cancellation);
-            var filter = MongoConnection.Among(some);
-            if (found.Keys.Where(id => !texts.Contains(id)).ToList() is [_, ..] others)
-                filter["_id"]["$nin"] = new BsonArray(others);
-            await collection.DeleteManyAsync(session, filter, null, cancellation);
-        }
-
-        static bool HasText(BsonValue id) => id is BsonString || (id as BsonDocument)?.Values.Any(HasText) == true;
-    }
-
-    /// <summary>An unordered write would continue in the transaction that a refusal has aborted, and hide it.</summary>
-    private async Task<BulkWriteResult?> BulkWriteAsync(
-        IMongoCollection<BsonDocument> collection, List<WriteModel<BsonDocument>> writes,
-            CancellationToken cancellation) =>
-        writes.Count == 0 ? null : await collection.BulkWriteAsync(session,
-            writes.OrderBy(write => write is InsertOneModel<BsonDocument>), new() { IsOrdered = true }, cancellation);
 
     /// <summary>
     /// Deletes in several transactions, because one has limits of size and time. Each is fenced. The last continues
@@ -312,17 +253,18 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         if (!_settings.OwnsCollection(record.Topic))
             throw new SinkRecordException($"a truncate would empty {name}, which topics share", null, record);
         var collection = mongo.Collection(name);
+        var writing = await SessionOfAsync(name, cancellation);
         var wasOpen = session.IsInTransaction;
         var unchanged = ranges.Select(range => range with { To = range.From }).ToList();
         for (var isDone = false; !isDone;)
         {
             await CommitAsync(unchanged, () => wasOpen || isDone, async () =>
             {
-                var some = await collection.Find(session, new BsonDocument()).Project(new BsonDocument("_id", 1))
+                var some = await collection.Find(writing, new BsonDocument()).Project(new BsonDocument("_id", 1))
                     .Limit(DeletesPerTransaction).ToListAsync(cancellation);
                 isDone = some.Count < DeletesPerTransaction;
                 await collection.DeleteManyAsync(
-                    session, MongoConnection.Among(some.Select(document => document["_id"])), null, cancellation);
+                    writing, MongoConnection.Among(some.Select(document => document["_id"])), null, cancellation);
             }, cancellation);
         }
     }

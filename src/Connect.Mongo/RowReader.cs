@@ -26,9 +26,9 @@ internal sealed class RowReader(MongoConnection mongo) : ISinkReader
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         using var session = await mongo.Client.StartSessionAsync(null, cancellation);
-        var ids = records.Select(_settings.IdOf).ToList();
-        var found = await MongoConnection.FindAsync(
-            mongo.Collection(_settings.CollectionOf(records[0].Topic)), session, ids, onlyIds: false, cancellation);
+        var collection = mongo.Collection(_settings.CollectionOf(records[0].Topic));
+        var ids = await mongo.IdsOfAsync(collection, session, records, cancellation);
+        var found = await MongoConnection.FindAsync(collection, session, ids, onlyIds: false, cancellation);
         return ids.ConvertAll(id => found.GetValueOrDefault(id)?.ToDictionary(
             member => member.Name, member => StoredValue.Of(ValueOf(member.Value))));
     }
