@@ -22,6 +22,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<Shape, Layout> _layouts = [];
     private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
+    private readonly DocumentColumns _documents = new(database, log);
+    private DocumentWidening? _widening;
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
 
@@ -49,8 +51,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         var shape = new Shape(NameOf(record.Topic, record.Source), record.Topic, operation,
             record.Key.Struct?.Schema ?? (record.Key.IsNull ? null : record.KeySchema),
                 (record.Row ?? record.Before)?.Schema);
-        return _layouts.TryGetValue(shape, out var layout) && !HasUntypedValue(layout, record) ? new(layout)
-            : new(BindAnewAsync(record, shape, cancellation));
+        return mayChange && IsDocument(record, operation) ? BindDocumentAsync(record, shape, cancellation)
+            : LayoutAsync(record, shape, cancellation);
     }
 
     /// <summary>Whether no later description of a table has replaced this one.</summary>
@@ -109,6 +111,25 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         return false;
     }
 
+    /// <summary>Whether the record has all fields of a document, so that it replaces its whole row.</summary>
+    private bool IsDocument(SinkRecord record, Operation operation) => _settings.Documents != DocumentMode.None
+        && operation == Operation.Upsert && record is { Row: not null, IsOfDeletedRow: false }
+        && !record.Headers.Any(header => header.Name == PartialRows.Header);
+
+    private ValueTask<Layout?> LayoutAsync(SinkRecord record, Shape shape, CancellationToken cancellation) =>
+        _layouts.TryGetValue(shape, out var layout) && !HasUntypedValue(layout, record) ? new(layout)
+            : new(BindAnewAsync(record, shape, cancellation));
+
+    private async ValueTask<Layout?> BindDocumentAsync(SinkRecord record, Shape shape, CancellationToken cancellation)
+    {
+        _widening ??= new DocumentWidening(database, this);
+        _documents.ReportHiddenId(shape.Table, record.Row!);
+        var layout = await LayoutAsync(record, shape, cancellation);
+        while (await _widening.TryAsync(new Row(record, layout!), cancellation))
+            layout = await BindAnewAsync(record, shape, cancellation);
+        return layout;
+    }
+
     private async Task<Layout?> BindAnewAsync(SinkRecord record, Shape shape, CancellationToken cancellation)
     {
         var name = shape.Table;
@@ -124,7 +145,11 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             Operation.Delete => RecordField.KeysOf(_settings, record),
             _ => RecordField.AllOf(_settings, record),
         };
-        List<(string Name, RecordField Field)> named = [.. fields.Select(field => (ColumnName(field, record), field))];
+        var isDocument = IsDocument(record, shape.Operation);
+        var named = isDocument && _settings.Documents == DocumentMode.Whole
+            ? _documents.Choose(
+                name, _tables.GetValueOrDefault(name) ?? await DescribeAsync(name, cancellation), fields)
+            : [.. fields.Select(field => (ColumnName(field, record), field))];
         if (named.GroupBy(n => n.Name, _settings.KeepsCase && database.Dialect.FoldsNames ? StringComparer.Ordinal
             : StringComparer.OrdinalIgnoreCase).FirstOrDefault(same => same.Count() > 1) is { } twice)
             throw new SinkRecordException(
@@ -144,6 +169,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             throw new SinkRecordException($"the record has no field for a column of table {name}", record: record);
         if (bound.Find(b => b.Field.IsKey && b.Column is not { IsComputed: false }).Field is { } key)
             throw new SinkRecordException($"table {name} has no writable column for this key field", key.Name, record);
+        if (isDocument)
+            written = await _documents.CompleteAsync(table!, written, cancellation);
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];

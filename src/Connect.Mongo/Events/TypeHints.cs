@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Connect.Transforms;
 
 namespace Millrace.Connect.Mongo.Events;
 
@@ -10,7 +11,7 @@ namespace Millrace.Connect.Mongo.Events;
 /// </summary>
 internal static partial class TypeHints
 {
-    public const string Header = "__millrace.bson";
+    public const string Header = DocumentEvents.HintsHeader;
 
     /// <summary>An object is a document, although its first name begins with $ as that of a type does.</summary>
     public const string Document = "document";

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Transforms;
 
 namespace Millrace.Connect.Pipelines;
 
@@ -100,7 +101,8 @@ internal static partial class PipelineProperties
             prefix + (source.Scheme == "sqlserver" ? @"\.[^.]+" : "") + @"\.([^.]+)\.(.+)";
         properties["transforms.name.replacement"] = IndexPrefix(target) + (hasSchemas ? "$1_$2" : "$2");
         if (flattens)
-            properties["transforms.row.type"] = "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState";
+            properties["transforms.row.type"] = target.HasCatalog ? nameof(DocumentToRow)
+                : "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState";
     }
 
     private static string IndexPrefix(DatabaseUrl target) =>

@@ -10,6 +10,9 @@ internal sealed class DocumentEvents(TransformOptions options)
     /// <summary>Marks an update without its document, which had been deleted when the source looked it up.</summary>
     public const string DeletedHeader = "__millrace.deleted.later";
 
+    /// <summary>Says what the text of an event's document leaves open about its BSON.</summary>
+    public const string HintsHeader = "__millrace.bson";
+
     private const int MaxSchemas = 1000;
     private readonly Dictionary<string, Schema> _schemas = new(StringComparer.Ordinal);
 

@@ -103,7 +103,8 @@ internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> 
         _ => throw new FormatException($"the elements of an array have different types at {name}"),
     };
 
-    private static (Schema Schema, Value Value)? Scalar(JsonElement json) => json.ValueKind switch
+    /// <summary>Reads a value that is neither a document nor an array; null for those.</summary>
+    public static (Schema Schema, Value Value)? Scalar(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Null => (Unknown, default),
         JsonValueKind.String => (Text, Value.Of(json.GetString())),

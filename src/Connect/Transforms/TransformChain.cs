@@ -28,6 +28,7 @@ internal sealed class TransformChain
         ["CollectionNameTransformation"] = options => new CollectionNameTransformation(options),
         ["ContentBasedRouter"] = options => new ContentBasedRouter(options),
         ["DecodeLogicalDecodingMessageContent"] = options => new DecodeLogicalDecodingMessageContent(options),
+        ["DocumentToRow"] = options => new DocumentToRow(options),
         ["DropHeaders"] = options => new DropHeaders(options),
         ["EventRouter"] = options => new EventRouter(options),
         ["ExtractChangedRecordState"] = options => new ExtractChangedRecordState(options),

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Transforms;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -68,7 +69,8 @@ internal sealed class TableComparison(
         var exact = ExactOf(table, row) ?? record;
         var ofEvent = exact.Row?.Schema.Fields!.Select(field => field.Name).Where(name =>
             name.StartsWith("__", StringComparison.Ordinal) && table.Columns.All(c => c.FieldName != name));
-        _ofEvent.UnionWith(ofEvent ?? []);
+        if (exact.Row?.Schema.Name != DocumentToRow.RowName)
+            _ofEvent.UnionWith(ofEvent ?? []);
         rows.Add(new ExpectedRow(record, key, () => reader.FieldsOf(exact).Where(it => !_ofEvent.Contains(it.Name))));
     }
 

@@ -1,0 +1,124 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Transforms;
+using Millrace.Protocol;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Writing;
+
+/// <summary>
+/// Chooses the columns that a document is written to, in PostgreSQL and MySQL. A column has the field of its name, or
+/// NULL if the document lacks that field. Owned by one task.
+/// </summary>
+internal sealed class DocumentColumns(Database database, Action<Notice> log)
+{
+    private static readonly string[] PostgresNames = ["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"];
+    private static readonly string[] InnoDbNames = ["db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"];
+    private static readonly Schema Absent = Schema.String.AsOptional();
+    private readonly bool _isPostgres = database.Settings.Url.Product == Product.Postgres;
+    private readonly HashSet<(TableName Table, string Problem)> _reported = [];
+    private readonly Dictionary<TableName, (string Version, HashSet<string> Names)> _plainColumns = [];
+
+    /// <summary>A row of this many columns fits the 8 KB that both products allow, whatever its values.</summary>
+    private int MaxColumns => _isPostgres ? 250 : 150;
+
+    /// <summary>The fields of a whole document that have a column or can get one, with the columns' names.</summary>
+    /// <param name="table">Null if it does not exist yet.</param>
+    public List<(string Name, RecordField Field)> Choose(TableName name, Table? table, List<RecordField> fields)
+    {
+        var existing = (table?.Columns ?? []).ToDictionary(column => column.Name);
+        var taken = existing.Keys.Select(Comparable).ToHashSet();
+        var chosen = new List<(string Name, RecordField Field)>();
+        foreach (var field in fields)
+        {
+            var column = database.Folded(database.Settings.Names.Column(field.Name, field.Schema));
+            var hasRoom = taken.Count < MaxColumns || field.IsKey || field.Name == DocumentToRow.Document;
+            if (existing.Remove(column, out var found) || (hasRoom && IsValid(column) && taken.Add(Comparable(column))))
+                chosen.Add((column, field.IsKey ? field : Adapted(name, field, found)));
+            else
+                Report(name, hasRoom ? "a field whose name no column can have is only in _document"
+                    : $"the fields beyond {MaxColumns} columns are only in _document");
+        }
+        return chosen;
+    }
+
+    /// <summary>Adds NULL for the other columns. The table's order lets all documents share one statement.</summary>
+    public async Task<List<(RecordField Field, Column? Column)>> CompleteAsync(
+        Table table, List<(RecordField Field, Column? Column)> written, CancellationToken cancellation)
+    {
+        var plain = database.Settings.Documents == DocumentMode.Whole ? null : await PlainAsync(table, cancellation);
+        var fields = written.ToDictionary(it => it.Column!.Name, it => it.Field);
+        var all = written.FindAll(it => it.Field.IsKey);
+        foreach (var column in table.Columns)
+        {
+            var isCleared = column is { IsComputed: false, IsIdentity: false } && plain?.Contains(column.Name) != false;
+            var field = fields.GetValueOrDefault(column.Name)
+                ?? (isCleared ? new RecordField(column.Name, Absent, _ => default) : null);
+            if (field is { IsKey: false })
+                all.Add((field, column));
+        }
+        return all;
+    }
+
+    /// <summary>The table of a flattened document has its key in the column id.</summary>
+    public void ReportHiddenId(TableName table, Struct row)
+    {
+        if (database.Settings is { Documents: DocumentMode.Flattened, Keys: KeyMode.RecordKey }
+            && !row["id"].IsNull && row["id"] != row["_id"])
+            Report(table, "the documents' field id is not copied, because the column id has their _id. Create the "
+                + "pipeline again with an empty target, which then gets both");
+    }
+
+    /// <summary>MySQL ignores the case of columns' names, and takes the dotted capital I for an i.</summary>
+    private string Comparable(string name) => _isPostgres && database.Settings.KeepsCase ? name
+        : name.Replace('İ', 'i').ToUpperInvariant().ToLowerInvariant();
+
+    private bool IsValid(string name) => database.Dialect.Fits(name) && !name.Any(char.IsControl)
+        && !(_isPostgres ? PostgresNames : InnoDbNames).Contains(Comparable(name));
+
+    private RecordField Adapted(TableName table, RecordField field, Column? column) => field.Type.Kind switch
+    {
+        // MySQL's json reorders members and rounds numbers, and its blobs cannot be widened to text.
+        LogicalKind.Json or LogicalKind.Bytes when !_isPostgres => field with { Type = new(LogicalKind.String) },
+
+        // The whole document stays json, which keeps its text. Its parts are jsonb, which can be indexed.
+        LogicalKind.Json when field.Name != DocumentToRow.Document => field with { Type = new(LogicalKind.Struct) },
+
+        // The booleans that MySQL had before the column became text are 1 and 0 too.
+        LogicalKind.Boolean when !_isPostgres && column?.Kind == LogicalKind.String =>
+            field with { Read = record => Value.Of(field.Read(record).AsBoolean ? 1 : 0) },
+        LogicalKind.String when _isPostgres => field with { Read = record => UnlessNul(table, field.Read(record)) },
+        _ => field,
+    };
+
+    private Value UnlessNul(TableName table, Value text)
+    {
+        if (text.Kind != DataKind.String || !text.Utf8.Span.Contains((byte)0))
+            return text;
+        Report(table, "text with the character NUL is only in _document, and its column is NULL");
+        return default;
+    }
+
+    /// <summary>The columns that are nullable and have no default. Any other was added by the user.</summary>
+    private async Task<HashSet<string>> PlainAsync(Table table, CancellationToken cancellation)
+    {
+        if (_plainColumns.TryGetValue(table.Name, out var known) && known.Version == table.Version)
+            return known.Names;
+        var schema = table.Name.Schema is { } given ? database.Dialect.Literal(given)
+            : _isPostgres ? "current_schema()" : "DATABASE()";
+        var rows = await database.QueryAsync("SELECT column_name FROM information_schema.columns "
+            + $"WHERE table_schema = {schema} AND table_name = {database.Dialect.Literal(table.Name.Name)} "
+            + "AND is_nullable = 'YES' AND COALESCE(column_default, 'NULL') = 'NULL'", cancellation);
+        HashSet<string> names = [.. rows.Select(row => row[0]!)];
+        _plainColumns[table.Name] = (table.Version, names);
+        return names;
+    }
+
+    private void Report(TableName table, string problem)
+    {
+        if (_reported.Add((table, problem)))
+            log($"In table {table.As("table")}, {problem.As("problem")}");
+    }
+}

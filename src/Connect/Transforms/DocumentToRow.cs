@@ -1,0 +1,148 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Transforms;
+
+/// <summary>
+/// Replaces an event of MongoDB with a row that every document has: its _id as text, the whole document as extended
+/// JSON, and its outermost fields. A delete becomes a tombstone. Records are dropped or passed through as by
+/// <see cref="ExtractNewDocumentState"/>.
+/// </summary>
+internal sealed partial class DocumentToRow : ITransform
+{
+    public const string RowName = "millrace.Document";
+    public const string Document = "_document";
+    private const string Id = "_id";
+
+    /// <summary>The characters of a key column in MySQL.</summary>
+    private const int MaxIdLength = 255;
+
+    private static readonly Field IdField = new(Id, Schema.String);
+    private static readonly Schema KeySchema = Schema.Struct(RowName + "Key", null, IdField);
+    private static readonly Schema Json = Schema.String.Named("io.debezium.data.Json").AsOptional();
+
+    /// <summary>Like a number of JSON without a schema, it keeps all its digits and has no fixed scale.</summary>
+    private static readonly Schema Decimal128 =
+        Schema.Double.Named("millrace.Decimal128") with { Optional = true, IsInferred = true };
+
+    private readonly TransformOptions _options;
+    private readonly DocumentEvents _events;
+
+    public DocumentToRow(TransformOptions options)
+    {
+        (_options, _events) = (options, new DocumentEvents(options));
+        if (!options.IsInSink)
+            options.Refuse("type", "is only for sinks; move the transform to the sink");
+    }
+
+    public ConnectRecord? Apply(ConnectRecord record)
+    {
+        if (DocumentEvents.EnvelopeOf(record) is not { } envelope)
+            return record.Value.IsNull ? null : record;
+        var operation = envelope["op"].Text;
+        if (operation == "t" || record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))
+            return null;
+        var id = Value.Of(IdText(record.Key.Struct?["id"].Text ?? throw _options.Failure(
+            record, "the event's key has no id", "use the transform in a sink that writes rows by their keys")));
+        var row = operation == "d" ? null : RowOf(id, DocumentOf(record, envelope));
+        return record with
+        {
+            KeySchema = KeySchema,
+            Key = Value.Of(new Struct(KeySchema, [id])),
+            ValueSchema = row?.Schema,
+            Value = Value.Of(row),
+        };
+    }
+
+    /// <summary>Different ids get different texts: a string keeps its quotes if it could be taken for another type.
+    /// </summary>
+    private static string IdText(string json)
+    {
+        var id = DocumentText.Parse(json);
+        var text = id.ValueKind switch
+        {
+            JsonValueKind.String when !AmbiguousId().IsMatch(id.GetString()!) => id.GetString()!,
+            JsonValueKind.Object when WrapperOf(id) == "$oid" => id.GetProperty("$oid").GetString()!,
+            _ => json,
+        };
+        return text.Length <= MaxIdLength ? text
+            : $$"""{"$sha256": "{{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))}}"}""";
+    }
+
+    /// <summary>A value without an exact counterpart among the types of columns stays extended JSON.</summary>
+    private static (Schema Schema, Value Value) FieldOf(JsonElement json)
+    {
+        var typed = json.ValueKind != JsonValueKind.Object ? DocumentValues.Scalar(json) : WrapperOf(json) switch
+        {
+            "$oid" or "$numberLong" or "$numberDouble" or "$binary" => DocumentValues.Scalar(json),
+            "$date" when DocumentValues.Scalar(json) is { } date && HasFourDigitYear(date.Value.AsInt64) => date,
+            "$numberDecimal" => DecimalOf(json.GetProperty("$numberDecimal").GetString()!),
+            _ => null,
+        };
+        return typed ?? (Json, Value.Of(json.GetRawText()));
+    }
+
+    private static (Schema Schema, Value Value)? DecimalOf(string text) =>
+        text is "NaN" or "Infinity" or "-Infinity"
+            ? (Decimal128, Value.OfDouble(double.Parse(text, CultureInfo.InvariantCulture)))
+            : LargeExponent().IsMatch(text) ? null : (Decimal128, Value.OfJson(text));
+
+    private static bool HasFourDigitYear(long millis) => millis >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds()
+        && millis <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
+    /// <summary>The first name of an object that stands for a BSON type; null for a document.</summary>
+    private static string? WrapperOf(JsonElement json) =>
+        JsonMarshal.GetRawUtf8Value(json).StartsWith("{\"$"u8)
+            ? json.EnumerateObject().First().Name : null;
+
+    /// <summary>Escapes the $ that begins a nested document's first name, which tells it from a BSON type.</summary>
+    private JsonElement DocumentOf(ConnectRecord record, Struct envelope)
+    {
+        var after = envelope["after"];
+        if (after.IsNull)
+            throw _options.Failure(record, "the update does not have its whole document",
+                "set capture.mode=change_streams_update_full in the source");
+        if (record.Headers.LastOrDefault(it => it.Name == DocumentEvents.HintsHeader)?.Value.Text is not { } hints)
+            return DocumentText.Parse(after.Text!);
+        var (text, copied) = (new StringBuilder(), 0);
+        foreach (var start in DocumentHint().Matches(hints)
+            .Select(hint => int.Parse(hint.Groups[1].ValueSpan, CultureInfo.InvariantCulture)).Order())
+        {
+            text.Append(Encoding.UTF8.GetString(after.Utf8.Span[copied..start])).Append("{\"\\u0024");
+            copied = start + "{\"$".Length;
+        }
+        return DocumentText.Parse(text.Append(Encoding.UTF8.GetString(after.Utf8.Span[copied..])).ToString());
+    }
+
+    private Struct RowOf(Value id, JsonElement document)
+    {
+        List<(Field Field, Value Value)> members =
+            [(IdField, id), (new Field(Document, Json), Value.Of(document.GetRawText()))];
+        HashSet<string> taken = [Id, Document, "__deleted"]; // Sinks take a row with __deleted for a delete.
+        foreach (var member in document.EnumerateObject())
+        {
+            if (!taken.Add(member.Name) || member.Value.ValueKind == JsonValueKind.Null)
+                continue;
+            var (schema, value) = FieldOf(member.Value);
+            members.Add((new Field(member.Name, schema), value));
+        }
+        return _events.StructOf(RowName, members);
+    }
+
+    /// <summary>Finds the text of another type, and the character NUL, which PostgreSQL cannot store.</summary>
+    [GeneratedRegex("""\A(["{]|([0-9a-f]{24}|true|false|null|-?(0|[1-9][0-9]*)(\.[0-9]+(E-?[0-9]+)?)?)\z)|\x00""")]
+    private static partial Regex AmbiguousId();
+
+    [GeneratedRegex("E[+-][0-9]{3}")]
+    private static partial Regex LargeExponent();
+
+    [GeneratedRegex("@([0-9]+)=document")]
+    private static partial Regex DocumentHint();
+}
