@@ -66,8 +66,14 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);
 
-    public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
-        IsKeyed(config) ? new JdbcReader(await ConnectAsync(config, cancellation)) : null;
+    public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        if (!IsKeyed(config))
+            return null;
+        var database = await ConnectAsync(config, cancellation);
+        return database.Settings.Documents == DocumentMode.None ? new JdbcReader(database)
+            : new DocumentReader(database);
+    }
 
     internal async Task<Database> ConnectAsync(ConnectorConfig config, CancellationToken cancellation)
     {

@@ -27,6 +27,7 @@ internal enum KeyMode
 internal sealed class JdbcSettings
 {
     private readonly ConnectorConfig _config;
+    private DocumentMode? _documents;
     private readonly bool _isDebezium;
 
     /// <exception cref="ConfigException">The URL or the format of table names is wrong.</exception>
@@ -82,6 +83,17 @@ internal sealed class JdbcSettings
     public bool AppliesDrops => _config[JdbcProperties.MigrationsDropEnabled];
 
     public IReadOnlyList<string> SkippedMigrations => _config[JdbcProperties.MigrationsSkip];
+
+    public DocumentMode Documents => _documents ??= Url.Product switch
+    {
+        not (Product.Postgres or Product.MySql) => DocumentMode.None,
+        _ when _config[SinkProperties.Transforms].Any(name =>
+            _config.All.GetValueOrDefault($"transforms.{name}.type")?.Trim() == nameof(Transforms.DocumentToRow)) =>
+            DocumentMode.Whole,
+        _ when _config.Given.GetValueOrDefault(PipelineProperties.From, "")
+            .StartsWith("mongodb", StringComparison.Ordinal) => DocumentMode.Flattened,
+        _ => DocumentMode.None,
+    };
 
     public JdbcUrl Url { get; }
 
