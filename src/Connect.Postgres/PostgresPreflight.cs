@@ -48,6 +48,8 @@ internal sealed class PostgresPreflight(ConnectorConfig config)
             .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
         if (found.Exists(f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
             return;
+        if (slot is { Active: false } && await OtherHistoryAsync(sql, server, stored, cancellation) is { } changed)
+            found.Add(SlotStart.Missing(config, changed));
         await using var replication = await ReplicateAsync(server, slot, cancellation);
         if (stored is not null && replication is not null)
             found.AddRange(
@@ -68,6 +70,20 @@ internal sealed class PostgresPreflight(ConnectorConfig config)
         catch (PostgresServerException e) when (e.SqlState == "53300" && slot is { Active: true })
         {
             return null;
+        }
+    }
+
+    private async Task<Gap?> OtherHistoryAsync(
+        NpgsqlConnection sql, PostgresEndpoint server, StoredState? stored, CancellationToken cancellation)
+    {
+        try
+        {
+            return await new HistoryCheck(sql, server, config, "millrace preflight")
+                .FindAsync(stored?.Offset?.Wal, cancellation);
+        }
+        catch (PostgresServerException e) when (e.SqlState == "55006")
+        {
+            return null; // The connector has taken the slot meanwhile, and makes this check itself.
         }
     }
 

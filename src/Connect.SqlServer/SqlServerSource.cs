@@ -46,9 +46,13 @@ internal sealed class SqlServerSource(
 
     public async Task<LogPosition> EndAsync(CancellationToken cancellation)
     {
-        var end = new SqlServerPosition((await ChangeStream.LogAsync(_catalogs[0], cancellation)).Last);
-        foreach (var other in _catalogs.Skip(1))
-            end = end.With(other.Name, (await ChangeStream.LogAsync(other, cancellation)).Last);
+        var end = new SqlServerPosition(default(Lsn));
+        foreach (var catalog in _catalogs)
+        {
+            var log = await ChangeStream.LogAsync(catalog, cancellation);
+            end = end.With(catalog == _catalogs[0] ? null : catalog.Name, log.Last).Marked(catalog.Name, log);
+        }
+
         return end;
     }
 

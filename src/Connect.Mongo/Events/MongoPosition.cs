@@ -19,6 +19,9 @@ internal sealed record MongoPosition(ulong Next, string Token, string? Deploymen
 {
     private const string Needs = "a position needs resume_token, or the cluster time as sec and ord";
 
+    /// <summary>Null until the stream has brought an event.</summary>
+    public HistoryMark? Mark { get; init; }
+
     /// <summary>The cluster time of the last event that may be before this position.</summary>
     public ulong LastTime => Math.Max(Next - 1, Token.Length == 0 ? 0 : TimeOf(Encoding.ASCII.GetBytes(Token)));
 
@@ -39,7 +42,8 @@ internal sealed record MongoPosition(ulong Next, string Token, string? Deploymen
         var next = Number("next_cluster_time") ?? (time > 0 ? time
             : Number("sec") is { } seconds and > 0 and <= uint.MaxValue && Number("ord") is { } ord and <= uint.MaxValue
                 ? (seconds << 32) | ord : 0);
-        return next > 0 ? new(next, token.ToUpperInvariant(), offset["deployment_id"]?.ToString())
+        var deployment = offset["deployment_id"]?.ToString();
+        return next > 0 ? new(next, token.ToUpperInvariant(), deployment) { Mark = HistoryMark.Parse(offset) }
             : throw new FormatException(Needs);
 
         ulong? Number(string name) =>
@@ -59,6 +63,7 @@ internal sealed record MongoPosition(ulong Next, string Token, string? Deploymen
         }
         if (Deployment is not null)
             json["deployment_id"] = Deployment;
+        Mark?.AddTo(json);
         return json;
     }
 

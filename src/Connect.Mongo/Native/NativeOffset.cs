@@ -33,7 +33,8 @@ internal sealed record NativeOffset(MongoPosition Stream, CopyProgress? Copy)
         if (next == 0)
             throw new FormatException("An offset needs _id, a string with the resume token as JSON");
         var after = offset["copy_after"] is { } key ? Convert.FromBase64String($"{key}") : null;
-        return new(new MongoPosition(next, token, offset["deployment_id"]?.ToString()),
+        var deployment = offset["deployment_id"]?.ToString();
+        return new(new MongoPosition(next, token, deployment) { Mark = HistoryMark.Parse(offset) },
             isCopying ? new CopyProgress($"{offset["copy_namespace"]}", after) : null);
     }
 
@@ -48,6 +49,7 @@ internal sealed record NativeOffset(MongoPosition Stream, CopyProgress? Copy)
             offset["next_cluster_time"] = Stream.Next.ToString(CultureInfo.InvariantCulture);
         if (Stream.Deployment is not null)
             offset["deployment_id"] = Stream.Deployment;
+        Stream.Mark?.AddTo(offset);
         if (Copy is null)
             return offset;
         offset["copy"] = "true";

@@ -21,9 +21,11 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
     private const string Reset = "stop the connector and reset its offsets";
     private readonly EventRecords _records = new(settings, output);
     private readonly JsonObject _partition = settings.Partition;
+    private readonly CaptureScope _scope = settings.Scope;
     private readonly List<byte[]> _fragments = [];
     private readonly int _heartbeatMs = settings.Config[NativeProperties.HeartbeatIntervalMs];
     private long _heartbeatAt;
+    private HistoryMark? _mark;
     private ulong _next;
     private byte[] _token = [];
 
@@ -33,7 +35,7 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
     /// <summary>The cluster time up to which no cursor can be opened, because it would be closed again.</summary>
     private ulong _invalidated;
 
-    private MongoPosition Position => new(_next, Encoding.ASCII.GetString(_token), server.Deployment);
+    private MongoPosition Position => new(_next, Encoding.ASCII.GetString(_token), server.Deployment) { Mark = _mark };
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -68,9 +70,13 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
     {
         if (Stored() is { } stored)
         {
-            if (await Deployment.OtherHistoryAsync(server, stored.Stream, cancellation) is not { } gap)
+            if (await HistoryCheck.FindAsync(server, _scope, stored.Stream, cancellation) is not { } gap)
                 return stored;
-            stored = new NativeOffset(await SkipAsync(gap, cancellation), stored.Copy);
+            var end = await SkipAsync(gap, cancellation);
+
+            // What a restored server has written since follows the position, and can still be read.
+            var next = gap.Name == HistoryCheck.Changed ? stored.Stream with { Mark = null } : end;
+            stored = new NativeOffset(next, stored.Copy);
             await output.CompleteAsync(_partition, stored.ToJson(), cancellation);
             return stored;
         }
@@ -149,7 +155,12 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
     {
         var change = new StreamEvent(bson.Span);
         if (change.Split.IsEmpty)
-            return Advance(change.Token) ? _records.WriteAsync(bson.Span, cancellation) : default;
+        {
+            if (!Advance(change.Token))
+                return default;
+            _mark = new HistoryMark(_next, _scope.Name);
+            return _records.WriteAsync(bson.Span, cancellation);
+        }
         _fragments.Add(bson.ToArray());
         if (_fragments.Count < RawFields.Find(change.Split, "of"u8).Integer)
             return default;
@@ -171,6 +182,7 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
 
     private void MoveTo(MongoPosition position)
     {
+        _mark = position.Mark;
         _next = position.Next;
         _token = Encoding.ASCII.GetBytes(position.Token);
     }

@@ -9,6 +9,8 @@ internal sealed record CaptureScope(string? Database, string? Collection)
 {
     private const int MaxNesting = 100;
 
+    public string Name { get; } = $"{Database ?? "*"}.{Collection ?? "*"}";
+
     /// <exception cref="ConfigException">capture.target does not fit capture.scope.</exception>
     public static CaptureScope Of(ConnectorConfig config) =>
         (config[SourceSettings.Scope], config[SourceSettings.CaptureTarget].Split('.', 2)) switch

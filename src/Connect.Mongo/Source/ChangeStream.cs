@@ -26,6 +26,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
     private readonly List<byte[]> _fragments = [];
     private readonly List<byte> _token = [.. Encoding.ASCII.GetBytes(start.Token)];
     private ulong _next = start.Next;
+    private HistoryMark? _mark = start.Mark;
     private ulong _last;
     private ulong _closedAt;
     private ulong _invalidated;
@@ -38,7 +39,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
     private ReadOnlySpan<byte> Token => CollectionsMarshal.AsSpan(_token);
 
     private MongoPosition Position =>
-        new(_next, Encoding.ASCII.GetString(Token), server.Deployment ?? start.Deployment);
+        new(_next, Encoding.ASCII.GetString(Token), server.Deployment ?? start.Deployment) { Mark = _mark };
 
     public static LogGap HistoryLost(ulong next) => new("history_lost",
         $"the oplog no longer reaches back to {MongoPosition.Describe(next)}, so the changes after it are missing");
@@ -176,6 +177,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
         Invariant.That(_isOpen && time >= _resumed.Next);
         (_last, _source.Time, _source.WallTime) = (time, time, change.WallTime);
         output.CommitMicros = 1000 * (change.WallTime != 0 ? change.WallTime : 1000 * (long)(time >> 32));
+        _mark = new HistoryMark(time, _scope.Name);
         Pass(change.Token, time);
         return _publisher.PublishAsync(bson, change, cancellation);
     }

@@ -40,25 +40,11 @@ internal sealed class Deployment(MongoServer server, SourceContext context) : IS
     public async Task<LogPosition> EndAsync(CancellationToken cancellation) =>
         (await server.EndAsync(cancellation)).End;
 
-    /// <summary>The gap if a position is not one in this server's oplog; otherwise null.</summary>
-    public static async Task<LogGap?> OtherHistoryAsync(
-        MongoServer server, MongoPosition position, CancellationToken cancellation)
-    {
-        var (end, isPrimary) = await server.EndAsync(cancellation);
-        if (position.Deployment is { } stored && end.Deployment is { } found && stored != found)
-            return new("other_deployment", $"the position {position} is from the deployment {stored}, and this is "
-                + $"{found}, whose earlier changes are not in the topics");
-        if (isPrimary && !end.Covers(position))
-            return new("position_ahead", $"the position {position} is after the oplog's end at {end}, as after a "
-                + "restore, so the topics have changes that the database lacks");
-        return null;
-    }
-
     public async Task<IReadOnlyList<LogGap>> GapsAsync(
         StreamStart start, IReadOnlyList<SourceTable> captured, CancellationToken cancellation)
     {
         var position = (MongoPosition)start.Position;
-        if (await OtherHistoryAsync(server, position, cancellation) is { } gap)
+        if (await HistoryCheck.FindAsync(server, _scope, position, cancellation) is { } gap)
             return [gap];
         try
         {

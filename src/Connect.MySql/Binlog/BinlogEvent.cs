@@ -55,6 +55,9 @@ internal sealed class BinlogEvent
     /// <summary>The header and the body, without the checksum.</summary>
     public ReadOnlyMemory<byte> Bytes { get; set; }
 
+    /// <summary>Whether the event is the first of its file. Its timestamp is then the file's creation.</summary>
+    public bool IsFileHeader => (EventType)Bytes.Span[4] == EventType.FormatDescription;
+
     /// <summary>Whether the event is part of a compressed transaction.</summary>
     public bool IsCompressed { get; set; }
 

@@ -32,6 +32,11 @@ internal static class Gaps
             if (file is null && !usesGtids)
                 return new LogGap("binlog_purged", $"the binlog file of the position {position} has been purged");
         }
+        if (position.Server == server.Identity && position.Mark is { } mark
+            && await IsReplacedAsync(server, mark, cancellation))
+            return new LogGap("history_changed", $"the binlog file {mark.File} is not the one that was read: the "
+                + "server was reset, or restored from a disk snapshot or a backup, so the topics differ from its "
+                + "tables");
         var mayBeRefused = server.IsMariaDb ? usesGtids : server.HasGtids != (position.Gtids is not null);
         return mayBeRefused ? await TryAsync(server, position, cancellation) : null;
     }
@@ -51,6 +56,23 @@ internal static class Gaps
 
         bool Mentions(params string[] texts) =>
             texts.Any(text => error.Message.Contains(text, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static async Task<bool> IsReplacedAsync(Server server, HistoryMark mark, CancellationToken cancellation)
+    {
+        try
+        {
+            await foreach (var next in server.ScanAsync(new BinlogPosition(mark.File, 4), cancellation))
+            {
+                if (next.IsFileHeader)
+                    return next.Timestamp != mark.CreatedSeconds;
+            }
+            throw new IOException($"the server ended the binlog stream before the header of {mark.File}");
+        }
+        catch (MySqlServerException e) when (e.Code == CannotSendBinlog)
+        {
+            return false; // The file is purged, which is no gap if all its transactions were read.
+        }
     }
 
     private static async Task<LogGap?> FindInGtidsAsync(

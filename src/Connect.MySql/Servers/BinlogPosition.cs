@@ -14,6 +14,9 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
     /// <summary>The identity of the server whose file this is; null if Debezium or an operator chose it.</summary>
     public string? Server { get; init; }
 
+    /// <summary>The last file that the stream has entered on <see cref="Server"/>; null before the first.</summary>
+    public HistoryMark? Mark { get; init; }
+
     /// <summary>The time of the last transaction, in seconds.</summary>
     public long Timestamp { get; init; }
 
@@ -32,6 +35,7 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
         {
             Gtids = gtids ?? (offset["gtids"] is not null && server is not null ? new(GtidSet.Parse("")) : null),
             Server = server,
+            Mark = offset["mark_file"] is { } marked ? new HistoryMark($"{marked}", Number("mark_sec")) : null,
             Timestamp = Number("ts_sec"),
             Published = (int.CreateSaturating(Number("event")), int.CreateSaturating(Number("row"))),
         };
@@ -50,6 +54,8 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
             (json["event"], json["row"]) = (Published.Events, Published.Rows);
         if (Server is not null)
             json["binlog_server"] = Server;
+        if (Mark is not null)
+            (json["mark_file"], json["mark_sec"]) = (Mark.File, Mark.CreatedSeconds);
         return json;
     }
 

@@ -42,6 +42,9 @@ internal sealed class ChangeStream : IDisposable
             _position = _position with { Gtids = null };
     }
 
+    /// <summary>The position's mark, unless it names a file of the server before a failover.</summary>
+    private HistoryMark? Mark => _position.Server == _server.Identity ? _position.Mark : null;
+
     public async Task RunAsync(CancellationToken cancellation)
     {
         var publisher = new TransactionPublisher(_server, _tables, _output);
@@ -102,7 +105,11 @@ internal sealed class ChangeStream : IDisposable
     {
         if (outcome == Outcome.None)
         {
-            if (Advance(last))
+            var hasMoved = Advance(last);
+            var entersFile = last.IsFileHeader && last.File == _position.File && _position.Server == _server.Identity;
+            if (entersFile)
+                _position = _position with { Mark = new HistoryMark(last.File, last.Timestamp) };
+            if (hasMoved || entersFile)
                 await _output.AdvanceAsync(_position, cancellation);
             return;
         }
@@ -113,6 +120,7 @@ internal sealed class ChangeStream : IDisposable
         {
             Gtids = _transaction.Gtid is { } gtid ? _position.Gtids?.With(gtid) : null,
             Server = _server.Identity,
+            Mark = Mark,
             Timestamp = last.Timestamp,
         });
         var isWanted = (outcome == Outcome.Committed && !_transaction.HasBegun) // DDL counts from every source
@@ -155,6 +163,7 @@ internal sealed class ChangeStream : IDisposable
         {
             Gtids = gtids,
             Server = _server.Identity,
+            Mark = Mark,
             Timestamp = _position.Timestamp,
         });
         return true;

@@ -66,6 +66,9 @@ internal static class Gaps
         return gaps;
     }
 
+    public static Gap HistoryChanged(string evidence) => Lost("history_changed",
+        $"{evidence}: the server was restored from a disk snapshot or a backup, so the topics differ from its tables");
+
     public static Gap Recreated(string name) => Lost("publication_recreated",
         $"publication {name} was dropped and created again: changes in between, if any, were not published");
 

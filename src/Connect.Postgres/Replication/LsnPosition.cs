@@ -24,6 +24,9 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
 
     public int Timeline { get; init; }
 
+    /// <summary>Null in a position of Debezium, of an operator, or of a release before 0.4.0.</summary>
+    public HistoryMark? Mark { get; init; }
+
     /// <summary>False if a snapshot was started but not finished.</summary>
     public bool SnapshotCompleted { get; init; } = true;
 
@@ -74,6 +77,13 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
             ["system_id"] = SystemId,
             ["timeline"] = Timeline,
         };
+        if (Mark is not null)
+        {
+            value["mark_lsn"] = (long)Mark.Lsn.Value;
+            value["mark_usec"] = Mark.CommitMicros;
+            value["mark_filter"] = Mark.Filter;
+            value["mark_until"] = (long)End.Value;
+        }
         if (Resync.Count > 0)
             value["resync"] = new JsonArray([.. Resync.Select(table => JsonValue.Create(table))]);
         return value;
@@ -89,11 +99,18 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
         {
             SystemId = value["system_id"]?.ToString() ?? "",
             Timeline = (int)(Number(value, "timeline") ?? 0),
+            Mark = MarkOf(value, end),
             SnapshotCompleted = value["snapshot_completed"]?.GetValue<bool>()
                 ?? value["snapshot"] is null || value["last_snapshot_record"]?.GetValue<bool>() == true,
             Resync = [.. value["resync"]?.AsArray().Select(table => table!.ToString()) ?? []],
         };
     }
+
+    /// <summary>An operator who edits the LSN skips or repeats changes on purpose, which voids the mark.</summary>
+    private static HistoryMark? MarkOf(JsonObject value, long end) =>
+        Number(value, "mark_until") == end && Number(value, "mark_lsn") is { } lsn
+            ? new(new Lsn((ulong)lsn), Number(value, "mark_usec") ?? HistoryMark.NoCommit, $"{value["mark_filter"]}")
+            : null;
 
     private static long? Number(JsonObject value, string member) => value[member] is { } node
         ? long.Parse(node.ToString(), CultureInfo.InvariantCulture)

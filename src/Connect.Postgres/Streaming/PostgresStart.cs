@@ -81,6 +81,9 @@ internal sealed class PostgresStart(
         Tables = publication.Tables;
         await TablesChosen(Tables, cancellation);
 
+        var check = new HistoryCheck(sql, reads.Endpoint, _config, ApplicationName);
+        if (!gaps.Exists(gap => gap.NeedsSlot) && await check.FindAsync(stored.Offset?.Wal, cancellation) is { } lost)
+            gaps.Insert(0, lost);
         _replication = await Opening.OpenAsync(reads.Endpoint, ApplicationName, cancellation);
         var slots = new SlotStart(sql, Connection, _config, context.Progress, context.Log);
         var plan = await slots.PlanAsync(stored.Offset, _replication.Server, gaps, cancellation);
@@ -190,7 +193,7 @@ internal sealed class PostgresStart(
             .Where(t => resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t)))
             .Select(t => new UnreadTable(t)).Concat(publication.Unread)
             .DistinctBy(u => (u.Table.Oid, u.Partition?.Oid))], _config);
-        start = (start.Wal with { Resync = [] }).With(queue);
+        start = (start.Wal with { Resync = [], Mark = HistoryMark.At(start.Wal, _config) }).With(queue);
         await context.Writer.CommitAsync(start, cancellation);
         return start;
     }

@@ -129,7 +129,8 @@ internal sealed class SlotStart(
             await ReportWaitAsync(cancellation);
         var row = (await creating).Single();
         ExportedSnapshot = row[2];
-        return (begun with { End = Lsn.Parse(row[1] ?? "0/0"), SnapshotCompleted = true }).With(queue);
+        var mark = new HistoryMark(Lsn.Parse(row[1] ?? "0/0"), HistoryMark.NewSlot, HistoryMark.FilterOf(config));
+        return (begun with { End = mark.Lsn, Mark = mark, SnapshotCompleted = true }).With(queue);
     }
 
     private async Task<StartPlan> FirstStartAsync(

@@ -26,10 +26,12 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     private readonly WalSourceBlock _source = (WalSourceBlock)output.Source;
     private readonly MessageFilter _messageFilter = new(config);
     private readonly bool _withMetadata = config[CaptureProperties.ProvideTransactionMetadata];
+    private readonly string _markFilter = HistoryMark.FilterOf(config);
     private WalPosition _wal;
     private Lsn _commitLsn;
     private long _commitMicros;
     private bool _isPublished;
+    private bool _hasChanges;
 
     /// <summary>Reads source.xmin; null if disabled.</summary>
     public Func<CancellationToken, ValueTask<uint>>? Xmin { get; init; }
@@ -129,6 +131,7 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     {
         _commitLsn = begin.CommitLsn;
         _commitMicros = begin.CommitMicros;
+        _hasChanges = false;
         _isPublished = Rows is not null && begin.CommitLsn < _published;
         Invariant.That(!_isPublished || IsBehind);
         _wal = new WalPosition
@@ -153,6 +156,7 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     {
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a change outside of a transaction");
+        _hasChanges = true;
         Rows?.Apply(relation, change, _commitLsn);
         if (_isPublished || tables.Find(relation) is not { } table)
             return;
@@ -176,6 +180,7 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     /// </summary>
     private async ValueTask MessageAsync(LogicalMessage message, Lsn start, CancellationToken cancellation)
     {
+        _hasChanges |= message.IsTransactional;
         var isPublished = IsOpen ? _isPublished : Rows is not null && start <= _published;
         if (message.Prefix == MigrationWatch.MessagePrefix)
         {
@@ -223,6 +228,7 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
             LastCommit = end,
             TransactionId = _wal.TransactionId,
             CommitMicros = _commitMicros,
+            Mark = _hasChanges ? new HistoryMark(_commitLsn, _commitMicros, _markFilter) : Position.Mark,
         }, cancellation);
     }
 

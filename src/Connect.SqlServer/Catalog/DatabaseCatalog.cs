@@ -61,9 +61,11 @@ internal sealed class DatabaseCatalog(Session session, string database)
         WHERE t.is_tracked_by_cdc = 1 AND c.is_computed = 0 AND c.is_column_set = 0 ORDER BY c.object_id, c.column_id
         """;
 
-    private const string LogSql = """
+    private const string CommitTime = "CONVERT(varchar(23), tran_end_time, 126)";
+
+    private const string LogSql = $"""
         SELECT TOP (1) start_lsn, DATEDIFF(second, tran_end_time, GETDATE()),
-          (SELECT MIN(start_lsn) FROM cdc.lsn_time_mapping)
+          (SELECT MIN(start_lsn) FROM cdc.lsn_time_mapping), {CommitTime}
         FROM cdc.lsn_time_mapping ORDER BY start_lsn DESC
         """;
 
@@ -84,7 +86,16 @@ internal sealed class DatabaseCatalog(Session session, string database)
     /// <summary>The LSNs that the change tables cover; null before the capture job's first run.</summary>
     public async Task<LogRange?> LogAsync(CancellationToken cancellation) =>
         await QueryAsync(LogSql, cancellation) is [var row]
-            ? new LogRange(Lsn.Parse(row[2]), Lsn.Parse(row[0]), Number(row[1])) : null;
+            ? new LogRange(Lsn.Parse(row[2]), Lsn.Parse(row[0]), Number(row[1]), row[3] ?? "") : null;
+
+    /// <summary>Whether a commit is missing although the cleanup job has not reached it.</summary>
+    public async Task<bool> LacksAsync(HistoryMark mark, CancellationToken cancellation)
+    {
+        var sql = $"SELECT {CommitTime} FROM cdc.lsn_time_mapping WHERE start_lsn = {mark.Commit.Literal}";
+        if (await QueryAsync(sql, cancellation) is [var row])
+            return (row[0] ?? "") != mark.Time;
+        return await LogAsync(cancellation) is { } log && log.First < mark.Commit;
+    }
 
     /// <summary>Every table. One with a capture instance has the columns and the key of its newest one.</summary>
     public async Task<List<ListedTable>> TablesAsync(CancellationToken cancellation)
@@ -192,7 +203,11 @@ internal sealed record DatabaseState(
 /// <param name="First">The oldest LSN that the cleanup job has kept.</param>
 /// <param name="Last">The newest LSN that the capture job has processed.</param>
 /// <param name="AgeSeconds">The age of that transaction. The job records one every five minutes at least.</param>
-internal sealed record LogRange(Lsn First, Lsn Last, long AgeSeconds);
+/// <param name="LastTime">The time of that transaction, as the server prints it.</param>
+internal sealed record LogRange(Lsn First, Lsn Last, long AgeSeconds, string LastTime)
+{
+    public HistoryMark Mark => new(Last, LastTime);
+}
 
 /// <param name="Table">The table.</param>
 /// <param name="Instance">Its newest capture instance; null if it has none.</param>

@@ -38,7 +38,13 @@ internal sealed class ChangeStream(
         var gaps = new List<LogGap>();
         foreach (var catalog in catalogs)
         {
-            if (await PlanAsync(catalog, await LogAsync(catalog, cancellation), cancellation) is not { Gap: { } gap })
+            var gap = (await PlanAsync(catalog, await LogAsync(catalog, cancellation), cancellation)).Gap;
+            var isPositionLost = gap is { Tables: null };
+            if (!isPositionLost && _position.Marks.TryGetValue(catalog.Name, out var mark)
+                && await catalog.LacksAsync(mark, cancellation))
+                gap = new LogGap("history_changed", $"{catalog.Name} lacks the commit {mark.Commit} of {mark.Time}: "
+                    + "it was restored from a disk snapshot or a backup, so the topics differ from its tables");
+            if (gap is null)
                 continue;
             gaps.Add(gap);
             _coverage = (Coverage?)gap.State ?? _coverage;
@@ -73,6 +79,7 @@ internal sealed class ChangeStream(
             finding => HiddenTables.IsOf(finding, catalog), HiddenTables.Findings(catalog), context.Log);
         if (plan.Gap is { } gap)
             throw new LogGapException(gap);
+        _position = _position.Marked(catalog.Name, log);
         if (!ReferenceEquals(_instances.GetValueOrDefault(catalog), plan.All))
         {
             _instances[catalog] = plan.All;

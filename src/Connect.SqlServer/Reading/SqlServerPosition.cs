@@ -11,11 +11,16 @@ namespace Millrace.Connect.SqlServer.Reading;
 internal sealed record SqlServerPosition(Lsn Commit) : LogPosition
 {
     private const string OthersMember = "other_databases";
+    private const string MarkPrefix = "mark_";
 
     /// <summary>The last published change, if Debezium has stopped within the transaction.</summary>
     public (Lsn Change, long Serial)? Partial { get; init; }
 
     public ImmutableSortedDictionary<string, Lsn> Others { get; init; } = ImmutableSortedDictionary<string, Lsn>.Empty;
+
+    /// <summary>By database: the end of its change tables when they were last read.</summary>
+    public ImmutableSortedDictionary<string, HistoryMark> Marks { get; init; } =
+        ImmutableSortedDictionary<string, HistoryMark>.Empty;
 
     /// <exception cref="FormatException">The offset lacks a valid commit_lsn.</exception>
     public static SqlServerPosition Parse(JsonObject offset) => new(Lsn.Parse(offset["commit_lsn"]?.ToString()
@@ -25,6 +30,8 @@ internal sealed record SqlServerPosition(Lsn Commit) : LogPosition
             : (Lsn.Parse(offset["change_lsn"]!.ToString()), (long?)offset["event_serial_no"] ?? 0),
         Others = (offset[OthersMember]?.AsObject() ?? [])
             .ToImmutableSortedDictionary(other => other.Key, other => Lsn.Parse(other.Value?.ToString())),
+        Marks = offset.Where(member => member.Key.StartsWith(MarkPrefix, StringComparison.Ordinal))
+            .ToImmutableSortedDictionary(it => it.Key[MarkPrefix.Length..], it => HistoryMark.Parse($"{it.Value}")),
     };
 
     /// <summary>A database's last commit; null if it is new to the connector.</summary>
@@ -35,6 +42,9 @@ internal sealed record SqlServerPosition(Lsn Commit) : LogPosition
     public SqlServerPosition With(string? other, Lsn commit) =>
         other is null ? this with { Commit = commit, Partial = null }
         : this with { Others = Others.SetItem(other, commit) };
+
+    public SqlServerPosition Marked(string database, LogRange log) =>
+        this with { Marks = Marks.SetItem(database, log.Mark) };
 
     public override JsonObject ToJson()
     {
@@ -47,6 +57,8 @@ internal sealed record SqlServerPosition(Lsn Commit) : LogPosition
         if (!Others.IsEmpty)
             json[OthersMember] = new JsonObject(
                 Others.Select(other => KeyValuePair.Create(other.Key, (JsonNode?)other.Value.ToString())));
+        foreach (var (database, mark) in Marks)
+            json[MarkPrefix + database] = mark.ToString();
         return json;
     }
 

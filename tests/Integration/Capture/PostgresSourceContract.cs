@@ -11,12 +11,13 @@ public sealed class PostgresSourceContract(Servers servers) : SourceContract(ser
     {
         PrivatePostgres.Require();
         var isKills = TestContext.Current.TestMethod?.MethodName
-            is nameof(RandomKillsLoseNothingAndRepeatNothing) or nameof(PositionsOfTheReleaseContinue);
+            is nameof(RandomKillsLoseNothingAndRepeatNothing) or nameof(PositionsOfTheReleaseContinue)
+            or nameof(ReturnFromADiskSnapshotIsAGapAndACrashIsNone);
         Assert.SkipUnless(IsFull || isKills, "MILLRACE_FAULTS is not set, and PostgreSQL's own tests cover the same");
         return new Source(await PrivatePostgres.StartAsync());
     }
 
-    private sealed class Source(PrivatePostgres postgres) : TestSource
+    internal sealed class Source(PrivatePostgres postgres) : TestSource
     {
         private const string Database = "postgres";
 
@@ -62,6 +63,15 @@ public sealed class PostgresSourceContract(Servers servers) : SourceContract(ser
               PERFORM pg_drop_replication_slot('{connector}');
             END $$
             """);
+
+        public override string DataDirectory => postgres.Data;
+
+        public override async Task<string[]> PlainUserAsync()
+        {
+            await SqlAsync("CREATE ROLE plain LOGIN REPLICATION; CREATE PUBLICATION given FOR ALL TABLES; "
+                + "GRANT SELECT ON ALL TABLES IN SCHEMA public TO plain");
+            return ["database.user=plain", "publication.name=given"];
+        }
 
         public override Task KillAsync() => postgres.KillAsync();
 

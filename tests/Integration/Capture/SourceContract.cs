@@ -90,6 +90,56 @@ public abstract class SourceContract(Servers servers)
         await rig.AssertFoldsToTableAsync("a");
     }
 
+    /// <summary>Both connectors see the restored server only after its log has passed their positions.</summary>
+    [Fact]
+    public async Task ReturnFromADiskSnapshotIsAGapAndACrashIsNone()
+    {
+        await using var source = await SourceAsync("a", "filler");
+        Assert.SkipWhen(source.DataDirectory is null, "the server has no data directory here");
+        using var disk = new DiskSnapshot(source.DataDirectory!);
+        await source.ApplyAsync([new("a", 1, "one")]);
+        string[] properties = [.. await source.PlainUserAsync(), $"{source.IncludeList}={source.RuleName("a")}"];
+        await using var stopped = Rig(source, properties);
+        await using var running = Rig(source, [.. properties, "gap.policy=resync"]);
+        await Task.WhenAll(stopped.StartAsync(), running.StartAsync());
+        await WriteAsync(2, "kept");
+        await source.KillAsync();
+        await disk.TakeAsync();
+        await source.BootAsync();
+        await WriteAsync(3, "lost");
+        Assert.Empty(stopped.Status.Gaps.Concat(running.Status.Gaps));
+
+        await stopped.StopAsync();
+        running.HoldRetries();
+        await source.KillAsync();
+        var killed = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        await disk.RestoreAsync();
+        await Poll.Until(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() > killed, () => "the clock stands");
+        await source.BootAsync();
+        await source.ApplyAsync([new("a", 4, "four")]); // As long as the lost one, so it may take its very place.
+        await source.ApplyAsync([.. Enumerable.Range(0, 1000).Select(id => new Write("filler", id, "filler"))]);
+        running.ReleaseRetries();
+
+        Assert.Contains(await stopped.PreflightAsync(), finding => finding.Name == "history_changed");
+        stopped.Start();
+        await Poll.Until(() => stopped.Run.IsCompleted, () => $"{stopped.Status}");
+        var failure = await Assert.ThrowsAsync<ConnectorException>(() => stopped.Run);
+        Assert.Contains("gap.policy=resync", failure.Remedy, StringComparison.Ordinal);
+        await running.UntilAsync(() => running.Status.Gaps.ContainsKey("history_changed"));
+        await running.VerifiedAsync();
+        await running.AssertFoldsToTableAsync("a");
+        await running.StopAsync();
+        await running.StartAsync();
+        Assert.Empty(running.Status.Gaps);
+
+        async Task WriteAsync(int id, string value)
+        {
+            await source.ApplyAsync([new("a", id, value)]);
+            await stopped.RecordsAsync(stopped.TopicOf("a"), id);
+            await running.RecordsAsync(running.TopicOf("a"), id);
+        }
+    }
+
     [Fact]
     public async Task IncrementalSnapshotMergesWithTheStream()
     {

@@ -14,6 +14,7 @@ internal sealed class SourceRig : IAsyncDisposable
 {
     private readonly TestSource _source;
     private readonly string _bootstrap;
+    private readonly ManualResetEventSlim _mayRetry = new(initialState: true);
     private IConnector? _connector;
     private CancellationTokenSource _stop = new();
 
@@ -54,8 +55,12 @@ internal sealed class SourceRig : IAsyncDisposable
     {
         _stop.Dispose();
         _stop = new CancellationTokenSource();
-        _connector = _source.Plugin.Create(
-            _source.Plugin.Validate(Properties), _bootstrap, null, notice => Log.Enqueue(notice.Text));
+        _connector = _source.Plugin.Create(_source.Plugin.Validate(Properties), _bootstrap, null, notice =>
+        {
+            Log.Enqueue(notice.Text);
+            if (notice.Text.Contains("; trying again in", StringComparison.Ordinal))
+                _mayRetry.Wait(CancellationToken.None);
+        });
         Run = _connector.RunAsync(_stop.Token);
     }
 
@@ -66,8 +71,14 @@ internal sealed class SourceRig : IAsyncDisposable
         return UntilAsync(() => Status.State == ConnectorState.Streaming);
     }
 
+    /// <summary>Keeps the connector from reconnecting, by blocking the log line that announces it.</summary>
+    public void HoldRetries() => _mayRetry.Reset();
+
+    public void ReleaseRetries() => _mayRetry.Set();
+
     public async Task StopAsync()
     {
+        ReleaseRetries();
         await _stop.CancelAsync();
         if (_connector is not null)
             await _connector.DisposeAsync();
@@ -146,6 +157,7 @@ internal sealed class SourceRig : IAsyncDisposable
     {
         await StopAsync();
         _stop.Dispose();
+        _mayRetry.Dispose();
     }
 
     private string State() => $"{_connector?.Status}\n{string.Join('\n', Log.TakeLast(40))}";

@@ -48,6 +48,12 @@ internal abstract class TestSource : IAsyncDisposable
     /// <summary>Makes the server forget the changes so far, while the connector is stopped.</summary>
     public abstract Task LoseLogAsync(string connector);
 
+    /// <summary>The server's data directory; null if the tests do not have it.</summary>
+    public virtual string? DataDirectory => null;
+
+    /// <summary>Creates a user with only the documented rights, and returns the properties that choose it.</summary>
+    public virtual Task<string[]> PlainUserAsync() => Task.FromResult<string[]>([]);
+
     /// <summary>kill -9.</summary>
     public abstract Task KillAsync();
 

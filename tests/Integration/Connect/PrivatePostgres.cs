@@ -43,7 +43,7 @@ public sealed class PrivatePostgres : IAsyncDisposable
     private static string? Chosen =>
         Environment.GetEnvironmentVariable("MILLRACE_POSTGRES") is { Length: > 0 } chosen ? chosen : null;
 
-    private string Data => Path.Combine(_directory.FullName, "data");
+    public string Data => Path.Combine(_directory.FullName, "data");
 
     /// <summary>The server in the directory that MILLRACE_POSTGRES names, else the newest of the distribution, else the
     /// one in PATH; null if there is none.</summary>

@@ -86,6 +86,8 @@ public sealed class MongoSourceContract(Servers servers, MongoSourceContract.Ser
             await admin.RunCommandAsync<BsonDocument>("{replSetResizeOplog: 1, minRetentionHours: 1}");
         }
 
+        public override string DataDirectory => server.Folder;
+
         public override Task KillAsync() => server.KillAsync();
 
         public override Task BootAsync() => server.RestartAsync();

@@ -33,6 +33,9 @@ internal sealed class FakeDatabase(string name)
     /// <summary>cdc.lsn_time_mapping.</summary>
     public List<string> Log { get; } = [Hex(0x100)];
 
+    /// <summary>Its tran_end_time by LSN, where that is not the usual one.</summary>
+    public Dictionary<string, string> Times { get; } = [];
+
     public static string Hex(long lsn) => lsn.ToString("x20", CultureInfo.InvariantCulture);
 
     /// <param name="table">Its name in schema dbo.</param>

@@ -29,6 +29,9 @@ internal sealed class FakeQueries(FakeDatabase database)
             isOuterJoin = join.QualifiedJoinType == QualifiedJoinType.LeftOuter;
         var name = (source as NamedTableReference)?.SchemaObject;
         var (schema, table) = (name?.SchemaIdentifier.Value, name?.BaseIdentifier.Value);
+        if (table == "lsn_time_mapping" && query.WhereClause is { SearchCondition: var wanted })
+            return database.Log.Where(lsn => Test(wanted, new() { ["start_lsn"] = lsn }))
+                .Select(lsn => new object?[] { TimeOf(lsn) });
         if (schema == "sys" || (schema == "cdc" && !table!.EndsWith("_CT", StringComparison.Ordinal)))
             return Catalog(table!, query.SelectElements.Count, isOuterJoin);
         if (schema == "dbo" && !database.Tables[table!].IsGranted)
@@ -47,6 +50,8 @@ internal sealed class FakeQueries(FakeDatabase database)
 
     private static int Compare(object? a, object? b) =>
         a is string text ? string.CompareOrdinal(text, (string?)b) : Comparer<object?>.Default.Compare(a, b);
+
+    private string TimeOf(string lsn) => database.Times.GetValueOrDefault(lsn, "2026-01-02T04:04:05.007");
 
     private IEnumerable<object?[]> Bounds(QuerySpecification outer, QuerySpecification inner)
     {
@@ -114,7 +119,7 @@ internal sealed class FakeQueries(FakeDatabase database)
                 index > 0, null, "Latin1_General_BIN2", c.Id,
             }))],
             "lsn_time_mapping" => database.Log is [var first, ..]
-                ? [[database.Log[^1], database.AgeSeconds, first]] : [],
+                ? [[database.Log[^1], database.AgeSeconds, first, TimeOf(database.Log[^1])]] : [],
             _ => throw new NotSupportedException(view),
         };
         Assert.All(rows, row => Assert.Equal(columns, row.Length));

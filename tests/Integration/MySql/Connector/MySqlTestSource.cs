@@ -106,6 +106,15 @@ internal sealed class MySqlTestSource(PrivateMySql server) : TestSource
             () => "the binlog is not purged");
     }
 
+    public override string DataDirectory => server.Data;
+
+    public override async Task<string[]> PlainUserAsync()
+    {
+        await SqlAsync($"CREATE USER {Database}",
+            $"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {Database}");
+        return [$"database.user={Database}"];
+    }
+
     public override Task KillAsync() => server.KillAsync();
 
     public override Task BootAsync() => server.BootAsync();

@@ -17,7 +17,7 @@ internal abstract class StoreTarget : SinkTarget
     /// <summary>The sink's own properties.</summary>
     public abstract Dictionary<string, string> Properties { get; }
 
-    protected string Folder => _directory.FullName;
+    public string Folder => _directory.FullName;
 
     /// <summary>The server's program and arguments.</summary>
     protected abstract string[] Command { get; }
