@@ -69,6 +69,7 @@ public static class SqlState
     public const string JsonPathError = "2203A";
     public const string InvalidText = "22P02";
     public const string NotNullViolation = "23502";
+    public const string UniqueViolation = "23505";
     public const string DependentObjects = "2BP01";
     public const string UndefinedSchema = "3F000";
     public const string SerializationFailure = "40001";
