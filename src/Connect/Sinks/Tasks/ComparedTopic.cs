@@ -24,6 +24,9 @@ internal sealed class ComparedTopic
 
     public Dictionary<string, LastChange> Keys { get; } = [];
 
+    /// <summary>The rows by the records' own keys, if the topic is compacted and so holds a table.</summary>
+    public TopicRows Rows { get; } = new();
+
     /// <summary>The keys of the source's rows, if the target is compared with those.</summary>
     public HashSet<string> Scanned { get; } = [];
 
@@ -66,6 +69,19 @@ internal sealed class ComparedTopic
             Timestamp = record.Timestamp,
             IsTied = (hasMoved || other.IsTied) && other.Timestamp == record.Timestamp,
         };
+    }
+
+    /// <summary>After the last record: expects each of <see cref="Rows"/>, whatever other rows did to its key.
+    /// </summary>
+    public void ExpectRows()
+    {
+        foreach (var rows in Rows.ByTargetKey())
+        {
+            if (rows.Count() is > 1 and var count)
+                Differences[rows.Key] = $"stands for {count} rows of the topic, and the target can keep only one";
+            else if (!Keys[rows.Key].IsTied)
+                Keys[rows.Key] = rows.First();
+        }
     }
 
     /// <summary>Returns the key's whole last record if this is it; otherwise null.</summary>

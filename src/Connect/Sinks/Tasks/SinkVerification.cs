@@ -4,6 +4,8 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Protocol;
+using Millrace.Protocol.Messages;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -17,6 +19,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed class SinkVerification(
     ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
 {
+    private const sbyte TopicResource = 2;
     private const int MaxShown = 100;
     private const int MaxIdlePolls = 50;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
@@ -24,6 +27,7 @@ internal sealed class SinkVerification(
     private readonly RowComparison _rows =
         new(reader, new ChangeReader(config[SinkProperties.Placeholder]));
 
+    private readonly HashSet<string> _withSkippedTombstones = [];
     private long _unreadable;
 
     /// <summary>Returns the number of keys that differ plus the number of partitions and tables that are not judged.
@@ -39,8 +43,8 @@ internal sealed class SinkVerification(
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await EndsAsync(partitions, sources.Count > 0, cancellation);
         var wrong = await CatchUpAsync(firsts, ends, cancellation);
-        await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
-            _rows.Of(record.Topic).Apply(record, key, key is not null && reader.LeavesRow(record));
+        var tables = sources.Count > 0 ? [] : await CompactedAsync(partitions, cancellation);
+        await FindLastChangesAsync(firsts, ends, tables, cancellation);
         if (_unreadable > 0 && sources.Count == 0)
             report($"{_unreadable} records cannot be converted or have no key, and are not compared");
         foreach (var source in sources)
@@ -92,6 +96,60 @@ internal sealed class SinkVerification(
         }
     }
 
+    /// <param name="tables">The topics that hold one row for each record key, as those of SQL's views do.</param>
+    private async Task FindLastChangesAsync(Dictionary<TopicPartition, long> firsts,
+        Dictionary<TopicPartition, long> ends, HashSet<string> tables, CancellationToken cancellation)
+    {
+        await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
+        {
+            var topic = _rows.Of(record.Topic);
+            var leavesRow = key is not null && reader.LeavesRow(record);
+            topic.Apply(record, key, leavesRow);
+
+            // The rows behind change events are those of a database, with which --source compares.
+            if (key is null || record.Operation is not null || record.Source is not null)
+                tables.Remove(record.Partition.Topic);
+            else if (tables.Contains(record.Partition.Topic))
+                topic.Rows.Apply(record, key, leavesRow);
+        }
+        foreach (var name in _withSkippedTombstones.Intersect(tables))
+            report($"note: {name}: the sink skips tombstones, so the target may keep rows that the topic has deleted");
+        tables.ExceptWith(_withSkippedTombstones);
+        foreach (var topic in _rows.Topics.Values)
+        {
+            if (topic.Keys.Values.All(last => tables.Contains(last.Partition.Topic)))
+                topic.ExpectRows();
+        }
+    }
+
+    private async Task<HashSet<string>> CompactedAsync(List<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources =
+            [
+                .. partitions.Select(id => id.Topic).Distinct().Select(name =>
+                    new DescribeConfigsRequest.DescribeConfigsResource
+                    {
+                        ResourceType = TopicResource,
+                        ResourceName = name,
+                        ConfigurationKeys = ["cleanup.policy"],
+                    }),
+            ],
+        };
+        var response = await router.AnyAsync(
+            new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
+            cancellation);
+        foreach (var denied in response.Results.Where(topic => topic.ErrorCode != ErrorCode.None))
+            report($"note: {denied.ResourceName}: rows that share a key in the target are found only with the right "
+                + "DescribeConfigs on the topic");
+        return
+        [
+            .. response.Results.Where(topic => topic.Configs.Any(policy => policy.Value == "compact"))
+                .Select(topic => topic.ResourceName),
+        ];
+    }
+
     /// <summary>Reads the changes with their keys as text. A truncate has none.</summary>
     private async IAsyncEnumerable<(SinkRecord Record, string? Key)> ChangesAsync(Dictionary<TopicPartition, long> from,
         Dictionary<TopicPartition, long> to, [EnumeratorCancellation] CancellationToken cancellation)
@@ -106,6 +164,8 @@ internal sealed class SinkVerification(
                 yield return (item.Record, key);
             else if (item.Failure is not null || item.Record?.Kind == ChangeKind.Upsert)
                 _unreadable++;
+            else if (raw.Value is null)
+                _withSkippedTombstones.Add(id.Topic);
         }
     }
 
