@@ -43,6 +43,16 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     public bool IsKeyed(ConnectorConfig config) => new JdbcSettings(config, flavor).IsKeyed;
 
+    public TargetKey KeyOf(ConnectorConfig config)
+    {
+        var settings = new JdbcSettings(config, flavor);
+        return new TargetKey(settings.KeyFieldsProperty, settings.KeyFields)
+        {
+            IsFromValue = settings.Keys == KeyMode.RecordValue,
+            SettingForDeletions = settings.Deletes ? null : $"{JdbcProperties.DeleteEnabled}=true",
+        };
+    }
+
     public bool KeysByOffset(ConnectorConfig config) => new JdbcSettings(config, flavor).Keys == KeyMode.Kafka;
 
     public bool DeletesFlaggedRows(ConnectorConfig config) => config[JdbcProperties.DeleteEnabled];

@@ -34,6 +34,10 @@ internal sealed partial class KeyTemplate
 
     public bool UsesKey => _parts.Any(IsKey);
 
+    /// <summary>The fields of the record's key that it uses; empty if it uses the whole key.</summary>
+    public IReadOnlyList<string> Fields => _parts.Any(part => part is { IsVariable: true, Text: Key }) ? []
+        : [.. _parts.Where(IsKey).Select(part => part.Text[KeyField.Length..])];
+
     /// <exception cref="SinkRecordException">The record's key lacks what the template needs.</exception>
     public byte[] KeyOf(SinkRecord record)
     {

@@ -49,6 +49,9 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
     public bool IsKeyed(ConnectorConfig config) =>
         new RedisSettings(config).Mode is not (RedisMode.Invalidate or RedisMode.Stream);
 
+    public TargetKey KeyOf(ConnectorConfig config) =>
+        new(RedisProperties.Keyspace, new RedisSettings(config).Keys.Fields);
+
     public bool UsesKeys(ConnectorConfig config) => new RedisSettings(config).Keys.UsesKey;
 
     public bool UsesVersions(ConnectorConfig config) => config[RedisProperties.Cluster];

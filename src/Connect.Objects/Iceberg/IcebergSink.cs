@@ -75,6 +75,9 @@ public sealed class IcebergSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => config[IcebergProperties.UpsertModeEnabled];
 
+    public TargetKey KeyOf(ConnectorConfig config) => new("id-columns", config[IcebergProperties.Tables] is [var only]
+        ? new TableSettings(config).IdColumns(only) : config[IcebergProperties.DefaultIdColumns]);
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var catalog = new RestCatalog(config);

@@ -17,7 +17,11 @@ namespace Millrace.Connect.Pipelines;
 /// <param name="Name">Its name without the schema.</param>
 /// <param name="Row">The schema of its rows; null for a collection of documents.</param>
 /// <param name="Key">The fields of its key; empty if it has none.</param>
-public sealed record TableShape(string FullName, string Name, string Topic, Schema? Row, IReadOnlyList<string> Key);
+public sealed record TableShape(string FullName, string Name, string Topic, Schema? Row, IReadOnlyList<string> Key)
+{
+    /// <summary>The fields of each unique constraint whose columns are all captured and not masked.</summary>
+    public IReadOnlyList<IReadOnlyList<string>> UniqueKeys { get; init; } = [];
+}
 
 /// <summary>Asks a CDC connector's database for its tables and its position, for those who read the topics.</summary>
 public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
@@ -46,7 +50,12 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
             if (await scanner.DescribeAsync(name, cancellation) is not { } table)
                 continue;
             var row = table.HasOwnEnvelope ? null : table.ValueSchema.Fields!.First(it => it.Name == "after").Schema;
-            tables.Add(new TableShape(name, table.Table, table.Topic, row, [.. table.Keys.Select(it => it.FieldName)]));
+            var fields = table.Columns.Where(it => it.Constant is null).ToDictionary(it => it.Name, it => it.FieldName);
+            var unique = scanner.UniqueKeysOf(name).Where(key => key.All(fields.ContainsKey));
+            tables.Add(new TableShape(name, table.Table, table.Topic, row, [.. table.Keys.Select(it => it.FieldName)])
+            {
+                UniqueKeys = [.. unique.Select(key => Array.ConvertAll(key, column => fields[column]))],
+            });
         }
         return tables;
     }

@@ -35,6 +35,9 @@ public interface ISink
     /// <summary>Whether the target keeps only the last record of each key.</summary>
     bool IsKeyed(ConnectorConfig config);
 
+    /// <summary>What identifies a row in a keyed target, after the transforms.</summary>
+    TargetKey KeyOf(ConnectorConfig config) => TargetKey.Whole;
+
     /// <summary>Whether the sink looks at <see cref="SinkRecord.Key"/>. If not, no key can make a bad record.</summary>
     bool UsesKeys(ConnectorConfig config) => true;
 

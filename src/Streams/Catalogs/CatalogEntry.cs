@@ -75,6 +75,18 @@ public sealed record CatalogEntry(
 
     public IReadOnlyList<ViewIndex>? Indexes { get; init; }
 
+    /// <inheritdoc cref="QueryPlan.ChosenKey"/>
+    public ViewKey? Key { get; init; }
+
+    /// <summary>Whether every epoch in a view's topic has its deletions first, as since release 0.4.0.</summary>
+    public bool DeletesFirst { get; init; }
+
+    /// <summary>The key of a sink's target, if it is only a part of its view's key.</summary>
+    public IReadOnlyList<string>? PartialKey { get; init; }
+
+    /// <summary>For a source's table, the database's unique constraints when the table last followed it.</summary>
+    public IReadOnlyList<UniqueKey>? UniqueKeys { get; init; }
+
     /// <summary>Set for a source that was created from a database's URL.</summary>
     public SourceCapture? Capture { get; init; }
 

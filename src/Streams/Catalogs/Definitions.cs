@@ -11,6 +11,9 @@ namespace Millrace.Streams.Catalogs;
 /// <summary>Turns CREATE statements into relations, and checks them.</summary>
 internal static class Definitions
 {
+    /// <summary>The option that declares a view's key.</summary>
+    public const string KeyOption = "key";
+
     private const int MaxTopicLength = 240;
 
     private static readonly Dictionary<string, Encoding> Encodings = new()
@@ -201,11 +204,11 @@ internal static class Definitions
     {
         var isMaterialized = view.Kind == ObjectKind.MaterializedView;
         var options = new Options(
-            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial"] : []);
+            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial", KeyOption] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
-        var plan = Binder.Plan(view.Query, view.Emit, context);
+        var plan = Binder.Plan(view.Query, view.Emit, context) with { ChosenKey = entry.Key };
         if (view.Columns.Count > plan.Columns.Count)
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", view.Columns[^1].At);
         var names = plan.Columns.Select(

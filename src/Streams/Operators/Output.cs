@@ -12,27 +12,38 @@ internal readonly record struct Change(Datum[]? Before, Datum[]? After, long Cop
 
 /// <summary>
 /// Reduces what an epoch pushes to one change for each key, so that no intermediate row is ever published.
+/// Deletions come first: a target that is keyed by fewer columns would otherwise lose the row that replaces one.
 /// </summary>
 internal sealed class Output
 {
     private readonly int[] _key;
     private readonly int[] _columns;
+    private readonly IReadOnlyList<Column> _described;
     private readonly bool _isAppendOnly;
     private readonly StateTable _changes;
     private readonly StateTable? _copies;
+    private readonly StateTable? _checkedKeys;
     private readonly RowWriter _entry = new();
     private readonly RowWriter _value = new();
+    private readonly RowWriter _before = new();
+    private readonly RowWriter _after = new();
     private long _appended;
+    private bool _hasRetractions;
 
     public Output(QueryPlan plan, OperatorContext context)
     {
         _isAppendOnly = plan.Root.IsAppendOnly;
         _changes = context.NewScratch();
         _key = plan.Key ?? [];
+        _described = plan.Columns;
         _columns = [.. Enumerable.Range(0, plan.Columns.Count)];
         if (plan.Key is null && !_isAppendOnly)
             _copies = context.NewTable(plan.Root, () => new(
                 "published rows", [.. TableLayout.PartsOf(plan.Columns, _columns)], ["copies"], Version: 1),
+                changesAfterFlush: true);
+        if (plan.ChosenKey is { IsChecked: true })
+            _checkedKeys = context.NewTable(plan.Root, () => new(
+                "published keys", [.. TableLayout.PartsOf(plan.Columns, _key)], ["rows"], Version: 1),
                 changesAfterFlush: true);
     }
 
@@ -51,51 +62,114 @@ internal sealed class Output
             _entry.Reset().Long(_appended++);
         else
             _entry.Reset().Columns(row, _key);
+        _hasRetractions |= count < 0;
         _value.Reset().Long(_entry.Length);
         _changes.Add(_entry.Columns(row, _columns).Span, count, _value.Span);
     }
 
+    /// <summary>Returns the error for a checked key that two rows would have if the epoch ended now, or null.</summary>
+    public SqlException? FindRepeatedKey()
+    {
+        if (_checkedKeys is null)
+            return null;
+        foreach (var (added, removed) in Keys())
+        {
+            var gained = added - removed;
+            if (gained > 1 || (gained == 1 && _checkedKeys.TryGet(_entry.Span, out _)))
+                return RepeatedKey(Decode(_after, new Datum[_columns.Length]));
+        }
+        return null;
+    }
+
     /// <summary>Returns and forgets the epoch's changes.</summary>
+    /// <exception cref="SqlException">Two rows have the same checked key.</exception>
     public IEnumerable<Change> Drain()
     {
-        var before = new Datum[_columns.Length];
-        var after = new Datum[_columns.Length];
+        if (FindRepeatedKey() is { } error)
+            throw error;
+        foreach (var deletion in _hasRetractions ? Changes(areDeletions: true) : [])
+            yield return deletion;
+        foreach (var change in Changes(areDeletions: false))
+            yield return change;
+        _changes.Clear();
+        _hasRetractions = false;
+    }
+
+    private static Datum[] Decode(RowWriter encoded, Datum[] row)
+    {
+        new RowReader(encoded.Span).Values(row);
+        return row;
+    }
+
+    private IEnumerable<Change> Changes(bool areDeletions)
+    {
+        var oldRow = new Datum[_columns.Length];
+        var newRow = new Datum[_columns.Length];
+        foreach (var (added, removed) in Keys())
+        {
+            if (areDeletions != (added == 0))
+                continue;
+            var before = removed > 0 ? Decode(_before, oldRow) : null;
+            var after = added > 0 ? Decode(_after, newRow) : null;
+            if (_isAppendOnly || _copies is not null)
+            {
+                var last = _copies?.Add(_entry.Span, added - removed) ?? 0;
+                for (var i = 0; i < removed; i++)
+                    yield return new Change(before, null, last + i + 1);
+                for (var i = 0; i < added; i++)
+                    yield return new Change(null, after, _isAppendOnly ? 0 : last - i);
+                continue;
+            }
+            if (added > 1 || removed > 1)
+                throw new InvalidOperationException("A query's result has two rows with one key.");
+            if (added != removed)
+                _checkedKeys?.Add(_entry.Span, added - removed);
+            yield return new Change(before, after, 0);
+        }
+    }
+
+    /// <summary>
+    /// Counts the rows that each changed key gains and loses. Meanwhile <see cref="_entry"/> has the key, and
+    /// <see cref="_before"/> and <see cref="_after"/> its rows. In a result without a key, each row is its own.
+    /// </summary>
+    private IEnumerable<(long Added, long Removed)> Keys()
+    {
         var cursor = new Cursor(_changes).Seek([]);
         for (var hasMore = cursor.MoveNext(); hasMore;)
         {
-            var count = Read(cursor, before, after);
-            if (_isAppendOnly || _copies is not null)
+            var added = 0L;
+            var removed = 0L;
+            do
             {
-                var last = _copies?.Add(cursor.Key, count) ?? 0;
-                for (var i = 0; i < Math.Abs(count); i++)
-                {
-                    yield return count < 0 ? new Change(before, null, last + i + 1)
-                        : new Change(null, after, _isAppendOnly ? 0 : last - i);
-                }
-                hasMore = cursor.MoveNext();
-                continue;
-            }
-            hasMore = cursor.MoveNext();
-            var isUpdate = hasMore && cursor.Key.StartsWith(_entry.Span);
-            if (isUpdate)
-            {
-                if (count * Read(cursor, before, after) != -1)
-                    throw new InvalidOperationException("A query's result has two rows with one key.");
+                var count = Read(cursor);
+                added += Math.Max(0, count);
+                removed += Math.Max(0, -count);
                 hasMore = cursor.MoveNext();
             }
-            yield return new Change(isUpdate || count < 0 ? before : null, isUpdate || count > 0 ? after : null, 0);
+            while (hasMore && _copies is null && cursor.Key.StartsWith(_entry.Span));
+            yield return (added, removed);
         }
-        _changes.Clear();
     }
 
-    /// <summary>Decodes the entry into one of the rows by its sign, keeps its key, and returns its count.</summary>
-    private long Read(Cursor cursor, Datum[] before, Datum[] after)
+    /// <summary>Keeps an entry's key, and its row by its sign. Returns its count.</summary>
+    private long Read(Cursor cursor)
     {
         var value = new RowReader(cursor.Value);
         var count = value.Long();
         var length = (int)value.Long();
-        new RowReader(cursor.Key[length..]).Values(count < 0 ? before : after);
-        _entry.Reset().Raw(cursor.Key[..length]);
+        (count < 0 ? _before : _after).Reset().Raw(cursor.Key[length..]);
+        _entry.Reset().Raw(_copies is null ? cursor.Key[..length] : cursor.Key);
         return count;
+    }
+
+    private SqlException RepeatedKey(Datum[] row)
+    {
+        var names = string.Join(", ", _key.Select(i => _described[i].Name));
+        var values = string.Join(", ", _key.Select(i => SqlText.Format(row[i], _described[i].Type) ?? "null"));
+        return new SqlException(SqlState.UniqueViolation, $"several rows of the view have the key ({names})=({values})")
+        {
+            Hint = "The key is declared, or relies on a unique constraint in the database. Correct the rows, and then "
+                + "PAUSE and RESUME the view; or create it again with another key.",
+        };
     }
 }

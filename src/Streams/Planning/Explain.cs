@@ -17,12 +17,15 @@ public static class Explain
     public static IEnumerable<string> Lines(QueryPlan plan)
     {
         var copies = plan is { Root.IsAppendOnly: false, Key: null };
-        var worst = plan.Root.Nodes.Select(node => StateOf(node).Growth).Append(copies ? GrowthOf(plan.Root) : 0).Max();
+        var checksKey = plan.ChosenKey is { IsChecked: true };
+        var worst = plan.Root.Nodes.Select(node => StateOf(node).Growth)
+            .Append(copies || checksKey ? GrowthOf(plan.Root) : 0).Max();
         return Lines(plan.Root, "").Concat(
         [
             plan.Root.IsAppendOnly ? "Output: append-only"
                 : copies ? "Output: updating, keyed by the whole row; state: a count for each distinct row"
-                : $"Output: updating, keyed by ({string.Join(", ", plan.Key!.Select(i => plan.Columns[i].Name))})",
+                : $"Output: updating, keyed by ({string.Join(", ", plan.Key!.Select(i => plan.Columns[i].Name))})"
+                    + (checksKey ? "; state: each row's key, to check that it is unique" : ""),
             "State: " + worst switch
             {
                 Growth.None => "none",

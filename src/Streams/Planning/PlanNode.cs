@@ -356,6 +356,10 @@ public sealed record QueryPlan(PlanNode Root, IReadOnlyList<Column> Columns)
     public IReadOnlyList<Relation> Inputs =>
         [.. Root.Nodes.OfType<ScanNode>().Select(scan => scan.Relation).DistinctBy(relation => relation.Name)];
 
-    /// <summary>The smallest set of columns that identifies a row; null if there is none.</summary>
-    public int[]? Key => Root.Keys.MinBy(key => key.Distinct().Count())?.Distinct().Order().ToArray();
+    /// <summary>A view's key, if it is not the smallest of the root's.</summary>
+    public ViewKey? ChosenKey { get; init; }
+
+    /// <summary>The columns that identify a row; null if none do.</summary>
+    public int[]? Key => ChosenKey?.Columns.ToArray()
+        ?? Root.Keys.MinBy(key => key.Distinct().Count())?.Distinct().Order().ToArray();
 }

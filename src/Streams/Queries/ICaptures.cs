@@ -28,6 +28,9 @@ public sealed record CapturedTable(string FullName, string Name, string Topic, S
 {
     /// <summary>Why the connector cannot capture it; null if it does.</summary>
     public string? Obstacle { get; init; }
+
+    /// <summary>The fields of each unique constraint that covers all rows at all times.</summary>
+    public IReadOnlyList<IReadOnlyList<string>> UniqueKeys { get; init; } = [];
 }
 
 /// <summary>What CREATE SOURCE asks for. A class, because a record would print the password.</summary>

@@ -36,6 +36,12 @@ internal sealed class ConnectorDefinitions(SessionContext session)
                 properties.TryAdd(name, value);
             sql = $"{sql} FROM {SqlType.Quote(input.Name)}";
             entry = entry with { Input = input.Name };
+            if (input is { Plan: not null, Key: not null }
+                && session.Permissions.Connectors(statement).KeyOf(entry.Name, properties) is { } key)
+            {
+                var keys = new SinkKeys(session, catalog.Require(from), input, from.At);
+                entry = entry with { PartialKey = await keys.CheckAsync(key, cancellation) };
+            }
         }
         else
         {

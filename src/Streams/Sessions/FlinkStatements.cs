@@ -70,7 +70,15 @@ internal sealed class FlinkStatements(SessionContext session)
         }
         var view = catalog.RelationOf(entry);
         if (target == FlinkEngine)
+        {
             await ScriptOfAsync(view, new FlinkTarget("", view.Topic!, RegistryUrl: ""), name);
+            if (catalog.Entries.Values.FirstOrDefault(it => it.Input == entry.Name && it.PartialKey is not null)
+                is { } sink)
+                throw new SqlException(SqlState.DependentObjects, $"sink \"{sink.Name}\" uses a part of the view's "
+                    + "key, and Flink keeps no order between keys; give the sink the whole key first", name.At);
+            if (entry.Key is { IsChecked: true })
+                session.Notice($"Flink does not check that the key of \"{name}\" is unique");
+        }
         if (options.Flag("allow_partial") != true)
             await RequireWholeInputsAsync(view, name, cancellation);
         await ChangeEngineAsync(entry, entry with { Engine = NoEngine }, name, cancellation);

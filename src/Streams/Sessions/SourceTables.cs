@@ -65,6 +65,12 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
         old is not null && Parser.ParseType(old.Type).Labels is { } labels
         && Parser.ParseType(now.Type).Labels?.Intersect(labels).SequenceEqual(labels) == true;
 
+    private static List<UniqueKey> UniqueKeysOf(CapturedTable table) =>
+    [
+        .. table.UniqueKeys.Where(key => !table.Key.All(key.Contains)).Select(
+            key => new UniqueKey(key, [.. key.Where(it => table.Row.Fields![table.Row.IndexOf(it)].Schema.Optional)])),
+    ];
+
     private void SetDivergence(CatalogEntry table, string? reason)
     {
         if (table.Divergence != reason)
@@ -111,6 +117,7 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
             Input = source,
             CapturedTable = table.FullName,
             Columns = InferredColumns.Of(table.Row, table.Key),
+            UniqueKeys = UniqueKeysOf(table),
             Modes = SourceModes.Of(new Dictionary<string, string>()),
         };
         var capture = Source.Capture! with { Declared = [.. Source.Capture.Declared.Union([table.FullName])] };
@@ -146,6 +153,8 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
         if (entry.Divergence is not null)
             Rewritten.Add(table);
         SetDivergence(entry, null);
+        if (UniqueKeysOf(table) is var unique && !unique.SequenceEqual(entry.UniqueKeys ?? []))
+            Catalog = Catalog.With(entry.Name, Catalog.Entries[entry.Name] with { UniqueKeys = unique });
         foreach (var dropped in before.Where(old => !now.Exists(it => it.Name == old.Name)))
             Attempt(() => Alter(entry.Name, dropped.Name, null));
         var declared = Catalog.RelationOf(entry).Columns.Select(column => column.Name).ToHashSet();

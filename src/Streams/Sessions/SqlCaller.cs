@@ -21,11 +21,22 @@ public sealed record SqlCaller(string? User)
     public Func<AuditedStatement, Task> Audit { get; init; } = _ => Task.CompletedTask;
 }
 
+/// <summary>What identifies a row in a sink's target.</summary>
+/// <param name="Property">The property that names the fields.</param>
+/// <param name="Fields">Empty for the record's whole key; null if a transform makes them unknown.</param>
+/// <param name="IsFromValue">Whether the fields are read from the value, which a tombstone lacks.</param>
+/// <param name="SettingForDeletions">The setting with which the sink would apply deletions; null if it does.</param>
+public sealed record SinkKey(
+    string Property, IReadOnlyList<string>? Fields, bool IsFromValue, string? SettingForDeletions);
+
 /// <summary>Creates and deletes the connectors behind sinks and sources.</summary>
 public interface ISqlConnectors
 {
     /// <exception cref="Values.SqlException">It exists, the properties are invalid, or the user may not.</exception>
     Task CreateAsync(string name, IReadOnlyDictionary<string, string> properties);
+
+    /// <summary>Returns null if the target keeps every record, or if the connector cannot be created.</summary>
+    SinkKey? KeyOf(string name, IReadOnlyDictionary<string, string> properties);
 
     /// <summary>Deletes a connector if it exists.</summary>
     /// <exception cref="Values.SqlException">The user may not.</exception>

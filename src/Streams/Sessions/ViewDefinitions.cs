@@ -15,12 +15,22 @@ internal sealed class ViewDefinitions(SessionContext session)
         Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
         // The topic stays, so its records keep the form and the key that its consumers know.
-        entry = entry with { Rules = (old ?? entry).Rules, Indexes = old?.Indexes };
+        entry = entry with
+        {
+            Rules = (old ?? entry).Rules,
+            Indexes = old?.Indexes,
+            DeletesFirst = old?.DeletesFirst ?? true,
+        };
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
         await session.Permissions.RequireAsync(
             TopicOperation.Read, read.Where(it => it.Topic is not null), cancellation);
+        if (ViewKeys.Choose(relation, old is null ? null : catalog.RelationOf(old), catalog) is { } key)
+        {
+            entry = entry with { Key = key };
+            relation = catalog.Define(statement, entry);
+        }
         if (old is not null)
         {
             await session.Permissions.RequireOwnerAsync(old, catalog, TopicOperation.Write, cancellation);
@@ -168,7 +178,13 @@ internal sealed class ViewDefinitions(SessionContext session)
         if ((before.Key is null) != (view.Key is null))
             return "it cannot change between append-only and updating";
         var hasSameKey = (before.Key ?? []).SequenceEqual(view.Key ?? []) && before.HasCopies == view.HasCopies;
-        return hasSameKey ? null : "its key cannot change";
+        if (!hasSameKey)
+            return "its key cannot change" + (before is { HasCopies: false, Key: [_, ..] kept }
+                ? $"; to keep it, add WITH (key = '{string.Join(", ", kept.Select(i => before.Columns[i].Name))}')"
+                : "");
+        var broken = catalog.Entries.Values.FirstOrDefault(
+            sink => sink.Input == old.Name && sink.PartialKey is { } key && !ViewKeys.Identify(view, key));
+        return broken is null ? null : $"several rows could share the key of sink \"{broken.Name}\"";
 
         bool ReachesView(Relation from, HashSet<string> seen) => from.Uses.Any(name =>
             name == old.Name || (seen.Add(name) && ReachesView(catalog.RelationOf(catalog.Entries[name]), seen)));

@@ -1,5 +1,7 @@
+using Millrace.Connect.Config;
 using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Values;
@@ -15,6 +17,22 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
         Check(all.Properties(name) is null
             ? await permitted.PutAsync(name, new Dictionary<string, string>(properties) { ["name"] = name }, null)
             : throw new SqlException(SqlState.DuplicateTable, $"connector {name} already exists"));
+
+    public SinkKey? KeyOf(string name, IReadOnlyDictionary<string, string> properties)
+    {
+        try
+        {
+            var config = permitted.Preview(new Dictionary<string, string>(properties) { ["name"] = name }).Config;
+            if (all.Plugins.Of(config.Given) is not SinkPlugin { Sink: var sink } || !sink.IsKeyed(config))
+                return null;
+            var key = sink.KeyOf(config).BeforeTransforms(config);
+            return new SinkKey(key.Property, key.Fields, key.IsFromValue, key.SettingForDeletions);
+        }
+        catch (ConfigException)
+        {
+            return null; // CreateAsync reports the problem, and audits a denial.
+        }
+    }
 
     public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
 

@@ -47,6 +47,9 @@ public sealed partial class BatchEquivalenceTests
                 var catalog = SimulatedView.CatalogOf(
                     $"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}",
                     rules: seed % 3 == 0 ? 0 : CatalogEntry.SliceRules);
+                if (catalog.Entries["v"] is { Rules: > 0 } entry)
+                    catalog = catalog.With(
+                        "v", entry with { Key = ViewKeys.Choose(catalog.RelationOf(entry), null, catalog) });
                 using var view = new SimulatedView(
                     catalog, topics, random, seed % 4 == 0, time, seed % 2 == 0 ? () => AnyThreads(random) : null);
                 var now = "";
