@@ -53,6 +53,18 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
 
     public bool IsKeyed(ConnectorConfig config) => new MongoSettings(config, flavor).IsKeyed;
 
+    public TargetKey KeyOf(ConnectorConfig config)
+    {
+        if (config[MongoProperties.Handler].Length > 0)
+            return TargetKey.Whole;
+        var isProvided = config[MongoProperties.DocumentIdStrategy].Contains("ProvidedIn", StringComparison.Ordinal);
+        return new TargetKey(MongoProperties.DocumentIdStrategy, isProvided ? ["_id"] : [])
+        {
+            SettingForDeletions =
+                config[MongoProperties.DeleteOnNullValues] ? null : $"{MongoProperties.DeleteOnNullValues}=true",
+        };
+    }
+
     public bool KeysByOffset(ConnectorConfig config) => new MongoSettings(config, flavor).KeysByOffset;
 
     public bool KeepsRecords(ConnectorConfig config) => false;
