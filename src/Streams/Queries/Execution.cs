@@ -96,6 +96,15 @@ internal sealed class Execution : IDisposable
             UseShards();
     }
 
+    /// <summary>Whether two rows would have one key if the epoch ended now.</summary>
+    public bool RepeatsKey()
+    {
+        if (_plan.ChosenKey is not { IsChecked: true })
+            return false;
+        Flush();
+        return _output.FindRepeatedKey() is not null;
+    }
+
     /// <summary>Returns the changes of the result since the last call.</summary>
     public IEnumerable<Change> Drain() => _output.Drain();
 

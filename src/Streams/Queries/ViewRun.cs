@@ -22,6 +22,9 @@ internal sealed class ViewRun : IDisposable
     /// <summary>How long an epoch collects records while the view is behind. Otherwise it ends at once.</summary>
     private static readonly TimeSpan MaxEpoch = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>The same while two rows have one key. It is below the timeout of the epoch's transaction.</summary>
+    private static readonly TimeSpan MaxRepairEpoch = TimeSpan.FromMinutes(5);
+
     /// <summary>How often positions are committed while the records change nothing.</summary>
     private static readonly TimeSpan PositionsInterval = TimeSpan.FromSeconds(10);
 
@@ -175,13 +178,17 @@ internal sealed class ViewRun : IDisposable
         CheckTopic();
         _state.Stores.Evict();
         var began = Stopwatch.GetTimestamp();
-        for (feed.Process(); !feed.IsDone && (!feed.IsAtBoundary || TakesMore()); feed.Process())
+        for (feed.Process(); !feed.IsDone && (!feed.IsAtBoundary || TakesMore() || AwaitsRepair()); feed.Process())
             Wait(feed.WaitAsync(_cancellation));
         Commit(feed.Positions(), force: false);
 
         // The state is divided between two epochs, which is cheapest while it is small.
         bool TakesMore() =>
             !feed.IsFetched && Stopwatch.GetElapsedTime(began) < MaxEpoch && !_state.Stores.IsDivisionDue();
+
+        // Unread records may remove one of two rows with the same key, as after a user has corrected them.
+        bool AwaitsRepair() =>
+            !feed.IsFetched && Stopwatch.GetElapsedTime(began) < MaxRepairEpoch && _execution.RepeatsKey();
     }
 
     private void Commit(Positions positions, bool force)

@@ -86,6 +86,7 @@ internal sealed class SimulatedView : IQueryLog, IDisposable
             Key: _of.View.Key is null ? $"{Guid.NewGuid()}"
                 : System.Text.Encoding.UTF8.GetString(keys.Encode((change.After ?? change.Before)!, change.Copy)),
             Before: Text(change.Before), After: Text(change.After))).ToList();
+        Assert.DoesNotContain(changes.SkipWhile(it => it.After is null), it => it.After is null);
         if (crashes)
         {
             Restore();
