@@ -50,7 +50,10 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
     [
         .. tables.Select(it => new CapturedTable(it.FullName, isPostgres ? it.Name : it.Name.ToLowerInvariant(),
             it.Topic, it.Row ?? Schema.Struct(it.Name, null, new Field(DocumentKey, Schema.String)),
-            it.Row is null ? [DocumentKey] : it.Key) { UniqueKeys = it.UniqueKeys }),
+            it.Row is null ? [DocumentKey] : it.Key)
+        {
+            UniqueKeys = it.UniqueKeys,
+        }),
     ];
 
     /// <summary>A finding names its table only in its text.</summary>

@@ -126,7 +126,7 @@ public sealed partial class FeedTests(FeedServer server, SecuredServer secured) 
         {
             Assert.Equal($"snapshot {Rows(Upsert(1, 10), Upsert(2, 20))}", await events.NextAsync());
             await server.SqlAsync("INSERT INTO accounts VALUES (1, 30), (2, 0)");
-            Assert.Equal($"changes {Rows(Upsert(1, 30), Delete(2))}", await events.NextAsync());
+            Assert.Equal($"changes {Rows(Delete(2), Upsert(1, 30))}", await events.NextAsync());
             id = events.LastId;
         }
 

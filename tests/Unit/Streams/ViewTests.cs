@@ -44,7 +44,7 @@ public sealed class ViewTests : IDisposable
              "payload":{"after":{"id":1,"note":"__debezium_unavailable_value","price":"/w==","at":2000},"op":"u"}}
             """);
         Push("t", """{"before":{"id":0},"after":null,"op":"d"}""", key: """{"id":2}""");
-        Assert.Equal(["1|long|-0.10|1970-01-01 00:00:00.002|", "-2||||"], Epoch());
+        Assert.Equal(["-2||||", "1|long|-0.10|1970-01-01 00:00:00.002|"], Epoch());
         Push("t", """{"op":"t"}""");
         Assert.StartsWith("-1|long", Assert.Single(Epoch()), StringComparison.Ordinal);
     }
