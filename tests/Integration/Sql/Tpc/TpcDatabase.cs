@@ -12,7 +12,7 @@ internal sealed record TpcQuery(string Name, string Sql);
 internal sealed record TpcTable(string Name, string Key, string Values);
 
 /// <summary>
-/// TPC-H or TPC-DS in PostgreSQL, from the folder that <c>tools/make-tpc</c> has filled and MILLRACE_TPC names.
+/// TPC-H or TPC-DS in PostgreSQL, from the folder that MILLRACE_TPC names; see docs/internals/contributing.md.
 /// </summary>
 [SuppressMessage("Security", "CA2100", Justification = "The test writes the statements.")]
 internal sealed class TpcDatabase : IAsyncDisposable
