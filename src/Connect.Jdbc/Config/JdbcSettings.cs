@@ -95,6 +95,9 @@ internal sealed class JdbcSettings
         _ => DocumentMode.None,
     };
 
+    /// <summary>A table of 0.3.0 may have columns that its user fills, so clearing them needs consent.</summary>
+    public bool ClearsAbsentFields => Documents == DocumentMode.Whole || _config[JdbcProperties.ClearAbsentFields];
+
     public JdbcUrl Url { get; }
 
     public DriverSettings Driver { get; }
@@ -163,6 +166,9 @@ internal sealed class JdbcSettings
     /// <summary>Reports the combinations that cannot work, and the properties that have no effect.</summary>
     public void Check(ConfigReport report)
     {
+        if (_config[JdbcProperties.ClearAbsentFields] && Documents == DocumentMode.None)
+            report.Add(JdbcProperties.ClearAbsentFields, "true",
+                "applies only to a pipeline from MongoDB; remove it, or use the transform DocumentToRow");
         if (Mode != InsertMode.Insert && Keys == KeyMode.None)
             report.Add(JdbcProperties.InsertMode, _config[JdbcProperties.InsertMode],
                 $"needs a key: set {KeyModeProperty}=record_key");

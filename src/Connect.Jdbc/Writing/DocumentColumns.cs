@@ -12,7 +12,7 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// Chooses the columns that a document is written to, in PostgreSQL and MySQL. A column has the field of its name, or
 /// NULL if the document lacks that field. Owned by one task.
 /// </summary>
-internal sealed class DocumentColumns(Database database, Action<Notice> log)
+internal sealed class DocumentColumns(Database database, Action<Notice> log, bool isWriter)
 {
     private static readonly string[] PostgresNames = ["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"];
     private static readonly string[] InnoDbNames = ["db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"];
@@ -46,16 +46,17 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log)
 
     /// <summary>Adds NULL for the other columns. The table's order lets all documents share one statement.</summary>
     public async Task<List<(RecordField Field, Column? Column)>> CompleteAsync(
-        Table table, List<(RecordField Field, Column? Column)> written, CancellationToken cancellation)
+        Table table, string topic, List<(RecordField Field, Column? Column)> written, CancellationToken cancellation)
     {
         var plain = database.Settings.Documents == DocumentMode.Whole ? null : await PlainAsync(table, cancellation);
         var fields = written.ToDictionary(it => it.Column!.Name, it => it.Field);
         var all = written.FindAll(it => it.Field.IsKey);
         foreach (var column in table.Columns)
         {
-            var isCleared = column is { IsComputed: false, IsIdentity: false } && plain?.Contains(column.Name) != false;
+            var isForField = column is { IsComputed: false, IsIdentity: false } && plain?.Contains(column.Name) != false
+                && database.Settings.Includes(topic, column.Name);
             var field = fields.GetValueOrDefault(column.Name)
-                ?? (isCleared ? new RecordField(column.Name, Absent, _ => default) : null);
+                ?? (isForField ? AbsentField(table.Name, column) : null);
             if (field is { IsKey: false })
                 all.Add((field, column));
         }
@@ -69,6 +70,16 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log)
             && !row["id"].IsNull && row["id"] != row["_id"])
             Report(table, "the documents' field id is not copied, because the column id has their _id. Create the "
                 + "pipeline again with an empty target, which then gets both");
+    }
+
+    /// <summary>A reader expects NULL even where the writer may not write it, and so finds the stale values.</summary>
+    private RecordField? AbsentField(TableName table, Column column)
+    {
+        if (!isWriter || database.Settings.ClearsAbsentFields)
+            return new RecordField(column.Name, Absent, _ => default);
+        Report(table, "a column keeps its value when its field is removed. List the columns that you fill yourself in "
+            + $"the sink's field.exclude.list, and set {JdbcProperties.ClearAbsentFields}=true");
+        return null;
     }
 
     /// <summary>MySQL ignores the case of columns' names, and takes the dotted capital I for an i.</summary>

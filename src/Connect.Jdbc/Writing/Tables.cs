@@ -22,7 +22,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<Shape, Layout> _layouts = [];
     private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
-    private readonly DocumentColumns _documents = new(database, log);
+    private readonly DocumentColumns _documents = new(database, log, isWriter: mayChange);
     private DocumentWidening? _widening;
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
@@ -170,7 +170,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         if (bound.Find(b => b.Field.IsKey && b.Column is not { IsComputed: false }).Field is { } key)
             throw new SinkRecordException($"table {name} has no writable column for this key field", key.Name, record);
         if (isDocument)
-            written = await _documents.CompleteAsync(table!, written, cancellation);
+            written = await _documents.CompleteAsync(table!, record.Topic, written, cancellation);
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];

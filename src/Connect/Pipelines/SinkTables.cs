@@ -57,6 +57,10 @@ internal sealed class SinkTables(DatabaseUrl source, DatabaseUrl target, IReadOn
         if (target.IsRelational)
             yield return new Finding("tables_from_records", "the target's tables get no defaults, indexes and "
                 + "foreign keys", "to choose those, create the empty tables first");
+        if (source.Scheme.StartsWith("mongodb", StringComparison.Ordinal) && target.IsRelational && !target.HasCatalog)
+            yield return new Finding("documents_flattened", "in this target a removed field keeps its value, a value "
+                + "is converted to its column's type, and the key replaces a field named id",
+                "for whole documents, copy to PostgreSQL, MySQL, MariaDB or MongoDB");
     }
 
     private IEnumerable<string> Unheld(DataType type)

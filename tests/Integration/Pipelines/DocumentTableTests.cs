@@ -64,19 +64,16 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         var target = await CreateAsync(product);
         await Collection("things").Database.CreateCollectionAsync("things", null, Token);
         await ReplicateAsync(target);
-        using var http = new HttpClient();
-        using var patched = await http.PatchAsJsonAsync(
-            new Uri($"http://{source.Server!.Http}/connectors/{_name}/config"), new Dictionary<string, string>
-            {
-                ["transforms.row.type"] = "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState",
-            }, Token);
-        patched.EnsureSuccessStatusCode();
+        await SetAsync("transforms.row.type", "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState");
         await CommandAsync(0, "verify");
         await InsertAsync("{_id: 1, p: 10, x: 'k', zip: 10115}", "{_id: 2, p: 10.5, zip: '01067'}");
         await CommandAsync(0, "verify");
-        await target.RunAsync("ALTER TABLE things ADD own int DEFAULT 3");
+        await target.RunAsync("ALTER TABLE things ADD own int", "UPDATE things SET own = 3");
         await Collection("things").UpdateOneAsync("{_id: 1}", "{$unset: {x: 1}}", cancellationToken: Token);
-        await CommandAsync(0, "verify");
+        Assert.Contains("key 1 differs in x, own", await CommandAsync(1, "verify"));
+        await SetAsync("field.exclude.list", "own");
+        await SetAsync("documents.clear.absent.fields", "true");
+        await CommandAsync(0, "verify", "--repair");
 
         Assert.Equal(["_id=1|id=1|own=3|p=10|x=NULL|zip=10115", "_id=2|id=2|own=3|p=10.5|x=NULL|zip=01067"],
             await target.LinesAsync("SELECT * FROM things", withNames: true));
@@ -165,6 +162,15 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
 
     private Task<string> CommandAsync(int code, string verb, params string[] options) =>
         source.Server!.RunAsync(code, ["pipeline", verb, _name, .. options]);
+
+    private async Task SetAsync(string property, string value)
+    {
+        using var http = new HttpClient();
+        using var patched = await http.PatchAsJsonAsync(
+            new Uri($"http://{source.Server!.Http}/connectors/{_name}/config"),
+            new Dictionary<string, string> { [property] = value }, Token);
+        patched.EnsureSuccessStatusCode();
+    }
 
     private Task<string> ReplicateAsync(TestDatabase target) => source.Server!.RunAsync(0, "replicate",
         $"mongodb://127.0.0.1:{source.Mongo!.Port}/{_name}",
