@@ -54,12 +54,11 @@ internal sealed class CollectionWriter(
     {
         if (records.Select(_settings.OverriddenIdOf).OfType<BsonValue>().ToList() is not [_, ..] ids)
             return;
-        var isChosen = context.Config.Given.ContainsKey(MongoProperties.OverwritesId.Name);
-        if (!isChosen
-            && (await MongoConnection.FindAsync(_collection, session, ids, onlyIds: true, cancellation)).Count > 0)
+        if ((await MongoConnection.FindAsync(_collection, session, ids, onlyIds: true, cancellation)).Count > 0)
             throw new ConnectorException(
                 $"collection {name} has a document under the key of a record whose value has another _id",
-                $"set {MongoProperties.OverwritesId} to true to replace it, or to false to keep each value's _id");
+                $"set {MongoProperties.OverwritesId} to true to replace it. To keep each value's _id, delete that "
+                + "document, or use ProvidedInValueStrategy");
         findings.IdDiffersFromKey(name);
     }
 

@@ -36,6 +36,10 @@ internal static class ConnectorDefaults
         // A relation's deletes are tombstones, which Aiven's class would ignore.
         if (given.GetValueOrDefault("connector.class", "").Contains("opensearch", StringComparison.OrdinalIgnoreCase))
             defaults["behavior.on.null.values"] = "delete";
+
+        // A tombstone finds only the document whose _id comes from the key, and not from a column named _id.
+        if (given.GetValueOrDefault("document.id.strategy", "").EndsWith("KeyStrategy", StringComparison.Ordinal))
+            defaults["document.id.strategy.overwrite.existing"] = "true";
         var isPlainJson = input is { Encoding: Encoding.Json, IsDebezium: false, EmbedsSchemas: false };
         var types = isPlainJson && input.Plan is not null ? SinkTypes.Of(input, given) : null;
         if (types is not null && given.ContainsKey("transforms"))

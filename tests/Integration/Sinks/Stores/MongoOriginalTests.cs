@@ -32,7 +32,7 @@ public sealed class MongoOriginalTests(MongoOriginalTests.Server server) : IClas
     [Fact]
     public async Task ADocumentUnderItsKeysIdGetsNoSecondOne()
     {
-        await using var rig = Rig(NoHandler, Strategy + "ProvidedInKeyStrategy");
+        await using var rig = Rig(NoHandler, Strategy + "ProvidedInKeyStrategy", $"{Overwrites}=false");
         await StoreAsync(rig, "{_id:1,n:0}");
         var task = await rig.OpenAsync();
         await WriteAsync(task, rig.Record("""{"_id":1}""", """{"_id":1,"n":1}"""),
