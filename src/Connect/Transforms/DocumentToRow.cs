@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Schemas.Changes;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Transforms;
