@@ -168,8 +168,8 @@ internal sealed class Output
         var values = string.Join(", ", _key.Select(i => SqlText.Format(row[i], _described[i].Type) ?? "null"));
         return new SqlException(SqlState.UniqueViolation, $"several rows of the view have the key ({names})=({values})")
         {
-            Hint = "The key is declared, or relies on a unique constraint in the database. Correct the rows, and then "
-                + "PAUSE and RESUME the view; or create it again with another key.",
+            Hint = "The key is declared, or relies on a unique constraint in the database. Correct the rows or let a "
+                + "resync finish, and then PAUSE and RESUME the view; or create it again with another key.",
         };
     }
 }
