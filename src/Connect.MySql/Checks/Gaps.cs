@@ -32,7 +32,10 @@ internal static class Gaps
             if (file is null && !usesGtids)
                 return new LogGap("binlog_purged", $"the binlog file of the position {position} has been purged");
         }
-        if (position.Server == server.Identity && position.Mark is { } mark
+
+        // Galera's nodes can share one server_id, although each has binlog files of its own.
+        var mayBeOtherNode = usesGtids && server.IsMariaDb && server.Setting("wsrep_on") == "ON";
+        if (!mayBeOtherNode && position.Server == server.Identity && position.Mark is { } mark
             && await IsReplacedAsync(server, mark, cancellation))
             return new LogGap("history_changed", $"the binlog file {mark.File} is not the one that was read: the "
                 + "server was reset, or restored from a disk snapshot or a backup, so the topics differ from its "
