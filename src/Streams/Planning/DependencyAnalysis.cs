@@ -22,6 +22,9 @@ internal sealed class DependencyAnalysis(Func<Relation, IEnumerable<UniqueKey>?>
             ProjectNode it => Projected(Of(it.Input), it.Exprs),
             FilterNode it => Filtered(Of(it.Input), it.Condition),
 
+            // Such groups outlive their rows, so they also hold values that the input no longer has.
+            AggregateNode it when it.Calls.Any(call => call.Name == AggregateCall.LastingCount) => Unrelated(it),
+
             // A group is like any one of its rows, so what holds among the input's rows holds among the groups.
             AggregateNode { Groups.Count: > 0 } it => Extended(Projected(Of(it.Input), it.Groups), it),
             TopNode or OverNode or ClockFilterNode or JoinNode { HasRight: false } => Extended(Of(node.Input), node),

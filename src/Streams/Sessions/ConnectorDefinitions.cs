@@ -36,7 +36,7 @@ internal sealed class ConnectorDefinitions(SessionContext session)
                 properties.TryAdd(name, value);
             sql = $"{sql} FROM {SqlType.Quote(input.Name)}";
             entry = entry with { Input = input.Name };
-            if (input is { Plan: not null, Key: not null }
+            if (input.Key is not null
                 && session.Permissions.Connectors(statement).KeyOf(entry.Name, properties) is { } key)
             {
                 var keys = new SinkKeys(session, catalog.Require(from), input, from.At);

@@ -41,7 +41,7 @@ internal sealed class DropStatements(SessionContext session)
             foreach (var each in dropped.Where(it => it.Kind is not (ObjectKind.Sink or ObjectKind.Source)))
                 await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
             foreach (var each in dropped.Where(it => it.Kind is ObjectKind.Sink or ObjectKind.Source))
-                await DeleteConnectorAsync(each, catalog, session.Permissions.Connectors(statement));
+                await DeleteConnectorAsync(each, catalog, session.Permissions.Connectors(statement), cancellation);
             return dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null));
         }, cancellation);
         dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
@@ -51,7 +51,8 @@ internal sealed class DropStatements(SessionContext session)
     }
 
     /// <summary>A capture goes with its last user. Tables that were declared by hand on its topics count too.</summary>
-    private async Task DeleteConnectorAsync(CatalogEntry entry, Catalog catalog, ISqlConnectors connectors)
+    private async Task DeleteConnectorAsync(
+        CatalogEntry entry, Catalog catalog, ISqlConnectors connectors, CancellationToken cancellation)
     {
         if (entry.Capture is null)
         {
@@ -60,7 +61,9 @@ internal sealed class DropStatements(SessionContext session)
         }
         var user = catalog.Entries.Values.FirstOrDefault(other => other.Name != entry.Name && other.Input != entry.Name
             && (other.Capture?.Connector ?? catalog.RelationOf(other).Connector()?.Name) == entry.Connector);
-        if (user is not null)
+        if (user is not null && !await session.Permissions.MayDescribeAsync(user, catalog, cancellation))
+            session.Notice($"connector {entry.Connector} continues, because another object reads its topics");
+        else if (user is not null)
             session.Notice($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
         else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } sink)
             session.Notice($"connector {entry.Connector} continues, because {sink} reads its topics");

@@ -71,7 +71,8 @@ internal sealed class HiddenObjects(SessionContext session)
             throw SqlException.Unknown(e.State, "relation", name, visible, e.At);
         }
         catch (SqlException e) when (session.Caller.User is not null
-            && e.State is SqlState.DependentObjects or SqlState.DuplicateTable or SqlState.InsufficientPrivilege)
+            && e.State is SqlState.DependentObjects or SqlState.DuplicateTable or SqlState.InsufficientPrivilege
+                or SqlState.InvalidDefinition)
         {
             throw await WithoutHiddenNamesAsync(e, statement, cancellation);
         }

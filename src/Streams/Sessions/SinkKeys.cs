@@ -14,7 +14,12 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
     /// <summary>Returns the target's key if it is only a part of the view's; otherwise null.</summary>
     public async Task<IReadOnlyList<string>?> CheckAsync(SinkKey key, CancellationToken cancellation)
     {
-        if (CanLoseRows(view.Plan!.Root))
+        if (view.Plan is null)
+        {
+            WarnOfPartialKey(key);
+            return null;
+        }
+        if (CanLoseRows(view.Plan.Root))
             CheckDeletions(key);
         if (key.Fields is not { } fields)
         {
@@ -42,6 +47,14 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
         AggregateNode or TopNode { Limit: 1 } => !node.Input.IsAppendOnly,
         _ => true,
     };
+
+    /// <summary>A table has no query that could prove or refute that a part of its key is unique.</summary>
+    private void WarnOfPartialKey(SinkKey key)
+    {
+        if (key.Fields is [_, ..] fields && _viewKey.ToHashSet().IsProperSupersetOf(fields))
+            session.Notice($"rows of \"{view.Name}\" with the same ({string.Join(", ", fields)}) become one in the "
+                + $"target; to keep them apart, use the table's key, ({string.Join(", ", _viewKey)})");
+    }
 
     private void CheckDeletions(SinkKey key)
     {

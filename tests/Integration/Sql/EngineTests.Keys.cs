@@ -7,6 +7,7 @@ public sealed partial class EngineTests
 {
     [Theory]
     [InlineData("(id)", "customer, id, sum(cents) FROM orders GROUP BY 1, 2")]
+    [InlineData("(customer, id)", "customer, id, ksql_count(cents) FROM orders GROUP BY 1, 2")]
     [InlineData("(customer, cents)", "DISTINCT customer, cents FROM orders WHERE customer = 7")]
     [InlineData("(id)", "DISTINCT b.id, b.cents FROM orders a FULL JOIN orders b ON a.customer = b.id")]
     [InlineData("(customer, id)",

@@ -100,6 +100,10 @@ public sealed class ViewSinkTests(Servers servers) : IAsyncLifetime
                 await _sql.FailsAsync($"CREATE SINK other FROM sums WITH (connector.class = {sink})"), Ordinal);
         Assert.Empty(await _sql.RunAsync("SHOW SINKS"));
 
+        await _sql.RunAsync("CREATE TABLE pairs (a int, b int, PRIMARY KEY (a, b))");
+        await _sql.RunAsync(ToRedis("pairs", "a"));
+        Assert.Contains("the same (a) become one", _sql.Notices, Ordinal);
+
         await _sql.RunAsync(ToRedis("wide", "id"));
         Assert.Contains("the key of sink \"wide_cache\"", await _sql.FailsAsync(
             "CREATE OR REPLACE MATERIALIZED VIEW wide AS SELECT DISTINCT order_id AS id, sku AS name FROM lines"),
