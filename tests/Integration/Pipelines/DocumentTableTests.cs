@@ -113,7 +113,8 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
                 _ => new UpdateOneModel<BsonDocument>(filter, Builders<BsonDocument>.Update.Pipeline(new BsonDocument[]
                 {
                     new("$replaceWith", new BsonDocument("$literal", documents.Next(id, changeRate))),
-                })) { IsUpsert = true },
+                }))
+                { IsUpsert = true },
             };
         }
     }
