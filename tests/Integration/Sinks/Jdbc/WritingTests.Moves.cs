@@ -16,7 +16,7 @@ public sealed partial class WritingTests
         {
             await using var rig = new JdbcRig(target);
             await using var next = new JdbcRig(target, $"collection.name.format={rig.Table}");
-            await CreateFamilyAsync(target, rig);
+            await using var family = await CreateFamilyAsync(target, rig);
             await rig.WriteAsync(KeyChange(rig)[..written]);
             await next.WriteAsync(KeyChange(next)[written..]);
             Assert.Equal(["second|1|2"], await FamilyAsync(target, rig));
@@ -33,7 +33,7 @@ public sealed partial class WritingTests
     {
         var target = await databases.OfAsync("postgres");
         await using var rig = new JdbcRig(target, property);
-        await CreateFamilyAsync(target, rig);
+        await using var family = await CreateFamilyAsync(target, rig);
         await rig.WriteAsync(rig.Record("first", """{"body":"kept"}"""), rig.Record("first", null, ToSecondKey),
             rig.Record("second", $$"""{"body":"{{Toast}}"}""", FromFirstKey));
         Assert.Equal(["second|1|2"], await FamilyAsync(target, rig));
@@ -52,7 +52,7 @@ public sealed partial class WritingTests
     {
         var target = await databases.OfAsync(product);
         await using var rig = new JdbcRig(target, property);
-        await CreateFamilyAsync(target, rig, childKey, actions);
+        await using var family = await CreateFamilyAsync(target, rig, childKey, actions);
         Assert.Contains(reason, (await rig.RefusedAsync(KeyChange(rig))).Message, StringComparison.Ordinal);
         await rig.WriteAsync();
         Assert.Equal(["first|1|2"], await FamilyAsync(target, rig));
@@ -94,7 +94,7 @@ public sealed partial class WritingTests
     ];
 
     /// <summary>In PostgreSQL the foreign keys are added after the task has seen the table without them.</summary>
-    private static async Task CreateFamilyAsync(
+    private static async Task<Family> CreateFamilyAsync(
         SqlTarget target, JdbcRig rig, string childKey = "id", string actions = BothCascade)
     {
         var table = rig.Table;
@@ -110,9 +110,17 @@ public sealed partial class WritingTests
             INSERT INTO {table}_child VALUES (1, 'first');
             INSERT INTO {table}_grandchild VALUES (2, 1)
             """);
+        return new Family(target, table);
     }
 
     private static Task<string[]> FamilyAsync(SqlTarget target, JdbcRig rig) => target.LinesAsync(
         $"SELECT p.id, c.id AS child, g.id AS grandchild FROM {rig.Table} p LEFT JOIN {rig.Table}_child c "
         + $"ON c.parent = p.id LEFT JOIN {rig.Table}_grandchild g ON g.child = c.id");
+
+    /// <summary>The tests share a database, and a preflight names only the first of its foreign keys.</summary>
+    private sealed class Family(SqlTarget target, string parent) : IAsyncDisposable
+    {
+        public async ValueTask DisposeAsync() =>
+            await target.QueryAsync($"DROP TABLE {parent}_grandchild, {parent}_child");
+    }
 }
