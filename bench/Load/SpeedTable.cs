@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Confluent.Kafka;
+using Millrace.Base.Config;
 using Millrace.Bench.Wire;
 using Millrace.Integration.Connect;
-using Millrace.Protocol.Config;
 using Millrace.Shared;
 using Npgsql;
 using Npgsql.Replication;

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd.Gateway;
@@ -8,7 +9,6 @@ using Millrace.Broker.Etcd.Tunnels;
 using Millrace.Broker.Io.Disk;
 using Millrace.Broker.Io.Logins;
 using Millrace.Broker.Io.Tls;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd;
 

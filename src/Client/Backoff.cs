@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Client;
 

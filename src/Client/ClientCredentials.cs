@@ -2,8 +2,8 @@ using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Credentials.Http;
 using Millrace.Protocol;
-using Millrace.Protocol.Io.Http;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Client;

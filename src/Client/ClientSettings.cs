@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Security;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Base.Config;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Client;
 

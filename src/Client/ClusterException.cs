@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Client;
 

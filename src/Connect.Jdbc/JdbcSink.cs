@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Copies;
@@ -7,10 +8,9 @@ using Millrace.Connect.Jdbc.Redshift;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.SqlServer;
 using Millrace.Connect.Jdbc.Writing;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
-using Millrace.Protocol.Config;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Connect.Jdbc;
 

@@ -1,6 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 using MongoDB.Bson;
 using MongoDB.Bson.IO;
 using MongoDB.Driver;

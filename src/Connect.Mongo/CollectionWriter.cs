@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

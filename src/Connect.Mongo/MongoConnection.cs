@@ -1,6 +1,6 @@
 using Millrace.Connect.Mongo.Tls;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Mongo.Tls;
-using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.Mongo;
 

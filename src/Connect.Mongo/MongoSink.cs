@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
+using Millrace.Pipelines.Control;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

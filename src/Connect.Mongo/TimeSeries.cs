@@ -1,7 +1,7 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Kinds;
@@ -15,7 +16,6 @@ using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
@@ -7,7 +8,6 @@ using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Streaming;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres;
 

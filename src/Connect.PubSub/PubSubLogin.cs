@@ -1,7 +1,7 @@
 using Google.Apis.Auth.OAuth2;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.PubSub;
 

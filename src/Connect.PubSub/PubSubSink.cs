@@ -1,7 +1,7 @@
 using Grpc.Core;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.PubSub;
 

@@ -4,7 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.PubSub;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using Millrace.Schemas.Types;
 using StackExchange.Redis;
 

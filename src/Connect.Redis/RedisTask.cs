@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using StackExchange.Redis;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Connect;
 

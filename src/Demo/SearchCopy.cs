@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Demo;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Text;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Base.Config;
+using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
 

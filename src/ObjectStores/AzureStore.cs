@@ -4,7 +4,7 @@ using Azure.Core.Pipeline;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
 

@@ -1,5 +1,5 @@
 using System.IO.Enumeration;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 using static Millrace.ObjectStores.DurableFiles;
 
 namespace Millrace.ObjectStores;

@@ -6,7 +6,7 @@ using Google;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
 using Google.Cloud.Storage.V1;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
 

@@ -1,5 +1,5 @@
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Base.Config;
+using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
 

@@ -7,7 +7,7 @@ using Amazon.Runtime;
 using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 using Millrace.Protocol.Records;
 
 namespace Millrace.ObjectStores;

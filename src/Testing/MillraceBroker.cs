@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Network;
 using Millrace.Protocol;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io.Linux;
@@ -6,7 +7,6 @@ using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Logging;
-using Millrace.Protocol;
 
 namespace Millrace.Unit;
 

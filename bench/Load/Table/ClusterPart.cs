@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Bench.Compare;
 using Millrace.Bench.Measurements;
 using Millrace.Bench.Wire;
 using Millrace.Client;
 using Millrace.Client.Connections;
-using Millrace.Protocol.Config;
 using Millrace.Shared;
 
 namespace Millrace.Load.Table;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Bench.Compare;
 using Millrace.Bench.Scenarios;
 using Millrace.Bench.Wire;
-using Millrace.Protocol.Config;
 using Millrace.Shared;
 
 namespace Millrace.Load.Table;

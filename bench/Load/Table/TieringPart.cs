@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using Millrace.Admin;
+using Millrace.Base.Config;
 using Millrace.Bench.Compare;
 using Millrace.Bench.Measurements;
 using Millrace.Bench.Scenarios;
 using Millrace.Bench.Wire;
 using Millrace.Integration.Monitoring;
 using Millrace.Integration.Sinks;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Records;
 using Millrace.Shared;
 

@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Bench.Wire;
 using Millrace.Client;
-using Millrace.Protocol.Config;
 using Millrace.Shared;
 
 namespace Millrace.Load.Table;

@@ -1,4 +1,5 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Protocol;
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Tables;
 using Millrace.Connect.Runtime;

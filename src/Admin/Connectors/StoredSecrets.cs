@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
 using Millrace.Protocol.Encryption;
 
 namespace Millrace.Admin.Connectors;

@@ -1,9 +1,10 @@
 using Millrace.Admin.Settings;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Connections;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin.Recovery;

@@ -1,5 +1,5 @@
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
+using Millrace.Base;
+using Millrace.Base.Config;
 
 namespace Millrace.Admin.Recovery;
 

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client;
-using Millrace.Protocol;
 
 namespace Millrace.Admin.Replication;
 

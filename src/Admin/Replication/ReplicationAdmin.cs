@@ -1,5 +1,6 @@
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

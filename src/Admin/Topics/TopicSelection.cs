@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Protocol;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Millrace.Base.Config;
 using Millrace.Bench.Wire;
 using Millrace.Demo;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Bench.Brokers;
 

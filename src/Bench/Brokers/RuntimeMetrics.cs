@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Bench.Brokers;
 

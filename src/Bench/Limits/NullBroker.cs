@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base.Config;
 using Millrace.Bench.Wire;
 using Millrace.Broker.Io.Net;
 using Millrace.Client.Connections;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Bench.Limits;
 

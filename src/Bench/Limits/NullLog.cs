@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Bench.Limits;

@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Connections;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Bench.Wire;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Broker.Etcd.Gateway;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Etcd.Gateway;
 using Millrace.Broker.Etcd.Tunnels;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd.Members;
 

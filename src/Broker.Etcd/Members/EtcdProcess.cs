@@ -3,8 +3,8 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Broker.Etcd.Tunnels;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd.Members;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Etcd.Tunnels;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd.Members;
 

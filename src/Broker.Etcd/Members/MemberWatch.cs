@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Broker.Etcd.Gateway;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd.Members;
 

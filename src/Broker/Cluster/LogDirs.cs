@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Log.Segments;

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Authorization;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Broker.Tiering;
 using Millrace.Core.Configs;
@@ -8,7 +9,6 @@ using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Quotas;
 using Millrace.Core.Replication;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Broker.Cluster;

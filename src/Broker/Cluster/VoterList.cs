@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Core.Model;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Broker.Cluster;
 

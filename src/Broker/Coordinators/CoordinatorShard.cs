@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Groups.Streams;
 using Millrace.Protocol;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Core.Model;
 using Millrace.Core.Transactions;
 using Millrace.Protocol;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Partitions;
@@ -6,7 +7,6 @@ using Millrace.Core.Audit;
 using Millrace.Core.Groups;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Broker.Hosting;

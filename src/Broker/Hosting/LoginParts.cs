@@ -1,4 +1,5 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io;
 using Millrace.Broker.Io.Logins;
@@ -10,7 +11,6 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Core.Security;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Hosting;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Lifecycle;
 using Millrace.Broker.Cluster.Quorum;
@@ -5,7 +6,6 @@ using Millrace.Broker.Io;
 using Millrace.Broker.Io.Disk;
 using Millrace.Broker.Io.Net;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Hosting;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Lifecycle;
 using Millrace.Broker.Cluster.Quorum;
@@ -18,7 +19,6 @@ using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Broker.Hosting;

@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Broker.Io;
 using Millrace.Broker.Io.Disk;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Hosting;
 

@@ -1,9 +1,9 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Net;
 using Millrace.Broker.Io.Tls;
 using Millrace.Broker.Network;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Hosting;
 

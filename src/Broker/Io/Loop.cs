@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io;
 

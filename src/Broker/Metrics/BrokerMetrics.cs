@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Broker.Fetching;
 using Millrace.Broker.Io;
 using Millrace.Broker.Network;

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Audit;
 using Millrace.Core.Authorization;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Network;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Core.Quotas;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;

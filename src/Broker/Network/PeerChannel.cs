@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Millrace.Base;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

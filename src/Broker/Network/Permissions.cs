@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Audit;
 using Millrace.Core.Authorization;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Network;

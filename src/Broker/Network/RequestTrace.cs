@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Partitions;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;

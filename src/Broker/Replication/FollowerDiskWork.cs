@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Broker.Partitions.Tasks;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Replication;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Millrace.Base;
 using Millrace.Broker.Fetching;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Log;

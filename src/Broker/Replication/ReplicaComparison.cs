@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Broker.Fetching;
 using Millrace.Broker.Partitions;
 using Millrace.Broker.Partitions.Tasks;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Replication;
 

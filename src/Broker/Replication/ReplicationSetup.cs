@@ -1,8 +1,8 @@
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Core.Replication;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Replication;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Partitions;
 using Millrace.Broker.Partitions.Tasks;
@@ -7,7 +8,6 @@ using Millrace.Core.Controller;
 using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Core.Replication;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Replication;
 

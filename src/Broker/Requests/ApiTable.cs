@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Coordinators;
@@ -21,7 +22,6 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Core.Quotas;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using static Millrace.Broker.Requests.Authorization.Rules;

@@ -1,4 +1,5 @@
 using System.Text;
+using Millrace.Base;
 using Millrace.Broker.Network;
 using Millrace.Core.Authorization;
 using Millrace.Core.Model;

@@ -1,10 +1,10 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Network;
 using Millrace.Core.Audit;
 using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
 using Millrace.Core.Security;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Sasl;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Coordinators;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;

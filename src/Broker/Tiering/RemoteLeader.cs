@@ -1,9 +1,9 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Tiering;
 

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Model;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Tiering;
 

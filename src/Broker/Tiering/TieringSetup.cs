@@ -1,9 +1,9 @@
 using System.Runtime.ExceptionServices;
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Core.Replication;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Tiering;

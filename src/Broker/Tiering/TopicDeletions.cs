@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Log;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Tiering;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Millrace.Base;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;

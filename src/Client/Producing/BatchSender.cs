@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client.Connections;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;

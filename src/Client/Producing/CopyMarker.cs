@@ -1,6 +1,7 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Protocol;
 
 namespace Millrace.Client.Producing;

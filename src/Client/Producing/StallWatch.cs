@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Client.Routing;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Client.Producing;
 

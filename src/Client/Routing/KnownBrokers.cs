@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Millrace.Base.Config;
 using Millrace.Client.Connections;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

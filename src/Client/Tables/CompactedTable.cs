@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Client.Tables;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Protocol;

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Client.Tables;

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.Http.Requests;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Part = (Millrace.Connect.Sinks.SinkRecord Record, System.ReadOnlyMemory<byte> Body);
 
 namespace Millrace.Connect.Http.Requests;

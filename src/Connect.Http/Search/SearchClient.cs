@@ -7,8 +7,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Io.Certificates;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Certificates;
+using Millrace.Credentials.Http;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;

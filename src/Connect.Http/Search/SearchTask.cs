@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Http.Snowflake;
 

@@ -3,11 +3,11 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Certificates;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Certificates;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.Http.Snowflake;
 

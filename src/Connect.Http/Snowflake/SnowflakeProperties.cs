@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Http.Warehouses;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Http.Snowflake;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Http.Snowflake;
 

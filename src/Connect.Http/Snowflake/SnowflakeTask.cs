@@ -1,8 +1,8 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;

@@ -1,9 +1,9 @@
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.Http.Warehouses;
 

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Connect.Jdbc.Config;
 

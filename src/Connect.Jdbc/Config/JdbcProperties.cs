@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Config;
 

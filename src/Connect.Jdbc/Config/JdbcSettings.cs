@@ -1,8 +1,8 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Config;
+using Millrace.Pipelines.Control;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Config;

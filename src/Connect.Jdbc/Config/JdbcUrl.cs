@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Config;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Config;

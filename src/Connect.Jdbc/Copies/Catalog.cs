@@ -8,11 +8,11 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
 {
     public Database Database => database;
 
-    public abstract Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation);
+    public abstract Task<List<CatalogTable>> TablesAsync(CancellationToken cancellation);
 
     /// <summary>Reads what another product can have of each table, by the tables' full names.</summary>
     public abstract Task<Dictionary<string, TableOutline>> OutlinesAsync(
-        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation);
+        IReadOnlyList<CatalogTable> tables, CancellationToken cancellation);
 
     /// <summary>The schema of the tables that come from another product; null where names have none.</summary>
     public virtual Task<string?> DefaultSchemaAsync(CancellationToken cancellation) => Task.FromResult<string?>(null);
@@ -20,7 +20,7 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
     /// <summary>The statements for the schemas, types, sequences and functions that tables need and a target lacks.
     /// </summary>
     public virtual Task<List<string>> PrerequisitesAsync(
-        IReadOnlyList<TableDefinition> tables, Catalog target, CancellationToken cancellation) =>
+        IReadOnlyList<CatalogTable> tables, Catalog target, CancellationToken cancellation) =>
         Task.FromResult<List<string>>([]);
 
     /// <param name="other">A catalog of the same product.</param>
@@ -28,7 +28,7 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
 
     /// <summary>Moves each counter of this database to that of a source, and returns how many there are.</summary>
     public abstract Task<int> AdvanceAsync(
-        Catalog source, IReadOnlyList<TableDefinition> tables, CancellationToken cancellation);
+        Catalog source, IReadOnlyList<CatalogTable> tables, CancellationToken cancellation);
 
     /// <summary>The value that a counted column gets next; null if the column has no counter.</summary>
     public abstract Task<decimal?> NextValueAsync(TableName table, string column, CancellationToken cancellation);
@@ -50,7 +50,7 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
 
 /// <param name="Name">In PostgreSQL with its schema. In MySQL without one, as the target has it.</param>
 /// <param name="FullName">As the source connector names it.</param>
-internal sealed record TableDefinition(TableName Name, string FullName)
+internal sealed record CatalogTable(TableName Name, string FullName)
 {
     public long EstimatedRows { get; init; }
 

@@ -1,4 +1,4 @@
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
@@ -53,7 +53,7 @@ internal sealed class ChecksumComparison(
     }
 
     /// <summary>A server may print an equal constraint otherwise, so only a table with fewer of them counts.</summary>
-    private static IEnumerable<string> MissingParts(List<CopiedTable> tables, List<TableDefinition> copies) =>
+    private static IEnumerable<string> MissingParts(List<CopiedTable> tables, List<CatalogTable> copies) =>
         from table in tables
         join copy in copies on table.Name equals copy.Name
         where copy.Parts.Count < table.Source.Parts.Count

@@ -1,7 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Copies;
@@ -19,7 +19,7 @@ internal sealed class CopiedColumn(Column source)
 
 /// <summary>A selected table of the source, with its name and columns in the target.</summary>
 /// <param name="Name">The name in the target.</param>
-internal sealed record CopiedTable(TableDefinition Source, TableName Name, List<CopiedColumn> Columns)
+internal sealed record CopiedTable(CatalogTable Source, TableName Name, List<CopiedColumn> Columns)
 {
     /// <summary>Null within one product, where the source's own statements create the table.</summary>
     public TableOutline? Outline { get; init; }
@@ -73,7 +73,7 @@ internal sealed record CopiedTable(TableDefinition Source, TableName Name, List<
         : column.Kind == LogicalKind.Array ? "enum[]" : "enum";
 
     /// <summary>The columns of a key share the length of an index evenly. Null for a column in no key.</summary>
-    private static int? KeyLength(Column column, TableDefinition table, TableOutline outline) =>
+    private static int? KeyLength(Column column, CatalogTable table, TableOutline outline) =>
         TypeMapping.MaxKeyLength / outline.Indexes.Where(index => index.IsUnique).Select(index => index.Columns)
             .Concat(outline.ForeignKeys.Select(key => key.Columns)).Append(table.Key)
             .Where(names => names.Contains(column.Name)).Max(names => (int?)names.Count);

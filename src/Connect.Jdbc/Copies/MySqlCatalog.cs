@@ -9,21 +9,21 @@ namespace Millrace.Connect.Jdbc.Copies;
 /// <summary>Splits what SHOW CREATE TABLE prints, which has one line for each column, index and constraint.</summary>
 internal sealed partial class MySqlCatalog(Database database) : Catalog(database)
 {
-    public override async Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation)
+    public override async Task<List<CatalogTable>> TablesAsync(CancellationToken cancellation)
     {
         // The server lists unique indexes as it chooses them for a missing primary key.
         var keys = (await Database.QueryAsync("SELECT table_name, index_name, column_name, nullable = 'YES' "
             + "OR column_name IS NULL OR (sub_part IS NOT NULL AND index_name <> 'PRIMARY'), seq_in_index "
             + "FROM information_schema.statistics WHERE table_schema = DATABASE() AND non_unique = 0", cancellation))
             .ToLookup(row => row[0]);
-        var tables = new List<TableDefinition>();
+        var tables = new List<CatalogTable>();
         foreach (var row in await Database.QueryAsync("SELECT table_name, COALESCE(table_rows, 0), table_type, engine "
             + "FROM information_schema.tables WHERE table_schema = DATABASE() "
             + "AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY 1", cancellation))
         {
             var key = keys[row[0]].GroupBy(part => part[1]).Where(index => index.All(part => part[3] == "0"))
                 .OrderBy(index => index.Key != "PRIMARY").FirstOrDefault();
-            var table = new TableDefinition(new TableName(null, row[0]!), $"{Database.Settings.Url.Database}.{row[0]}")
+            var table = new CatalogTable(new TableName(null, row[0]!), $"{Database.Settings.Url.Database}.{row[0]}")
             {
                 EstimatedRows = long.Parse(row[1]!, CultureInfo.InvariantCulture),
                 Key = [.. key?.OrderBy(part => part[4]!.PadLeft(2)).Select(part => part[2]!) ?? []],
@@ -37,7 +37,7 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
     }
 
     public override Task<Dictionary<string, TableOutline>> OutlinesAsync(
-        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation) =>
+        IReadOnlyList<CatalogTable> tables, CancellationToken cancellation) =>
         MySqlOutlines.ReadAsync(Database, tables, cancellation);
 
     /// <summary>Each session of the sink holds a lock whose name only it has.</summary>
@@ -47,7 +47,7 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
             is [_];
 
     public override async Task<int> AdvanceAsync(
-        Catalog source, IReadOnlyList<TableDefinition> tables, CancellationToken cancellation)
+        Catalog source, IReadOnlyList<CatalogTable> tables, CancellationToken cancellation)
     {
         var count = 0;
         foreach (var name in tables.Select(table => table.Name))
@@ -109,7 +109,7 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
     private async Task<string> ShowAsync(TableName name, CancellationToken cancellation) =>
         (await Database.QueryAsync($"SHOW CREATE TABLE {Database.Dialect.Quote(name)}", cancellation))[0][1]!;
 
-    private void Split(TableDefinition table, string created, string? keyIndex)
+    private void Split(CatalogTable table, string created, string? keyIndex)
     {
         var lines = Counter().Replace(created, "").Split('\n');
         var end = Array.FindIndex(lines, line => line.StartsWith(')'));

@@ -18,7 +18,7 @@ internal static partial class MySqlOutlines
 
     /// <summary>Returns the outlines by the tables' full names.</summary>
     public static async Task<Dictionary<string, TableOutline>> ReadAsync(
-        Database database, IReadOnlyList<TableDefinition> definitions, CancellationToken cancellation)
+        Database database, IReadOnlyList<CatalogTable> definitions, CancellationToken cancellation)
     {
         var tables = new Dictionary<string, TableOutline>();
         foreach (var row in await database.QueryAsync(Columns, cancellation))

@@ -17,16 +17,16 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     /// <summary>The keys of each table and its partitions in <see cref="PostgresQueries.Needs"/>.</summary>
     private readonly Dictionary<TableName, List<string>> _members = [];
 
-    public override async Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation)
+    public override async Task<List<CatalogTable>> TablesAsync(CancellationToken cancellation)
     {
         var keys = (await ReadAsync(PostgresQueries.Keys, cancellation)).ToLookup(row => row[0], row => row[1]!);
         var parts = (await ReadAsync(PostgresQueries.Parts, cancellation)).ToLookup(row => row[0]);
         var extensions = (await ReadAsync(ExtensionMembers, cancellation)).ToDictionary(row => row[0]!, row => row[1]);
-        var tables = new List<TableDefinition>();
+        var tables = new List<CatalogTable>();
         foreach (var tree in (await ReadAsync(PostgresQueries.Tables, cancellation)).GroupBy(row => row[1]))
         {
             var root = tree.First();
-            var table = new TableDefinition(new TableName(root[2], root[3]!), $"{root[2]}.{root[3]}")
+            var table = new CatalogTable(new TableName(root[2], root[3]!), $"{root[2]}.{root[3]}")
             {
                 EstimatedRows = tree.Sum(row => long.Parse(row[4]!, CultureInfo.InvariantCulture)),
                 Key = [.. keys[root[0]]],
@@ -48,14 +48,14 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     }
 
     public override Task<Dictionary<string, TableOutline>> OutlinesAsync(
-        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation) =>
+        IReadOnlyList<CatalogTable> tables, CancellationToken cancellation) =>
         PostgresOutlines.ReadAsync(Database, cancellation);
 
     public override async Task<string?> DefaultSchemaAsync(CancellationToken cancellation) =>
         (await Database.QueryAsync("SELECT current_schema()", cancellation))[0][0];
 
     public override async Task<List<string>> PrerequisitesAsync(
-        IReadOnlyList<TableDefinition> tables, Catalog target, CancellationToken cancellation)
+        IReadOnlyList<CatalogTable> tables, Catalog target, CancellationToken cancellation)
     {
         var present = (await ((PostgresCatalog)target).ReadAsync(PostgresQueries.Objects, cancellation))
             .Select(row => row[1]).ToHashSet();
@@ -65,7 +65,7 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
 
     /// <summary>Names the enums and composite types that a copy defines otherwise.</summary>
     public async Task<List<string>> ChangedTypesAsync(
-        IEnumerable<TableDefinition> tables, PostgresCatalog copy, CancellationToken cancellation)
+        IEnumerable<CatalogTable> tables, PostgresCatalog copy, CancellationToken cancellation)
     {
         var theirs = await copy.ReadAsync(PostgresQueries.Objects, cancellation);
         return
@@ -90,7 +90,7 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     /// those of tables that are not copied stay as they are.
     /// </summary>
     public override async Task<int> AdvanceAsync(
-        Catalog source, IReadOnlyList<TableDefinition> tables, CancellationToken cancellation)
+        Catalog source, IReadOnlyList<CatalogTable> tables, CancellationToken cancellation)
     {
         var theirs = await ((PostgresCatalog)source).ReadAsync(PostgresQueries.Sequences, cancellation);
         var copied = tables.Select(table => table.FullName).ToHashSet();
@@ -141,7 +141,7 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
             || error is { SqlState: PostgresErrorCodes.UniqueViolation, SchemaName: "pg_catalog" });
 
     private async Task<List<NeededObject>> NeededAsync(
-        IEnumerable<TableDefinition> tables, CancellationToken cancellation)
+        IEnumerable<CatalogTable> tables, CancellationToken cancellation)
     {
         var objects = new PostgresObjects(await ReadAsync(PostgresQueries.Objects, cancellation),
             await ReadAsync(PostgresQueries.Needs, cancellation));

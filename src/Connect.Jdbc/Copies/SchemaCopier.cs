@@ -4,9 +4,9 @@ using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Control;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Copies;

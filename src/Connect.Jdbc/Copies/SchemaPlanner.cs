@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Copies;
@@ -11,8 +11,8 @@ namespace Millrace.Connect.Jdbc.Copies;
 internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair pair)
 {
     private readonly SchemaPlan _plan = new();
-    private readonly List<TableDefinition> _created = [];
-    private readonly List<TableDefinition> _indexed = [];
+    private readonly List<CatalogTable> _created = [];
+    private readonly List<CatalogTable> _indexed = [];
     private readonly Dictionary<string, List<string>> _masked = [];
 
     public async Task<SchemaPlan> PlanAsync(CancellationToken cancellation)
@@ -90,7 +90,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
     }
 
     private async Task CheckExistingAsync(
-        TableDefinition table, IReadOnlyList<Column> columns, TableDefinition found, CancellationToken cancellation)
+        CatalogTable table, IReadOnlyList<Column> columns, CatalogTable found, CancellationToken cancellation)
     {
         var (database, quoted) = (target.Database, target.Database.Dialect.Quote(table.Name));
         var copy = await database.DescribeAsync(table.Name, cancellation);
@@ -118,7 +118,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair
     }
 
     /// <summary>Foreign keys come last, because they need the unique indexes of other tables.</summary>
-    private void PlanParts(List<TableDefinition> tables)
+    private void PlanParts(List<CatalogTable> tables)
     {
         var omitted = new List<string>();
         foreach (var (table, part) in tables.SelectMany(table => table.Parts, (table, part) => (table, part))

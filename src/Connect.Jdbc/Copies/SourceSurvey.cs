@@ -1,7 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Connect.Jdbc.Copies;
 

@@ -1,4 +1,4 @@
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Connect.Jdbc.Copies;
 

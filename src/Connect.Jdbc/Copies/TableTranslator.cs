@@ -35,10 +35,10 @@ internal sealed class TableTranslator
 
     private bool IsPostgres => _dialect.Product == TypeMapping.Postgres;
 
-    public TableDefinition Translate(CopiedTable table)
+    public CatalogTable Translate(CopiedTable table)
     {
         var (outline, name) = (table.Outline!, _dialect.Quote(table.Name));
-        var copy = new TableDefinition(table.Name, table.Source.FullName) { Key = table.Source.Key };
+        var copy = new CatalogTable(table.Name, table.Source.FullName) { Key = table.Source.Key };
         var lines = table.Columns.Select(column => "  " + Definition(table, column))
             .Append($"  PRIMARY KEY ({Quote(table.Source.Key)})");
 

@@ -1,5 +1,5 @@
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 

@@ -2,7 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 

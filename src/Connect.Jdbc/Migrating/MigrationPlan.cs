@@ -1,7 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -37,7 +37,7 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     protected bool IsSameProduct => migration.Product == dialect.Product;
 
     /// <summary>The columns to drop. The user may have dropped one already, or renamed it to keep its values.</summary>
-    protected List<ColumnState> Dropped => [.. migration.Dropped.Where(column => Has(column.Name))];
+    protected List<ColumnDefinition> Dropped => [.. migration.Dropped.Where(column => Has(column.Name))];
 
     protected string KeyColumns => string.Join(", ", migration.Table.Key.Select(dialect.Quote));
 
@@ -77,19 +77,19 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     }
 
     /// <summary>Whether an added column is absent once the others are dropped and renamed.</summary>
-    protected bool IsMissing(ColumnState added) =>
+    protected bool IsMissing(ColumnDefinition added) =>
         !Has(added.Name) || migration.Before!.Columns.Any(old => old.Name == added.Name);
 
     /// <summary>Another product cannot compute a column whose values are not in the events.</summary>
-    protected bool IsCopied(ColumnState column) => IsSameProduct || column.Generated is null;
+    protected bool IsCopied(ColumnDefinition column) => IsSameProduct || column.Generated is null;
 
-    protected string TypeOf(ColumnState column, TableState table)
+    protected string TypeOf(ColumnDefinition column, TableDefinition table)
     {
         int? keyLength = table.Key.Contains(column.Name) ? TypeMapping.MaxKeyLength / table.Key.Count : null;
         return TypeMapping.Of(migration.Product, column.BaseType ?? column.Type, dialect, keyLength)?.Type
             ?? column.Type;
     }
 
-    protected static string? ColumnsNamed(List<ColumnState> columns) =>
+    protected static string? ColumnsNamed(List<ColumnDefinition> columns) =>
         columns.Count == 0 ? null : $"column {string.Join(", ", columns.Select(column => column.Name))}";
 }

@@ -1,13 +1,13 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
+using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
+using Millrace.Pipelines.Control;
+using Millrace.Schemas.Tables;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Migrating;

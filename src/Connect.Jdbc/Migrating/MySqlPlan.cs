@@ -2,7 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -75,7 +75,7 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
             yield return $"RENAME TO {Dialect.Quote(Name)}";
     }
 
-    private string Definition(ColumnState column, bool isRequired) =>
+    private string Definition(ColumnDefinition column, bool isRequired) =>
         $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)} "
         + (isRequired || Migration.Table.Key.Contains(column.Name) ? "NOT NULL" : "NULL");
 }

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -10,7 +10,7 @@ internal static partial class PostgresParts
 
     /// <summary>Drops and renames. They run before the columns change, which may depend on them.</summary>
     /// <param name="table">The target's table, quoted.</param>
-    public static IEnumerable<MigrationStep> Removed(TableState before, TableState after, string table)
+    public static IEnumerable<MigrationStep> Removed(TableDefinition before, TableDefinition after, string table)
     {
         var remaining = All(after).ToDictionary(part => part.Id);
         var gone = All(before).Reverse().Where(part => !remaining.ContainsKey(part.Id));
@@ -26,7 +26,7 @@ internal static partial class PostgresParts
         }
     }
 
-    public static IEnumerable<MigrationStep> Added(TableState? before, TableState after) =>
+    public static IEnumerable<MigrationStep> Added(TableDefinition? before, TableDefinition after) =>
         All(after).ExceptBy(All(before).Select(part => part.Id), part => part.Id)
             .Select(part => new MigrationStep(part.Sql)
             {
@@ -36,10 +36,10 @@ internal static partial class PostgresParts
                 Fallback = part.Kind == "IDENTITY" ? SequenceName().Replace(part.Sql, "") : null,
             });
 
-    private static IEnumerable<PartState> All(TableState? table) => [.. table?.Partitions ?? [], .. table?.Parts ?? []];
+    private static IEnumerable<PartDefinition> All(TableDefinition? table) => [.. table?.Partitions ?? [], .. table?.Parts ?? []];
 
     /// <summary>CASCADE drops the foreign keys that need an index, which the source has dropped too.</summary>
-    private static MigrationStep? Dropped(PartState part, string table) => part.Kind switch
+    private static MigrationStep? Dropped(PartDefinition part, string table) => part.Kind switch
     {
         Partition => new($"DROP TABLE IF EXISTS {part.Name}") { Drops = $"partition {part.Name}", Table = part.Name },
         "INDEX" => new($"DROP INDEX IF EXISTS {part.Name} CASCADE") { IsOptional = true },
@@ -49,7 +49,7 @@ internal static partial class PostgresParts
         _ => null,
     };
 
-    private static string? Renamed(PartState part, string name, string table) => part.Kind switch
+    private static string? Renamed(PartDefinition part, string name, string table) => part.Kind switch
     {
         Partition or "INDEX" when LastPart(name) != LastPart(part.Name) =>
             $"ALTER {part.Kind} IF EXISTS {part.Name} RENAME TO {LastPart(name)}",

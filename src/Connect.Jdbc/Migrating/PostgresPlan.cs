@@ -1,6 +1,6 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -77,7 +77,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             + $"FROM pg_constraint WHERE conrelid = {Regclass} AND contype = 'p'")),
     ];
 
-    private IEnumerable<MigrationStep> Changed(ColumnState old, ColumnState now)
+    private IEnumerable<MigrationStep> Changed(ColumnDefinition old, ColumnDefinition now)
     {
         var column = $"ALTER COLUMN {Dialect.Quote(now.Name)}";
         var (type, isKey) = (TypeOf(now, Migration.Table), Migration.Table.Key.Contains(now.Name));
@@ -97,7 +97,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     }
 
     /// <summary>Values that cannot be converted are left out if a backfill brings the source's.</summary>
-    private MigrationStep Retyped(ColumnState column, string type)
+    private MigrationStep Retyped(ColumnDefinition column, string type)
     {
         var name = Dialect.Quote(column.Name);
         var change = $"ALTER COLUMN {name} TYPE {type}{CollationOf(column)}";
@@ -113,7 +113,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     }
 
     /// <summary>The default with which a column is added is the value of the old rows.</summary>
-    private IEnumerable<MigrationStep> Added(ColumnState column)
+    private IEnumerable<MigrationStep> Added(ColumnDefinition column)
     {
         var fill = IsSameProduct && column.Fill is { } text ? Dialect.Literal(text) : null;
         yield return Altered($"ADD COLUMN {Definition(column, fill)}");
@@ -123,22 +123,22 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             yield return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} SET NOT NULL") with { IsOptional = true };
     }
 
-    private MigrationStep WithDefault(ColumnState column)
+    private MigrationStep WithDefault(ColumnDefinition column)
     {
         var action = column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT";
         return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} {action}") with { IsOptional = true };
     }
 
-    private string Definition(ColumnState column, string? standard) =>
+    private string Definition(ColumnDefinition column, string? standard) =>
         $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)}{CollationOf(column)}"
         + (column.Generated is { } clause ? $" {clause}" : standard is null ? "" : $" DEFAULT {standard}");
 
-    private string CollationOf(ColumnState column) =>
+    private string CollationOf(ColumnDefinition column) =>
         IsSameProduct && column.Collation is { } collation ? $" COLLATE {collation}" : "";
 
     private IEnumerable<MigrationStep> RemovedParts() => HasParts
         ? PostgresParts.Removed(Migration.Before!, Migration.Table, Quoted) : [];
 
-    private IEnumerable<MigrationStep> AddedParts(TableState? before) =>
+    private IEnumerable<MigrationStep> AddedParts(TableDefinition? before) =>
         HasParts ? PostgresParts.Added(before, Migration.Table) : [];
 }

@@ -1,10 +1,10 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.Jdbc.Polling;
 

@@ -1,9 +1,9 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Jdbc.Polling;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Polling;
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Postgres;

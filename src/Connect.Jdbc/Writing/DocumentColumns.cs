@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 

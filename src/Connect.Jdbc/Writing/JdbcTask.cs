@@ -1,11 +1,11 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Writing;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
+using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;

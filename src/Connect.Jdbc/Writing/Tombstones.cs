@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;

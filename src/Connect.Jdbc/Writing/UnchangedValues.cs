@@ -2,8 +2,8 @@ using Millrace.Client;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Writing;

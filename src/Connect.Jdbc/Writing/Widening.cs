@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Writing;

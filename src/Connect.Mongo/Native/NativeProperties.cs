@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Tls;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.Mongo.Native;
 

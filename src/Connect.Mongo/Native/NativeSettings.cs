@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;
-using Millrace.Protocol.Config;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Native;

@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using MongoDB.Driver;
 

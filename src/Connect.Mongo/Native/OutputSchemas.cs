@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
-using Millrace.Protocol;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Tls;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo.Source;

@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
-using Millrace.Protocol;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Source;

@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Numerics;
 using System.Text;
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.MySql.Sessions;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.MySql.Binlog;
 

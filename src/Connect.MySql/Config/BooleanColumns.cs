@@ -35,7 +35,7 @@ internal sealed class BooleanColumns
         (properties.GetValueOrDefault(MySqlProperties.Converters) ?? "").Split(',', StringSplitOptions.TrimEntries)
         .Any(name => Options.Any(option => key == $"{name}.{option}"));
 
-    public bool Matches(string table, ColumnDefinition column) => column.Type == "tinyint" && _converters.Exists(it =>
+    public bool Matches(string table, DeclaredColumn column) => column.Type == "tinyint" && _converters.Exists(it =>
         (column.Length == 1 || !it.ChecksLength)
         && (it.Selector.Length == 0 || it.Selector.Any(pattern => pattern.IsMatch($"{table}.{column.Name}"))));
 }

@@ -1,8 +1,8 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.MySql.Config;
 

@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Sessions;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.MySql.Config;
 

@@ -4,17 +4,17 @@ namespace Millrace.Connect.MySql.Ddl;
 /// The definitions of tables at one position of the binlog, advanced by each DDL statement. It holds uncaptured tables
 /// too, because online schema-change tools build a table under another name and then rename it. Owned by one task.
 /// Invariants:
-/// 1. A definition is exact, or it is marked <see cref="TableDefinition.Unknown"/>; nothing is guessed.
+/// 1. A definition is exact, or it is marked <see cref="DeclaredTable.Unknown"/>; nothing is guessed.
 /// 2. A table that is missing does not exist if its database is listed. Otherwise nothing is known about it.
 /// </summary>
 /// <param name="isTracked">Whether a table is kept. An empty table name stands for the database.</param>
 /// <param name="ignoresCase">Whether lower_case_table_names is not 0.</param>
 internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
 {
-    private readonly Dictionary<TableName, TableDefinition> _tables = [];
+    private readonly Dictionary<TableName, DeclaredTable> _tables = [];
     private readonly Dictionary<string, string> _databases = new(StringComparer.Ordinal);
 
-    public IEnumerable<TableDefinition> Tables => _tables.Values;
+    public IEnumerable<DeclaredTable> Tables => _tables.Values;
 
     /// <summary>The default character set of each database whose tables are all listed.</summary>
     public IReadOnlyDictionary<string, string> Databases => _databases;
@@ -31,7 +31,7 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
     public TableName KeyOf(TableName name) =>
         ignoresCase ? new(name.Database.ToLowerInvariant(), name.Table.ToLowerInvariant()) : name;
 
-    public TableDefinition? Find(TableName name) => _tables.GetValueOrDefault(KeyOf(name));
+    public DeclaredTable? Find(TableName name) => _tables.GetValueOrDefault(KeyOf(name));
 
     /// <summary>Whether a table is known not to exist.</summary>
     public bool IsAbsent(TableName name) =>
@@ -39,7 +39,7 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
 
     public string? CharsetOf(string database) => _databases.GetValueOrDefault(KeyOf(new(database, "")).Database);
 
-    public void Put(TableDefinition table)
+    public void Put(DeclaredTable table)
     {
         if (!isTracked(table.Name))
             return;
@@ -81,7 +81,7 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
                 Put(Created(create));
                 break;
             case AlterTable { Edit: { NewName: null, OtherTable: null } } alter when Find(alter.Name) is null:
-                Put(Unknown(alter.Name, TableDefinition.NotListed));
+                Put(Unknown(alter.Name, DeclaredTable.NotListed));
                 break;
             case AlterTable alter:
                 var altered = Edited(Remove(alter.Name) ?? Unknown(alter.Name), alter.Edit);
@@ -115,21 +115,21 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
     {
         AlterTable { Edit: { NewName: null } edit } when Find(name) is { Unknown: null } table =>
             table.Key().Select(index => table.Columns[index]).Any(key => edit.Columns.Exists(
-                it => TableDefinition.Names.Equals(it.Old, key.Name)) || (edit.ConvertTo, key.Charset) is ({ }, { })),
+                it => DeclaredTable.Names.Equals(it.Old, key.Name)) || (edit.ConvertTo, key.Charset) is ({ }, { })),
         _ => statement is AlterTable or RenameTables or UnreadableStatement,
     };
 
-    private static TableDefinition Unknown(TableName name, string reason = "its definition was never read") =>
+    private static DeclaredTable Unknown(TableName name, string reason = "its definition was never read") =>
         new(name) { Unknown = reason };
 
-    private TableDefinition? Remove(TableName name)
+    private DeclaredTable? Remove(TableName name)
     {
         if (_tables.Remove(KeyOf(name), out var table))
             Version++;
         return table;
     }
 
-    private TableDefinition Created(CreateTable create)
+    private DeclaredTable Created(CreateTable create)
     {
         // MySQL logs CREATE TABLE IF NOT EXISTS also when the table exists.
         if (create.IfNotExists && CharsetOf(create.Name.Database) is null)
@@ -139,10 +139,10 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
             {
                 Name = create.Name,
             }
-            : Edited(new TableDefinition(create.Name) { Charset = CharsetOf(create.Name.Database) }, create.Edit);
+            : Edited(new DeclaredTable(create.Name) { Charset = CharsetOf(create.Name.Database) }, create.Edit);
     }
 
-    private TableDefinition Edited(TableDefinition table, TableEdit edit)
+    private DeclaredTable Edited(DeclaredTable table, TableEdit edit)
     {
         try
         {

@@ -31,7 +31,7 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
     }
 
     /// <summary>Reads what follows DEFAULT. An expression other than the current time gives no default.</summary>
-    public Func<ColumnDefinition, ColumnDefinition> ReadDefault()
+    public Func<DeclaredColumn, DeclaredColumn> ReadDefault()
     {
         var (kind, text) = Literal();
         var zone = tokens.Context.TimeZone;
@@ -44,7 +44,7 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
     }
 
     /// <summary>The default is the current time or the zero date, and a schema shows both as 1970-01-01.</summary>
-    private ColumnDefinition WithImplicitDefault(ColumnDefinition column) => column switch
+    private DeclaredColumn WithImplicitDefault(DeclaredColumn column) => column switch
     {
         { Generated: true } => column with { NotNull = column.NotNull || !tokens.Context.IsMariaDb },
         { DefaultKind: DefaultKind.None } => column with { NotNull = true, DefaultKind = DefaultKind.Now },
@@ -82,7 +82,7 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
         };
     }
 
-    private ColumnDefinition? WithCharset(ColumnDefinition column)
+    private DeclaredColumn? WithCharset(DeclaredColumn column)
     {
         if (tokens.Take("character", "set") || tokens.Take("char", "set") || tokens.Take("charset"))
             return column with { Charset = DataTypes.Charset(tokens.OptionValue()) };
@@ -93,7 +93,7 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
         return charset is null ? null : column with { Charset = charset };
     }
 
-    private ColumnDefinition? WithKey(ColumnDefinition column)
+    private DeclaredColumn? WithKey(DeclaredColumn column)
     {
         var isSerial = tokens.Take("serial", "default", "value");
         if (isSerial || tokens.Take("unique", "key") || tokens.Take("unique"))
@@ -105,7 +105,7 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
         return isSerial ? column with { NotNull = true, AutoIncrement = true } : column;
     }
 
-    private ColumnDefinition WithAttribute(ColumnDefinition column)
+    private DeclaredColumn WithAttribute(DeclaredColumn column)
     {
         if (tokens.Take("not", "null"))
             return column with { NotNull = true };

@@ -18,7 +18,7 @@ internal static class DataTypes
     ];
 
     /// <summary>Reads the type's name and its arguments.</summary>
-    public static ColumnDefinition Read(Tokens tokens, string name)
+    public static DeclaredColumn Read(Tokens tokens, string name)
     {
         var word = tokens.Name().ToLowerInvariant();
         var isOracle = tokens.Context.IsOracleMode;
@@ -26,7 +26,7 @@ internal static class DataTypes
             (isOracle, word) = (word == "oracle_schema", tokens.Name().ToLowerInvariant());
         var isNational = word is "national" or "nchar" or "nvarchar";
         var type = TypeOf(word == "national" ? tokens.Name().ToLowerInvariant() : word, tokens, isOracle);
-        var column = new ColumnDefinition(name, type)
+        var column = new DeclaredColumn(name, type)
         {
             Length = word is "bool" or "boolean" ? 1 : null,
             Charset = isNational ? "utf8mb3" : null,
@@ -60,7 +60,7 @@ internal static class DataTypes
     /// <summary>Gives a text column its character set, which may change its type, and removes that of others.</summary>
     /// <param name="inherited">The table's default character set.</param>
     /// <param name="converted">The character set of CONVERT TO, or null.</param>
-    public static ColumnDefinition InCharset(ColumnDefinition column, string? inherited, string? converted)
+    public static DeclaredColumn InCharset(DeclaredColumn column, string? inherited, string? converted)
     {
         var (text, blob) = (Array.IndexOf(Texts, column.Type), Array.IndexOf(Blobs, column.Type));
         if (blob >= 0 && column.Length is > 0 and var bytes)

@@ -139,7 +139,7 @@ internal sealed class RowStatementParser
     }
 
     private static IEnumerable<TableName> Resolve(string alias, List<(TableName Table, string Alias)> tables) =>
-        tables.Where(it => TableDefinition.Names.Equals(it.Alias, alias)).Select(it => it.Table);
+        tables.Where(it => DeclaredTable.Names.Equals(it.Alias, alias)).Select(it => it.Table);
 
     /// <summary>Reads a name with its qualifiers, but without a final star.</summary>
     private List<string> ReadParts()

@@ -5,7 +5,7 @@ namespace Millrace.Connect.MySql.Ddl;
 /// <summary>One column clause of CREATE TABLE or ALTER TABLE.</summary>
 /// <param name="Old">The name of the column to change; null to add one.</param>
 /// <param name="Change">Returns the new definition, given the old one; null drops the column.</param>
-internal sealed record ColumnEdit(string? Old, Func<ColumnDefinition?, ColumnDefinition?> Change)
+internal sealed record ColumnEdit(string? Old, Func<DeclaredColumn?, DeclaredColumn?> Change)
 {
     /// <summary>MariaDB's IF EXISTS or IF NOT EXISTS.</summary>
     public bool IsConditional { get; init; }
@@ -23,16 +23,16 @@ internal sealed class TableEdit
     public List<ColumnEdit> Columns { get; } = [];
 
     /// <summary>ALTER COLUMN ... SET DEFAULT and DROP DEFAULT, which apply last.</summary>
-    public List<(string Column, Func<ColumnDefinition, ColumnDefinition> Change)> Defaults { get; } = [];
+    public List<(string Column, Func<DeclaredColumn, DeclaredColumn> Change)> Defaults { get; } = [];
 
     /// <summary>The columns of MariaDB's PERIOD FOR, which become NOT NULL.</summary>
     public List<string> Period { get; } = [];
 
     public List<IndexDefinition> AddedIndexes { get; } = [];
 
-    public HashSet<string> DroppedIndexes { get; } = new(TableDefinition.Names);
+    public HashSet<string> DroppedIndexes { get; } = new(DeclaredTable.Names);
 
-    public Dictionary<string, string> RenamedIndexes { get; } = new(TableDefinition.Names);
+    public Dictionary<string, string> RenamedIndexes { get; } = new(DeclaredTable.Names);
 
     /// <summary>The new default character set; "default" stands for the database's.</summary>
     public string? Charset { get; set; }
@@ -60,7 +60,7 @@ internal sealed class TableEdit
         && this is { Charset: null, ConvertTo: null, NewName: null, OtherTable: null, IsVersioned: null };
 
     /// <exception cref="FormatException">The statement does not fit the definition.</exception>
-    public TableDefinition ApplyTo(TableDefinition table, string? databaseCharset)
+    public DeclaredTable ApplyTo(DeclaredTable table, string? databaseCharset)
     {
         var converted = ConvertTo == "default" ? databaseCharset : ConvertTo;
         var charset = Charset == "default" ? databaseCharset : Charset ?? converted ?? table.Charset;
@@ -77,7 +77,7 @@ internal sealed class TableEdit
             Name = NewName ?? table.Name,
             Columns = [.. columns.Select(column => DataTypes.InCharset(column, charset, converted) with
             {
-                NotNull = column.NotNull || primary.Concat(Period).Contains(column.Name, TableDefinition.Names),
+                NotNull = column.NotNull || primary.Concat(Period).Contains(column.Name, DeclaredTable.Names),
             })],
             // The servers keep their indexes in this order, which decides the key of a table without a primary key.
             Indexes = [.. indexes.OrderBy(index => (index.Columns.Any(IsNullable), index.IsPartial))],
@@ -90,18 +90,18 @@ internal sealed class TableEdit
         bool IsNullable(string name) => Find(columns, name) is var at && (at < 0 || !columns[at].NotNull);
     }
 
-    private static int Find(List<ColumnDefinition> columns, string name) =>
-        columns.FindIndex(column => TableDefinition.Names.Equals(column.Name, name));
+    private static int Find(List<DeclaredColumn> columns, string name) =>
+        columns.FindIndex(column => DeclaredTable.Names.Equals(column.Name, name));
 
     /// <summary>Returns the new columns, and the new name of each old one that remains.</summary>
-    private (List<ColumnDefinition>, Dictionary<string, string>) EditColumns(TableDefinition table)
+    private (List<DeclaredColumn>, Dictionary<string, string>) EditColumns(DeclaredTable table)
     {
-        var columns = new List<ColumnDefinition>();
-        var renamed = new Dictionary<string, string>(TableDefinition.Names) { [""] = "" };
-        var applied = new Dictionary<ColumnEdit, ColumnDefinition?>(ReferenceEqualityComparer.Instance);
+        var columns = new List<DeclaredColumn>();
+        var renamed = new Dictionary<string, string>(DeclaredTable.Names) { [""] = "" };
+        var applied = new Dictionary<ColumnEdit, DeclaredColumn?>(ReferenceEqualityComparer.Instance);
         foreach (var old in table.Columns)
         {
-            var edit = Columns.Find(it => TableDefinition.Names.Equals(it.Old, old.Name));
+            var edit = Columns.Find(it => DeclaredTable.Names.Equals(it.Old, old.Name));
             if ((edit is null ? old : applied[edit] = edit.Change(old)) is not { } column)
                 continue;
             columns.Add(column);
@@ -122,8 +122,8 @@ internal sealed class TableEdit
     }
 
     /// <summary>Adds a column, or changes one that this statement added, which MariaDB allows.</summary>
-    private static ColumnDefinition? EditNewColumn(
-        ColumnEdit edit, TableDefinition table, List<ColumnDefinition> columns)
+    private static DeclaredColumn? EditNewColumn(
+        ColumnEdit edit, DeclaredTable table, List<DeclaredColumn> columns)
     {
         if (edit.Old is null)
         {
@@ -144,7 +144,7 @@ internal sealed class TableEdit
         return changed;
     }
 
-    private List<IndexDefinition> EditIndexes(TableDefinition table, Dictionary<string, string> renamed)
+    private List<IndexDefinition> EditIndexes(DeclaredTable table, Dictionary<string, string> renamed)
     {
         var indexes = table.Indexes.Where(index => !DroppedIndexes.Contains(index.Name!))
             .Select(index => index with
@@ -162,6 +162,6 @@ internal sealed class TableEdit
         }
         return indexes;
 
-        bool IsFree(string name) => !indexes.Exists(index => TableDefinition.Names.Equals(index.Name, name));
+        bool IsFree(string name) => !indexes.Exists(index => DeclaredTable.Names.Equals(index.Name, name));
     }
 }

@@ -20,7 +20,7 @@ internal sealed record SchemaChange(string Database, string Table, string Ddl)
     public string? Type { get; init; }
 
     /// <summary>The table after the statement; null if it is dropped or not known.</summary>
-    public TableDefinition? Definition { get; init; }
+    public DeclaredTable? Definition { get; init; }
 }
 
 /// <summary>Writes schema change events in Debezium's form.</summary>
@@ -63,11 +63,11 @@ internal sealed class SchemaChanges(ConnectorConfig config, BinlogSource source)
     public static bool HasComments(ConnectorConfig config, string connector) =>
         connector == "mariadb" || config[MySqlProperties.IncludeSchemaComments];
 
-    public static string TypeName(ColumnDefinition column) =>
+    public static string TypeName(DeclaredColumn column) =>
         column.Type.ToUpperInvariant() + (column.Unsigned ? " UNSIGNED" : "") + (column.Zerofill ? " ZEROFILL" : "");
 
     /// <summary>Debezium gives an ENUM the length 1, and a SET the length of its list of one-letter labels.</summary>
-    public static int? LengthOf(ColumnDefinition column) => column.Type switch
+    public static int? LengthOf(DeclaredColumn column) => column.Type switch
     {
         "enum" => 1,
         "set" => (2 * column.Labels.Count) - 1,
@@ -127,7 +127,7 @@ internal sealed class SchemaChanges(ConnectorConfig config, BinlogSource source)
 
     private static JsonArray ArrayOf(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
 
-    private JsonObject Describe(TableDefinition table) => new()
+    private JsonObject Describe(DeclaredTable table) => new()
     {
         ["defaultCharsetName"] = table.Charset,
         ["primaryKeyColumnNames"] = ArrayOf(table.Key().Select(column => table.Columns[column].Name)),
@@ -135,7 +135,7 @@ internal sealed class SchemaChanges(ConnectorConfig config, BinlogSource source)
         ["comment"] = HasComments(config, source.Connector) ? table.Comment : null,
     };
 
-    private JsonNode Describe(ColumnDefinition column, int index) => new JsonObject
+    private JsonNode Describe(DeclaredColumn column, int index) => new JsonObject
     {
         ["name"] = column.Name,
         ["jdbcType"] = JdbcType(column.Type),

@@ -25,7 +25,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
             connector);
 
     public async ValueTask<(TableSchema Schema, RowLayout Layout)> BuildAsync(
-        TableDefinition table, CancellationToken cancellation)
+        DeclaredTable table, CancellationToken cancellation)
     {
         var columns = ColumnsOf(table);
         var source = SourceOf(table);
@@ -37,7 +37,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     }
 
     /// <summary>The columns of a table's record key.</summary>
-    public List<KeyColumn> KeyOf(TableDefinition table)
+    public List<KeyColumn> KeyOf(DeclaredTable table)
     {
         var (columns, source) = (ColumnsOf(table), SourceOf(table));
         var names = Server.Context.Tables.KeyOf(source, source.Columns);
@@ -49,7 +49,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     public static IReadOnlyList<string> OriginalsOf(TableName name) =>
         [.. ToolCopies.OriginalsOf(name).Select(original => original.ToString())];
 
-    private static SourceTable SourceOf(TableDefinition table) => new(table.Name.Database, table.Name.Table)
+    private static SourceTable SourceOf(DeclaredTable table) => new(table.Name.Database, table.Name.Table)
     {
         Key = [.. table.Key().Select(column => table.Columns[column].Name)],
         Columns = [.. table.Columns.Where(column => !column.Hidden).Select(column => column.Name)],
@@ -57,7 +57,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     };
 
     /// <summary>Since 8.0.19, MySQL keeps no display width of an unsigned integer, so a snapshot sees none.</summary>
-    private ColumnDefinition[] ColumnsOf(TableDefinition table)
+    private DeclaredColumn[] ColumnsOf(DeclaredTable table)
     {
         var dropsWidths = !Server.IsMariaDb && Server.IsAtLeast(8, 0, 19);
         return [.. table.Columns.Select(column => column with
@@ -70,7 +70,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     /// <summary>
     /// Without its schema, a key shows neither the width of an integer nor a type's other attributes.
     /// </summary>
-    private string FormOf(ColumnDefinition column)
+    private string FormOf(DeclaredColumn column)
     {
         var schema = TypeOf(column).Schema;
         var padding = column.Type is "timestamp" or "binary" ? column.Length : column.Scale;
@@ -79,7 +79,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
             : $"{(schema.Type is "int16" or "int32" ? "int64" : schema.Type)} {schema.Name} {padding ?? 0}";
     }
 
-    private ColumnType KeyTypeOf(TableName table, ColumnDefinition column)
+    private ColumnType KeyTypeOf(TableName table, DeclaredColumn column)
     {
         var isReported = false;
         return Types.Watched(column, TypeOf(column), loss =>
@@ -93,11 +93,11 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
         });
     }
 
-    private ColumnType TypeOf(ColumnDefinition column) => Types.TypeOf(column) is var type
+    private ColumnType TypeOf(DeclaredColumn column) => Types.TypeOf(column) is var type
         && column.Comment is { Length: > 0 } && SchemaChanges.HasComments(Server.Context.Config, Connector)
         ? type with { Schema = type.Schema with { Doc = column.Comment } } : type;
 
-    private SourceColumn ColumnOf(ColumnDefinition column, ColumnType type) => new(column.Name, type)
+    private SourceColumn ColumnOf(DeclaredColumn column, ColumnType type) => new(column.Name, type)
     {
         NotNull = column.NotNull,
         Default = Types.DefaultOf(column),

@@ -48,16 +48,16 @@ internal sealed class CatalogReader(Server server)
     public static bool IsAboutTable(MySqlServerException error) => error.Code is 1044 or 1049 or 1142 or 1143 or 1146;
 
     /// <summary>Parses the result of SHOW CREATE TABLE.</summary>
-    public static TableDefinition Parse(Server server, TableName name, string sql)
+    public static DeclaredTable Parse(Server server, TableName name, string sql)
     {
         var catalog = new Catalog(_ => true, ignoresCase: true);
         catalog.Apply(sql.StartsWith("CREATE TABLE", StringComparison.Ordinal)
             ? StatementParser.Parse(sql, server.Session(name.Database)) : new OtherStatement());
-        return (catalog.Find(name) ?? new TableDefinition(name) { Unknown = "it is not a table" }) with { Name = name };
+        return (catalog.Find(name) ?? new DeclaredTable(name) { Unknown = "it is not a table" }) with { Name = name };
     }
 
     /// <summary>Whether a definition is unknown because DDL follows the catalog's position.</summary>
-    public static bool IsChangedLater(TableDefinition table) =>
+    public static bool IsChangedLater(DeclaredTable table) =>
         table.Unknown?.StartsWith(ChangedByDdl, StringComparison.Ordinal) == true;
 
     /// <summary>Whether a statement may change the definitions of the tables that it names.</summary>
@@ -71,7 +71,7 @@ internal sealed class CatalogReader(Server server)
             cancellation) is not [];
 
     /// <summary>A table's present definition; null if it does not exist or the user may not read it.</summary>
-    public async Task<TableDefinition?> ReadAsync(TableName name, CancellationToken cancellation)
+    public async Task<DeclaredTable?> ReadAsync(TableName name, CancellationToken cancellation)
     {
         try
         {
@@ -108,7 +108,7 @@ internal sealed class CatalogReader(Server server)
                 _ => statement.Tables,
             };
             foreach (var name in changed.Where(name => present.Find(name) is not { Unknown: not null }))
-                present.Put(new TableDefinition(name) { Unknown = ChangedByDdl + place });
+                present.Put(new DeclaredTable(name) { Unknown = ChangedByDdl + place });
             if (DatabaseOf(statement) is { } database && IsTracked(new TableName(database, "")))
                 changedDatabases.Add(database);
         }
@@ -133,7 +133,7 @@ internal sealed class CatalogReader(Server server)
             + $"WHERE {HasRows}", cancellation))
         {
             var name = new TableName(row[0]!, row[1]!);
-            if (IsCaptured(name) && catalog.Find(name) is null or { Unknown: TableDefinition.NotListed }
+            if (IsCaptured(name) && catalog.Find(name) is null or { Unknown: DeclaredTable.NotListed }
                 && await IsReadableAsync(name, cancellation))
                 found.Add(name);
         }
@@ -227,7 +227,7 @@ internal sealed class CatalogReader(Server server)
             }
             catch (MySqlServerException e) when (IsAboutTable(e))
             {
-                present.Put(new TableDefinition(name) { Unknown = e.Message });
+                present.Put(new DeclaredTable(name) { Unknown = e.Message });
             }
         }
         return present;

@@ -15,23 +15,23 @@ internal sealed partial class DefinitionCheck(Server server, CatalogReader reade
     private BinlogPosition? _scanned;
 
     /// <summary>Returns the server's definition if it differs, and no DDL after the position explains that.</summary>
-    public async Task<TableDefinition?> FindOtherAsync(
-        TableDefinition stored, BinlogPosition position, CancellationToken cancellation) =>
+    public async Task<DeclaredTable?> FindOtherAsync(
+        DeclaredTable stored, BinlogPosition position, CancellationToken cancellation) =>
         await reader.ReadAsync(stored.Name, cancellation) is { Unknown: null } present && !AreSame(stored, present)
         && !await DdlFollowsAsync(catalog.KeyOf(stored.Name), position, cancellation) ? present : null;
 
     /// <summary>Compares what decides the events' values and keys. The server rewrites the rest of a definition.
     /// </summary>
-    public static bool AreSame(TableDefinition one, TableDefinition other) => one.IsVersioned == other.IsVersioned
+    public static bool AreSame(DeclaredTable one, DeclaredTable other) => one.IsVersioned == other.IsVersioned
         && one.Key().SequenceEqual(other.Key())
         && one.Columns.Select(FormOf).SequenceEqual(other.Columns.Select(FormOf));
 
-    private static ColumnDefinition FormOf(ColumnDefinition column)
+    private static DeclaredColumn FormOf(DeclaredColumn column)
     {
         var family = column.Family();
         var hasDigits = family is TypeFamily.Decimal or TypeFamily.Bit or TypeFamily.Time or TypeFamily.DateTime
             or TypeFamily.Timestamp;
-        return new ColumnDefinition(column.Name, family == TypeFamily.Integer ? column.Type : family.ToString())
+        return new DeclaredColumn(column.Name, family == TypeFamily.Integer ? column.Type : family.ToString())
         {
             Length = hasDigits ? column.Length ?? 0 : null,
             Scale = family == TypeFamily.Decimal ? column.Scale : null,

@@ -13,7 +13,7 @@ namespace Millrace.Connect.MySql.History;
 /// </summary>
 /// <param name="Scope">The properties that chose the tables; a change means that the catalog may lack some.</param>
 internal sealed record SchemaHistory(
-    string Scope, bool IsComplete, Dictionary<string, string> Databases, TableDefinition[] Tables) : ISourceOffset
+    string Scope, bool IsComplete, Dictionary<string, string> Databases, DeclaredTable[] Tables) : ISourceOffset
 {
     private const string Member = "schema_history";
     private byte[]? _json;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.MySql.Snapshots;
 

@@ -12,13 +12,13 @@ namespace Millrace.Connect.MySql.Snapshots;
 /// </summary>
 internal sealed class RowQuery
 {
-    private readonly TableDefinition _table;
+    private readonly DeclaredTable _table;
     private readonly RowLayout _layout;
     private readonly TableQuery _query;
     private readonly Server _server;
 
     /// <exception cref="FormatException">The table lacks a column of the order.</exception>
-    public RowQuery(TableDefinition table, RowLayout layout, TableQuery query, Server server)
+    public RowQuery(DeclaredTable table, RowLayout layout, TableQuery query, Server server)
     {
         (_table, _layout, _query, _server) = (table, layout, query, server);
         Order = [.. query.OrderBy.Select(name => table.IndexOf(name) is var index and >= 0

@@ -109,12 +109,12 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
             await session.DisposeAsync();
     }
 
-    private static bool HaveSameColumns(TableDefinition a, TableDefinition b) => a.Key().SequenceEqual(b.Key())
+    private static bool HaveSameColumns(DeclaredTable a, DeclaredTable b) => a.Key().SequenceEqual(b.Key())
         && a.Columns.Count == b.Columns.Count && a.Columns.Zip(b.Columns).All(pair =>
             pair.First.Labels.SequenceEqual(pair.Second.Labels)
             && pair.First == pair.Second with { Labels = pair.First.Labels, Default = pair.First.Default });
 
-    private TableDefinition Definition(SourceTable table) =>
+    private DeclaredTable Definition(SourceTable table) =>
         _catalog.Find(new TableName(table.Schema, table.Name)) is { Unknown: null } definition ? definition
             : throw new UnreadableTableException("UNKNOWN_SCHEMA",
                 $"{table.FullName} had no known definition when the snapshot began", "request another snapshot of it");
@@ -128,7 +128,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         return await TableReader.OpenAsync(session, schemas, query, IsUnchangedAsync, suffix, cancellation);
 
         // A query with a limit only looks for the bounds of ranges, and any bounds are right.
-        async Task<bool> IsUnchangedAsync(TableDefinition present) => HaveSameColumns(present, definition)
+        async Task<bool> IsUnchangedAsync(DeclaredTable present) => HaveSameColumns(present, definition)
             && (query.Limit is not null || !await _renamed!.ContainsAsync(definition.Name, cancellation));
     }
 

@@ -33,7 +33,7 @@ internal sealed class TableReader : ITableReader
     /// <param name="suffix">Follows the statement: an offset or a locking clause.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     public static async Task<TableReader> OpenAsync(ReadSession session, TableSchemas schemas, TableQuery query,
-        Func<TableDefinition, Task<bool>>? isUnchanged, string suffix, CancellationToken cancellation)
+        Func<DeclaredTable, Task<bool>>? isUnchanged, string suffix, CancellationToken cancellation)
     {
         var name = new TableName(query.Table.Schema, query.Table.Name);
         try
@@ -91,7 +91,7 @@ internal sealed class TableReader : ITableReader
 
     /// <summary>Selects only the columns that are needed, because the user may lack the privilege for others.</summary>
     private static RowLayout Narrowed(
-        RowLayout layout, TableSchema schema, TableDefinition table, int[] order, bool hasFilter)
+        RowLayout layout, TableSchema schema, DeclaredTable table, int[] order, bool hasFilter)
     {
         var selected = schema.Columns.Concat(schema.Keys).Concat(schema.Identity.Where(_ => table.Key().Length > 0))
             .Select(column => column.Index).Concat(order).ToHashSet();

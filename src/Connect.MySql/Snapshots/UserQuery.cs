@@ -68,6 +68,6 @@ internal sealed partial class UserQuery(Server server, ServerConnection session,
     {
         var (columns, _) =
             await session.QueryWithColumnsAsync($"SELECT * FROM {RowQuery.Derived(select)} LIMIT 0", cancellation);
-        return columns.ToDictionary(column => column.Name, TableDefinition.Names);
+        return columns.ToDictionary(column => column.Name, DeclaredTable.Names);
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Binlog.Io;
@@ -6,7 +7,6 @@ using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.MySql.Streaming;
 

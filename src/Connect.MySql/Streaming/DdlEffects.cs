@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.MySql.Streaming;
 
@@ -37,7 +37,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     }
 
     /// <summary>Reports a stored definition that the server's has replaced.</summary>
-    public void Replaced(TableDefinition stored, TableDefinition present)
+    public void Replaced(DeclaredTable stored, DeclaredTable present)
     {
         var (name, resyncs) = (present.Name.ToString(), _context.Config[SnapshotProperties.GapPolicy] == "resync");
         Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
@@ -61,7 +61,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     private static string LeftBehind(TableName name) => $"the rows of {name} are gone";
 
     private async ValueTask ReportAsync(
-        Statement statement, TableName name, TableDefinition? old, CancellationToken cancellation)
+        Statement statement, TableName name, DeclaredTable? old, CancellationToken cancellation)
     {
         var renames = RenamesOf(statement).Where(it => it.From != it.To).ToList();
         var sources = renames.Where(it => it.To == name && !ToolCopies.IsCopy(name)).Select(it => it.From).ToList();
@@ -103,7 +103,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     }
 
     /// <summary>RENAME TABLE also renames views, which the catalog does not know.</summary>
-    private async ValueTask ResyncAsync(TableDefinition table, CancellationToken cancellation)
+    private async ValueTask ResyncAsync(DeclaredTable table, CancellationToken cancellation)
     {
         if (table.Unknown is not null && !await tables.Reader.ExistsAsync(table.Name, cancellation))
         {
@@ -118,7 +118,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     /// <summary>The tools copy rows with INSERT IGNORE, so a new unique key discards those that it does not allow.
     /// </summary>
     private async ValueTask<bool> MayDropRowsAsync(
-        TableDefinition? old, TableDefinition copy, CancellationToken cancellation)
+        DeclaredTable? old, DeclaredTable copy, CancellationToken cancellation)
     {
         var known = copy.Unknown is null ? copy : await tables.Reader.ReadAsync(copy.Name, cancellation);
         return old is { Unknown: null } && known is not null
@@ -126,10 +126,10 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
 
         bool Implies(IndexDefinition earlier, IndexDefinition index) => earlier.IsUnique
             && (earlier.IsPartial || !index.IsPartial)
-            && earlier.Columns.All(column => index.Columns.Contains(column, TableDefinition.Names));
+            && earlier.Columns.All(column => index.Columns.Contains(column, DeclaredTable.Names));
     }
 
-    private void ReportKey(TableDefinition? old, TableDefinition now)
+    private void ReportKey(DeclaredTable? old, DeclaredTable now)
     {
         if (old is not { Unknown: null } || now.Unknown is not null)
             return;

@@ -3,15 +3,15 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Migrations;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.Types;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.MySql.Streaming;
 
 /// <summary>One table before and after a statement. Either is null if no captured table has the name.</summary>
-internal sealed record TableChange(TableDefinition? Before, TableDefinition? After);
+internal sealed record TableChange(DeclaredTable? Before, DeclaredTable? After);
 
 /// <summary>Publishes the binlog's DDL as migrations. Owned by the stream, and used in an open transaction.</summary>
 internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput output)
@@ -20,7 +20,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     private readonly MigrationPublisher _publisher = new(tables.Schemas.Server.Context.Config, output);
 
     /// <summary>The definitions that a statement may change. Call it before the catalog has the statement.</summary>
-    public Dictionary<TableName, TableDefinition?> Before(Statement statement) => (statement switch
+    public Dictionary<TableName, DeclaredTable?> Before(Statement statement) => (statement switch
     {
         DropDatabase drop => tables.Captured(drop.Name),
         CreateDatabase { Replaces: true } create => tables.Captured(create.Name),
@@ -31,7 +31,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     /// <param name="before">The result of <see cref="Before"/>.</param>
     /// <param name="context">The statement's session.</param>
     public async ValueTask PublishAsync(Statement statement, string sql, StatementContext context,
-        Dictionary<TableName, TableDefinition?> before, CancellationToken cancellation)
+        Dictionary<TableName, DeclaredTable?> before, CancellationToken cancellation)
     {
         foreach (var change in ChangesOf(statement, before))
         {
@@ -55,15 +55,15 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
                 output.Resync(migration.Table.FullName); // It has rows that the target's new table lacks.
         }
 
-        async ValueTask<TableSchema> SchemaAsync(TableDefinition table) =>
+        async ValueTask<TableSchema> SchemaAsync(DeclaredTable table) =>
             (await tables.Schemas.BuildAsync(table, cancellation)).Schema;
     }
 
-    private static IEnumerable<string> NamesOf(TableState table) =>
+    private static IEnumerable<string> NamesOf(TableDefinition table) =>
         TableSchemas.OriginalsOf(new TableName(table.Schema, table.Name)).Prepend(table.FullName);
 
     /// <summary>The type as information_schema.COLUMNS.COLUMN_TYPE has it.</summary>
-    private static string TypeOf(ColumnDefinition column)
+    private static string TypeOf(DeclaredColumn column)
     {
         var sizes = column.Labels.Count > 0
             ? string.Join(',', column.Labels.Select(label => $"'{label.Replace(@"\", @"\\", StringComparison.Ordinal)
@@ -83,16 +83,16 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     }.OfType<string>());
 
     /// <summary>The column that an ALTER TABLE makes of an old one; null if it drops it.</summary>
-    private static string? NameAfter(ColumnDefinition column, Statement statement) =>
-        (statement as AlterTable)?.Edit.Columns.Find(edit => TableDefinition.Names.Equals(edit.Old, column.Name))
+    private static string? NameAfter(DeclaredColumn column, Statement statement) =>
+        (statement as AlterTable)?.Edit.Columns.Find(edit => DeclaredTable.Names.Equals(edit.Old, column.Name))
             is { } edit ? edit.Change(column)?.Name : column.Name;
 
-    private static ColumnState StateOf(ColumnDefinition column, int id) =>
+    private static ColumnDefinition StateOf(DeclaredColumn column, int id) =>
         new(id, column.Name, TypeOf(column)) { NotNull = column.NotNull };
 
     /// <summary>The definitions have no expressions, so any in the statement may be an added column's default.
     /// </summary>
-    private static ColumnState StateAfter(ColumnDefinition column, int id, ColumnDefinition? old, string sql)
+    private static ColumnDefinition StateAfter(DeclaredColumn column, int id, DeclaredColumn? old, string sql)
     {
         var state = StateOf(column, id);
         if (old is not null)
@@ -113,10 +113,10 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
 
     private static bool Mentions(string sql, string name) => sql.Contains(name, StringComparison.OrdinalIgnoreCase);
 
-    private static TableState StateOf(TableDefinition table, IEnumerable<ColumnState> columns) => new(
+    private static TableDefinition StateOf(DeclaredTable table, IEnumerable<ColumnDefinition> columns) => new(
         table.Name.Database, table.Name.Table, [.. columns], [.. table.Key().Select(at => table.Columns[at].Name)]);
 
-    private TableDefinition? Captured(TableDefinition? table) =>
+    private DeclaredTable? Captured(DeclaredTable? table) =>
         table is { IsSequence: false } && tables.Reader.IsCaptured(table.Name) ? table : null;
 
     /// <summary>Whether a schema-change tool swaps in a copy that the target lacks, so it must alter its table.
@@ -124,12 +124,12 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     private bool IsHiddenSwap(TableName from, TableName to) =>
         ToolCopies.IsSwap(from, to) && !tables.Reader.IsCaptured(from);
 
-    private IEnumerable<TableChange> ChangesOf(Statement statement, Dictionary<TableName, TableDefinition?> before)
+    private IEnumerable<TableChange> ChangesOf(Statement statement, Dictionary<TableName, DeclaredTable?> before)
     {
         switch (statement)
         {
             case RenameTables rename:
-                var known = new Dictionary<TableName, TableDefinition?>(before);
+                var known = new Dictionary<TableName, DeclaredTable?>(before);
                 foreach (var (from, to) in rename.Pairs)
                 {
                     var old = known.GetValueOrDefault(from);
@@ -159,10 +159,10 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     }
 
     private Migration MigrationOf(
-        Statement statement, string sql, StatementContext context, TableDefinition? old, TableDefinition? now)
+        Statement statement, string sql, StatementContext context, DeclaredTable? old, DeclaredTable? now)
     {
         var offset = context.TimeZone is ['+' or '-', ..] ? context.TimeZone : null;
-        var formers = (old?.Columns ?? []).Index().ToLookup(it => NameAfter(it.Item, statement), TableDefinition.Names);
+        var formers = (old?.Columns ?? []).Index().ToLookup(it => NameAfter(it.Item, statement), DeclaredTable.Names);
         var columns = now?.Columns.Select((column, at) => old is null ? StateOf(column, at + 1)
             : formers[column.Name].ToList() is [var (index, former)] ? StateAfter(column, index + 1, former, sql)
             : Added(StateAfter(column, old.Columns.Count + at + 1, null, sql)));
@@ -180,13 +180,13 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
         };
 
         // A tool may have filled a column of its copy from any other, and a target may not know a zone by its name.
-        ColumnState Added(ColumnState column) => statement is RenameTables
+        ColumnDefinition Added(ColumnDefinition column) => statement is RenameTables
             || (offset is null && column.IsFilled && column.Type.StartsWith("timestamp", StringComparison.Ordinal))
             ? column with { IsRewritten = true } : column;
     }
 
     /// <summary>Whether a statement names only captured tables of one database.</summary>
-    private bool IsReplayable(Statement statement, TableDefinition? old, TableDefinition now) => statement switch
+    private bool IsReplayable(Statement statement, DeclaredTable? old, DeclaredTable now) => statement switch
     {
         CreateTable { Like: { } like } => like.Database == now.Name.Database && tables.Reader.IsCaptured(like),
         CreateTable => true,
@@ -196,7 +196,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
 
     /// <summary>The target's database may have another default. Options cannot follow a list of partitions.</summary>
     private async Task<string> CharsetAsync(
-        Statement statement, string sql, TableDefinition table, CancellationToken cancellation)
+        Statement statement, string sql, DeclaredTable table, CancellationToken cancellation)
     {
         if (statement is not CreateTable { Like: null, Edit.Charset: null } || table.Charset is not { } charset
             || Mentions(sql, "partition"))

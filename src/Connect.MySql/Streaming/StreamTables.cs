@@ -42,7 +42,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
     public List<TableName> Revealed { get; } = [];
 
     /// <summary>The definitions that the server's have replaced, until the publisher has reported them.</summary>
-    public Queue<(TableDefinition Stored, TableDefinition Present)> Replaced { get; } = [];
+    public Queue<(DeclaredTable Stored, DeclaredTable Present)> Replaced { get; } = [];
 
     /// <summary>The captured tables of a database, or of all for null.</summary>
     public List<TableName> Captured(string? database) =>
@@ -56,7 +56,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
     {
         foreach (var name in names)
         {
-            catalog.Put(new TableDefinition(name) { Unknown = "its definition was never read" });
+            catalog.Put(new DeclaredTable(name) { Unknown = "its definition was never read" });
             Revealed.Add(name);
         }
     }
@@ -73,7 +73,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
     public async ValueTask ApplyAsync(Statement statement, CancellationToken cancellation)
     {
         catalog.Apply(statement);
-        foreach (var table in statement.Tables.Select(catalog.Find).OfType<TableDefinition>()
+        foreach (var table in statement.Tables.Select(catalog.Find).OfType<DeclaredTable>()
             .Where(table => statement is CreateTable or AlterTable && table.Columns.Any(it => it.Labels.Count > 0)))
             catalog.Put(table with { Columns = await schemas.Types.AsStoredAsync(table.Columns, cancellation) });
         var changed = statement.Tables.Select(catalog.KeyOf).ToHashSet();
@@ -92,7 +92,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
 
     /// <summary>Returns the schema for a truncate event, which needs no columns.</summary>
     public async ValueTask<TableSchema> SchemaOfAsync(TableName name, CancellationToken cancellation) =>
-        (await schemas.BuildAsync(catalog.Find(name) ?? new TableDefinition(name), cancellation)).Schema;
+        (await schemas.BuildAsync(catalog.Find(name) ?? new DeclaredTable(name), cancellation)).Schema;
 
     private async ValueTask<StreamTable> AddAsync(TableMap map, BinlogPosition end, CancellationToken cancellation)
     {
@@ -107,7 +107,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
         var table = await BuildAsync(catalog.Find(name), map, cancellation);
         if (table.Problem is not null)
         {
-            catalog.Put(new TableDefinition(name) { Unknown = table.Problem });
+            catalog.Put(new DeclaredTable(name) { Unknown = table.Problem });
             Reveal(await reader.RevealedAsync(catalog, end, cancellation));
             await reader.CompleteAsync(catalog, end, cancellation);
             table = await BuildAsync(catalog.Find(name), map, cancellation);
@@ -115,7 +115,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
         if (table.Problem is not null && await schemas.Types.ColumnsOfAsync(map, cancellation) is { } columns)
         {
             string[] key = [.. map.PrimaryKey.Select(column => columns[column].Name)];
-            var described = new TableDefinition(name)
+            var described = new DeclaredTable(name)
             {
                 Columns = columns,
                 Indexes = key.Length == 0 ? [] : [new IndexDefinition(IndexDefinition.Primary, key, IsUnique: true)],
@@ -129,10 +129,10 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
     }
 
     private async ValueTask<StreamTable> BuildAsync(
-        TableDefinition? table, TableMap map, CancellationToken cancellation)
+        DeclaredTable? table, TableMap map, CancellationToken cancellation)
     {
         if (table is not { Unknown: null })
-            return new StreamTable(null, null, table?.Unknown ?? TableDefinition.NotListed);
+            return new StreamTable(null, null, table?.Unknown ?? DeclaredTable.NotListed);
         if (table.IsSequence)
             return new StreamTable(null, null);
 
@@ -141,7 +141,7 @@ internal sealed class StreamTables(TableSchemas schemas, CatalogReader reader, C
         var hidden = schemas.Server.IsMariaDb ? map.Columns.Length - table.Columns.Count : 0;
         if (hidden > 0 && hidden <= table.Indexes.Count(it => it.IsUnique && it.Name != IndexDefinition.Primary))
         {
-            var hash = new ColumnDefinition("DB_ROW_HASH", "bigint") { Unsigned = true, Hidden = true };
+            var hash = new DeclaredColumn("DB_ROW_HASH", "bigint") { Unsigned = true, Hidden = true };
             table = table with
             {
                 Columns = [.. table.Columns, .. Enumerable.Range(1, hidden).Select(n => hash with

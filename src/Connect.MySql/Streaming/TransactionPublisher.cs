@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
@@ -7,7 +8,6 @@ using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.MySql.Streaming;
@@ -150,7 +150,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             }
         }
         var name = new TableName(rows.Table.Database, rows.Table.Name);
-        if (table.Problem == TableDefinition.NotListed)
+        if (table.Problem == DeclaredTable.NotListed)
         {
             var grant = $"GRANT SELECT ON {name.Quoted()} TO the connector's user";
             Missed(new Finding("columns_unknown", $"the columns of {name} cannot be known: {table.Problem}", grant),

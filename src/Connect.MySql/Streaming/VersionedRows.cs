@@ -10,16 +10,16 @@ namespace Millrace.Connect.MySql.Streaming;
 /// </summary>
 internal static class VersionedRows
 {
-    private static readonly ColumnDefinition Start = new("row_start", "timestamp") { Length = 6, Hidden = true };
-    private static readonly ColumnDefinition End = Start with { Name = "row_end", IsRowEnd = true };
+    private static readonly DeclaredColumn Start = new("row_start", "timestamp") { Length = 6, Hidden = true };
+    private static readonly DeclaredColumn End = Start with { Name = "row_end", IsRowEnd = true };
 
     /// <summary>Adds the columns that the server hides in a table that does not declare its period.</summary>
-    public static TableDefinition WithPeriod(TableDefinition table) =>
+    public static DeclaredTable WithPeriod(DeclaredTable table) =>
         table.IsVersioned && !table.Columns.Any(column => column.IsRowEnd)
             ? table with { Columns = [.. table.Columns, Start, End] } : table;
 
     /// <summary>Recognizes the hidden columns among those of an event's own metadata.</summary>
-    public static TableDefinition OfMetadata(TableDefinition table) =>
+    public static DeclaredTable OfMetadata(DeclaredTable table) =>
         table.Columns is [.., { Name: "row_start", Length: 6 }, { Name: "row_end", Type: "timestamp", Length: 6 }]
             ? table with { Columns = [.. table.Columns.SkipLast(2), Start, End], IsVersioned = true } : table;
 

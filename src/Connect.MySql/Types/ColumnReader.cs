@@ -12,12 +12,12 @@ namespace Millrace.Connect.MySql.Types;
 /// Gives a column's values one text, whether they come from a row image or from a query: numbers and times as the
 /// server prints them in UTC, strings in UTF-8, and binary values as they are. Immutable.
 /// </summary>
-internal sealed class ColumnReader(ColumnDefinition column, TextDecoder text, bool isMariaDb)
+internal sealed class ColumnReader(DeclaredColumn column, TextDecoder text, bool isMariaDb)
 {
     private readonly byte[][] _labels = [.. column.Labels.Select(Encoding.UTF8.GetBytes)];
     private readonly bool _isUnsigned = column.Unsigned || column.Zerofill;
 
-    public ColumnDefinition Column => column;
+    public DeclaredColumn Column => column;
 
     /// <summary>MariaDB's JSON is a LONGTEXT.</summary>
     public TypeFamily Family { get; } = isMariaDb && column.Type == "json" ? TypeFamily.Text : column.Family();

@@ -10,7 +10,7 @@ namespace Millrace.Connect.MySql.Types;
 /// not known here gives no default rather than a wrong one.</summary>
 internal static partial class DefaultValues
 {
-    public static byte[]? Text(ColumnDefinition column)
+    public static byte[]? Text(DeclaredColumn column)
     {
         if (column.DefaultKind is DefaultKind.None or DefaultKind.Now || column.Default is not { } literal)
             return null;
@@ -48,7 +48,7 @@ internal static partial class DefaultValues
         return [.. padded.Chunk(width).Select(chunk => Convert.ToByte(new string(chunk), radix))];
     }
 
-    private static byte[] Bits(byte[] bytes, ColumnDefinition column) =>
+    private static byte[] Bits(byte[] bytes, DeclaredColumn column) =>
         [.. new byte[8].Concat(bytes).TakeLast((Math.Max(column.Length ?? 1, 1) + 7) / 8)];
 
     private static string? Rounded(string number, int scale)
@@ -68,7 +68,7 @@ internal static partial class DefaultValues
         : (year + (year >= 100 || (year == 0 && (!isText || number.Length == 4)) ? 0 : year < 70 ? 2000 : 1900))
             .ToString(CultureInfo.InvariantCulture);
 
-    private static byte[]? Real(string number, ColumnDefinition column)
+    private static byte[]? Real(string number, DeclaredColumn column)
     {
         if (!double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value))
             return null;
@@ -77,7 +77,7 @@ internal static partial class DefaultValues
         return output.ToArray();
     }
 
-    private static string? Labels(string text, ColumnDefinition column)
+    private static string? Labels(string text, DeclaredColumn column)
     {
         var isSet = column.Type == "set";
         if (column.DefaultKind == DefaultKind.Number && ulong.TryParse(text, out var number))
@@ -96,7 +96,7 @@ internal static partial class DefaultValues
         ? $"{parts["sign"]}{Int(parts["h"]):00}:{Int(parts["m"]):00}:{Int(parts["s"]):00}{Fraction(parts["f"], digits)}"
         : null;
 
-    private static string? Moment(string text, ColumnDefinition column)
+    private static string? Moment(string text, DeclaredColumn column)
     {
         if (Calendar().Match(text == "0" ? "00000000" : text) is not { Success: true, Groups: var parts })
             return null;

@@ -12,7 +12,7 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     private readonly TemporalTypes _temporal = new(modes);
 
     /// <exception cref="ConnectorException">The type is unknown.</exception>
-    public ColumnType TypeOf(ColumnDefinition column) => column.Family() switch
+    public ColumnType TypeOf(DeclaredColumn column) => column.Family() switch
     {
         TypeFamily.Integer when column.IsBoolean => NumberTypes.Boolean(),
         TypeFamily.Integer => NumberTypes.Integer(column, modes),
@@ -34,7 +34,7 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
 
     /// <summary>The default in JSON, or null. As with Debezium, CURRENT_TIMESTAMP is 1970-01-01 if the column is NOT
     /// NULL, so that it never replaces a NULL.</summary>
-    public byte[]? DefaultOf(ColumnDefinition column)
+    public byte[]? DefaultOf(DeclaredColumn column)
     {
         var type = TypeOf(column);
         if (column.DefaultKind == DefaultKind.Now)
@@ -57,7 +57,7 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     /// <param name="columns">All columns, in the table's order.</param>
     /// <param name="cancellation">Cancels the query for a character set.</param>
     public async ValueTask<RowLayout> LayoutAsync(
-        IReadOnlyList<ColumnDefinition> columns, CancellationToken cancellation)
+        IReadOnlyList<DeclaredColumn> columns, CancellationToken cancellation)
     {
         var readers = new ColumnReader[columns.Count];
         foreach (var (i, column) in columns.Index())
@@ -70,11 +70,11 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     /// The columns as binlog_row_metadata=FULL describes them; null without it. They have no defaults, and MariaDB's
     /// UUID and INET types appear as BINARY.
     /// </summary>
-    public async ValueTask<ColumnDefinition[]?> ColumnsOfAsync(TableMap table, CancellationToken cancellation)
+    public async ValueTask<DeclaredColumn[]?> ColumnsOfAsync(TableMap table, CancellationToken cancellation)
     {
         if (!table.HasNames)
             return null;
-        var columns = new ColumnDefinition[table.Columns.Length];
+        var columns = new DeclaredColumn[table.Columns.Length];
         foreach (var (i, stored) in table.Columns.Index())
         {
             var charset = stored.Collation is { } collation ? charsets.NameOf(collation) : null;
@@ -90,10 +90,10 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     }
 
     /// <summary>Gives the labels of ENUM and SET columns the form in which the server stores them.</summary>
-    public async ValueTask<IReadOnlyList<ColumnDefinition>> AsStoredAsync(
-        IReadOnlyList<ColumnDefinition> columns, CancellationToken cancellation)
+    public async ValueTask<IReadOnlyList<DeclaredColumn>> AsStoredAsync(
+        IReadOnlyList<DeclaredColumn> columns, CancellationToken cancellation)
     {
-        var stored = new List<ColumnDefinition>();
+        var stored = new List<DeclaredColumn>();
         foreach (var column in columns)
         {
             var labels = new List<string>();
@@ -108,7 +108,7 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     /// <param name="column">A column of the record key.</param>
     /// <param name="type">Its type.</param>
     /// <param name="report">Receives the cause and the remedy.</param>
-    public ColumnType Watched(ColumnDefinition column, ColumnType type, Action<(string Cause, string Remedy)> report)
+    public ColumnType Watched(DeclaredColumn column, ColumnType type, Action<(string Cause, string Remedy)> report)
     {
         const int DoubleDigits = 15;
         var family = column.Family();
@@ -126,7 +126,7 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
         }
     }
 
-    private static (string, string) Allowed(ColumnDefinition column) =>
+    private static (string, string) Allowed(DeclaredColumn column) =>
         ("allowed", string.Join(',', column.Labels.Select(label => label.Replace(",", "\\,"))));
 
     private ColumnType Text(Schema schema)

@@ -22,7 +22,7 @@ internal static class NumberTypes
         new(Schema.Boolean, (text, output) => output.Bool(text is not [(byte)'0']), "false", NoPlaceholder);
 
     /// <summary>An unsigned integer takes the next larger type, if there is one.</summary>
-    public static ColumnType Integer(ColumnDefinition column, TypeModes modes) =>
+    public static ColumnType Integer(DeclaredColumn column, TypeModes modes) =>
         (column.Type, column.Unsigned || column.Zerofill) switch
         {
             ("tinyint", _) or ("smallint", false) => Plain(Schema.Int16),
@@ -32,7 +32,7 @@ internal static class NumberTypes
             _ => Plain(Schema.Int64),
         };
 
-    public static ColumnType Decimal(ColumnDefinition column, DecimalMode mode) => mode switch
+    public static ColumnType Decimal(DeclaredColumn column, DecimalMode mode) => mode switch
     {
         DecimalMode.Double => new ColumnType(Schema.Double,
             (text, output) => JavaNumber.Write(JavaNumber.ParseDouble(text), output), "0.0", NoPlaceholder),

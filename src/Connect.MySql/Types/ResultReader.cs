@@ -30,7 +30,7 @@ internal sealed class ResultReader
         _ => _table.Selected,
     };
 
-    private ColumnDefinition Column => _table.Column;
+    private DeclaredColumn Column => _table.Column;
 
     private static ReadOnlySpan<byte> Midnight => " 00:00:00"u8;
 

@@ -38,7 +38,7 @@ internal static class StoredColumns
     }
 
     /// <summary>The definition as far as the table map tells it, with a string's length in bytes.</summary>
-    public static ColumnDefinition Definition(BinlogColumn stored, string? charset)
+    public static DeclaredColumn Definition(BinlogColumn stored, string? charset)
     {
         var (isBinary, meta) = (charset == Binary, stored.Meta);
         (string Type, int? Length) found = stored.Type switch
@@ -66,7 +66,7 @@ internal static class StoredColumns
             FieldType.Vector => ("vector", null),
             _ => (isBinary ? Binary : "char", meta),
         };
-        return new ColumnDefinition(stored.Name ?? "", found.Type)
+        return new DeclaredColumn(stored.Name ?? "", found.Type)
         {
             Length = found.Length,
             Scale = stored.Type == FieldType.Decimal ? meta & 0xFF : null,
@@ -76,7 +76,7 @@ internal static class StoredColumns
         };
     }
 
-    private static bool Fits(ColumnDefinition column, TypeFamily family, BinlogColumn stored)
+    private static bool Fits(DeclaredColumn column, TypeFamily family, BinlogColumn stored)
     {
         var other = Definition(stored, null);
         return family switch

@@ -22,7 +22,7 @@ internal sealed class TemporalTypes(TypeModes modes)
 
     private static ReadOnlySpan<byte> Epoch => "1970-01-01 00:00:00"u8;
 
-    public ColumnType TypeOf(ColumnDefinition column, TypeFamily family)
+    public ColumnType TypeOf(DeclaredColumn column, TypeFamily family)
     {
         var mode = modes.Values.Time;
         var (schema, write) = family switch
@@ -101,7 +101,7 @@ internal sealed class TemporalTypes(TypeModes modes)
         output.Raw("Z\""u8);
     }
 
-    private (Schema, ValueWriter) Time(ColumnDefinition column)
+    private (Schema, ValueWriter) Time(DeclaredColumn column)
     {
         return modes.Values.Time switch
         {
@@ -128,7 +128,7 @@ internal sealed class TemporalTypes(TypeModes modes)
         }
     }
 
-    private (Schema, ValueWriter) DateTime(ColumnDefinition column)
+    private (Schema, ValueWriter) DateTime(DeclaredColumn column)
     {
         return modes.Values.Time switch
         {
@@ -169,7 +169,7 @@ internal sealed class TemporalTypes(TypeModes modes)
         EndIso(text[11..], output);
     }
 
-    private void Lose(ColumnDefinition column, JsonOutput output)
+    private void Lose(DeclaredColumn column, JsonOutput output)
     {
         if (modes.FailsOnLoss || column.NotNull)
             throw new OverflowException($"column {column.Name} has {OutOfRange}");

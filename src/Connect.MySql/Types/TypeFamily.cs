@@ -30,7 +30,7 @@ internal enum TypeFamily
 internal static class TypeFamilies
 {
     /// <exception cref="ConnectorException">The type is unknown.</exception>
-    public static TypeFamily Family(this ColumnDefinition column) => column.Type switch
+    public static TypeFamily Family(this DeclaredColumn column) => column.Type switch
     {
         "tinyint" or "smallint" or "mediumint" or "int" or "bigint" => TypeFamily.Integer,
         "year" => TypeFamily.Year,

@@ -1,8 +1,8 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 

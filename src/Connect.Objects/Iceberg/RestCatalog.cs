@@ -4,8 +4,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Credentials.Http;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Iceberg;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Types;
 

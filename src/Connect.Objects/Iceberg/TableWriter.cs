@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Objects.Layout;
 

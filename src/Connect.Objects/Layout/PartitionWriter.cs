@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
+using Millrace.Base;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Objects.Layout;

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Objects.Layout;
 

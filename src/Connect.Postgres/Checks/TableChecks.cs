@@ -1,8 +1,8 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Checks;
 

@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Types;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Checks;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
@@ -11,7 +12,6 @@ using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Incremental;

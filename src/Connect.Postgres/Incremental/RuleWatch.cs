@@ -1,9 +1,9 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Incremental;

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Snapshots;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Incremental;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
@@ -10,7 +11,6 @@ using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Incremental;

@@ -1,7 +1,7 @@
 using System.Text;
 using Millrace.Connect.Cdc;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations;
 

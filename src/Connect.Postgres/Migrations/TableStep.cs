@@ -1,5 +1,5 @@
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations;
 
@@ -60,7 +60,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     }
 
     /// <summary>A state without what only one migration needs.</summary>
-    public static TableState Remembered(TableState table) => table with
+    public static TableDefinition Remembered(TableDefinition table) => table with
     {
         Columns = [.. table.Columns.Select(it => it with { Fill = null, IsFilled = false, IsRewritten = false })],
         Parts = [.. (table.Parts ?? []).Select(part => part with { Sql = "" })],
@@ -71,7 +71,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     /// <param name="found">The catalog's table; null if it is dropped.</param>
     /// <param name="sent">The message's columns with only their names and types.</param>
     public static TrackedTable AtMessage(TrackedTable? known, TrackedTable? found, Relation relation,
-        IReadOnlyList<ColumnState> sent, IReadOnlyList<string> key)
+        IReadOnlyList<ColumnDefinition> sent, IReadOnlyList<string> key)
     {
         var table = found?.HasColumns(relation.Columns.Select(it => (it.Name, it.TypeOid, it.TypMod))) == true
             ? found : Inferred(known, found, relation, sent);
@@ -93,7 +93,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     }
 
     private static TrackedTable Inferred(
-        TrackedTable? known, TrackedTable? found, Relation relation, IReadOnlyList<ColumnState> sent)
+        TrackedTable? known, TrackedTable? found, Relation relation, IReadOnlyList<ColumnDefinition> sent)
     {
         var plain = relation.Columns.Zip(sent).Where(it => (found ?? known)?.IsGenerated(it.First.Name) != true)
             .ToList();
@@ -110,7 +110,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
             .Zip(known?.Columns ?? [], (state, it) => (State: state, Tracked: it))
             .Where(it => it.State.Generated is not null && found?.Find(it.State.Id) is not null);
         var all = columns.Concat(generated).OrderBy(it => it.State.Id).ToList();
-        var table = (found ?? known)?.State ?? new TableState(relation.Schema, relation.Name, [], []);
+        var table = (found ?? known)?.State ?? new TableDefinition(relation.Schema, relation.Name, [], []);
         return new TrackedTable(relation.Id, table with { Columns = all.ConvertAll(it => it.State) },
             all.ConvertAll(it => it.Tracked))
         {
@@ -124,7 +124,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     /// Says what the step does to a column's old rows. The catalog has an added column's value until the table is
     /// rewritten. ALTER TYPE may compute any value, and shows as a changed column in a rewritten table.
     /// </summary>
-    private static ColumnState WithOldRows(ColumnState column, TrackedTable? known, TrackedTable seen, bool isHidden)
+    private static ColumnDefinition WithOldRows(ColumnDefinition column, TrackedTable? known, TrackedTable seen, bool isHidden)
     {
         var plain = column with { Fill = null, IsFilled = false, IsRewritten = false };
         if (known is null)
@@ -149,23 +149,23 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     }
 
     /// <summary>An expression's text also changes with the names in it, but then its catalog row stays.</summary>
-    private static bool HasNewExpression(ColumnState column, TrackedTable known, TrackedTable seen) =>
+    private static bool HasNewExpression(ColumnDefinition column, TrackedTable known, TrackedTable seen) =>
         known.State.Find(column.Id) is { Generated: { } former } old && former != column.Generated
         && (old.Name, old.Type) == (column.Name, column.Type)
         && known.Find(column.Id)!.Stamp != seen.Find(column.Id)!.Stamp;
 
     /// <summary>A table that has no key for a while keeps its old one in the target.</summary>
-    private static IReadOnlyList<string> KeyOf(TableState? before, TableState after) =>
+    private static IReadOnlyList<string> KeyOf(TableDefinition? before, TableDefinition after) =>
         after.Key.Count > 0 || before is null || before.KeyIds.Any(id => after.Find(id) is null) ? after.Key
             : [.. before.KeyIds.Select(id => after.Find(id)!.Name)];
 
-    private static bool IsForeignKey(PartState part) => part.Id.StartsWith('f');
+    private static bool IsForeignKey(PartDefinition part) => part.Id.StartsWith('f');
 
-    private static bool RefusesMask(PartState part, TableState table, Predicate<string> isHidden) =>
+    private static bool RefusesMask(PartDefinition part, TableDefinition table, Predicate<string> isHidden) =>
         !part.Sql.StartsWith("CREATE INDEX", StringComparison.Ordinal) && table.Columns.Any(
             column => isHidden(column.Name) && part.Sql.Contains(column.Name, StringComparison.Ordinal));
 
-    private static bool IsSame(TableState one, TableState other) => one.FullName == other.FullName
+    private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
         && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
         && (one.Parts ?? []).SequenceEqual(other.Parts ?? []) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
         && (one.Partitions ?? []).SequenceEqual(other.Partitions ?? []);

@@ -1,11 +1,11 @@
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations;
 
 /// <summary>A table as the catalog has it, or as the published migrations have left it. Immutable.</summary>
 /// <param name="State">Its columns have their attnum as id.</param>
 /// <param name="Columns">What else identifies each of those columns, in their order.</param>
-internal sealed record TrackedTable(uint Oid, TableState State, IReadOnlyList<TrackedColumn> Columns)
+internal sealed record TrackedTable(uint Oid, TableDefinition State, IReadOnlyList<TrackedColumn> Columns)
 {
     /// <summary>The files of the table or its partitions, which change when its rows are rewritten.</summary>
     public string? Files { get; init; }

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -7,7 +8,6 @@ using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Progress;
 

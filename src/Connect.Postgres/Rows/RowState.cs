@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Rows.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Protocol;
 using Millrace.Protocol.Encryption;
 
 namespace Millrace.Connect.Postgres.Rows;

@@ -1,7 +1,7 @@
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Sessions;
 

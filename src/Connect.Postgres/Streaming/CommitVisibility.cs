@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Connect.Postgres.Sessions;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

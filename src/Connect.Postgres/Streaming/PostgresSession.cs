@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
@@ -19,7 +20,6 @@ using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
@@ -10,7 +11,6 @@ using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

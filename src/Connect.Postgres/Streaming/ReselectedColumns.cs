@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -8,7 +9,6 @@ using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
@@ -9,7 +10,6 @@ using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
-using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Streaming;

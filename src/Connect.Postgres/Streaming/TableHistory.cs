@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Streaming;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
@@ -9,7 +10,6 @@ using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Types;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Streaming;
 

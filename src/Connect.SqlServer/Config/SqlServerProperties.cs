@@ -1,9 +1,9 @@
 using System.Data.Common;
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Certificates;
-using static Millrace.Protocol.Config.ConfigRule;
+using Millrace.Credentials.Certificates;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.SqlServer.Config;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Connect.SqlServer.Driver;
 

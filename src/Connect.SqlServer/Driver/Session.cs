@@ -1,5 +1,5 @@
 using System.Data.Common;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Connect.SqlServer.Driver;
 

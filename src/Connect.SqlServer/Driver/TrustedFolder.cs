@@ -1,4 +1,4 @@
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Connect.SqlServer.Driver;
 

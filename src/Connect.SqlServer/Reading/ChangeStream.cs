@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.SqlServer.Reading;
 

@@ -1,12 +1,12 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using Millrace.Connect.Config;
-using Millrace.Connect.Migrations;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc;
 

@@ -1,4 +1,4 @@
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc;
 

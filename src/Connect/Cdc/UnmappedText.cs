@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc;

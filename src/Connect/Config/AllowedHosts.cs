@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.Config;
 

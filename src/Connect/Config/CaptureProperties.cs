@@ -1,7 +1,7 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.Config;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Base.Config;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Connect.Config;
 

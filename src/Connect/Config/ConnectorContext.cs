@@ -1,5 +1,5 @@
+using Millrace.Credentials.Http;
 using Millrace.Protocol.Encryption;
-using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Lookup;
 
 namespace Millrace.Connect.Config;

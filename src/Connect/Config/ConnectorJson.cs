@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Connect.Config;
 

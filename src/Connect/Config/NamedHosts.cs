@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Connect.Config;
 

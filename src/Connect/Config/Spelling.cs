@@ -1,4 +1,4 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Connect.Config;
 

@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Client;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Config;

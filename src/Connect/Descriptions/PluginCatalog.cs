@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Descriptions;

@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Mirror;
 

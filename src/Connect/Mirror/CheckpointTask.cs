@@ -1,10 +1,10 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Connect.Mirror;

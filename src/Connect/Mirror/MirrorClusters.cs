@@ -1,8 +1,8 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Mirror;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Sinks;

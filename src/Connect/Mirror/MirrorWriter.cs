@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Mirror;

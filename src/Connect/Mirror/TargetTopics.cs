@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Connect.Mirror;

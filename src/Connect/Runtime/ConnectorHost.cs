@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime;
 

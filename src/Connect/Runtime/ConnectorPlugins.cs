@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Runtime;
 

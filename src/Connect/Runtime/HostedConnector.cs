@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Runtime;
 

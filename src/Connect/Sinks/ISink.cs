@@ -1,7 +1,7 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Sinks;
 

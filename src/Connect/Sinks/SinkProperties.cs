@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Connect.Sinks;
 

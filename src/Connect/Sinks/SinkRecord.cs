@@ -1,9 +1,9 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Connect.Migrations;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Sinks;
 

@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 using static Millrace.Connect.Config.TopicCharacters;
 
 namespace Millrace.Connect.Sources;

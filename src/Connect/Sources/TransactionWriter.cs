@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources;
 

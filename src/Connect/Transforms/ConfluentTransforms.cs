@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Transforms;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 

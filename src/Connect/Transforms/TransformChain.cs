@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms.Kafka;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Transforms;
 

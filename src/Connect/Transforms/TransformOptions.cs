@@ -1,7 +1,7 @@
 using System.Globalization;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 

@@ -1,4 +1,4 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Sasl;
 

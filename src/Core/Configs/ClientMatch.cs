@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Model;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Configs;
 

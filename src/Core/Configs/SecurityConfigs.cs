@@ -1,5 +1,5 @@
-using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
+using Millrace.Base.Config;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Core.Configs;
 

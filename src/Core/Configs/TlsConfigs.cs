@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Core.Model;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Configs;
 

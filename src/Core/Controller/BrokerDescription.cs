@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
-using Synonym = (string Name, string? Value, Millrace.Protocol.Config.ConfigSource Source);
+using Synonym = (string Name, string? Value, Millrace.Base.Config.ConfigSource Source);
 
 namespace Millrace.Core.Controller;
 

@@ -1,4 +1,4 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller.Resources;
 using Millrace.Core.Model;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller.Admin;
 using Millrace.Core.Controller.Partitions;

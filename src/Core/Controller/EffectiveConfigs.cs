@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 

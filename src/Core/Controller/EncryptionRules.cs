@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Authorization;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

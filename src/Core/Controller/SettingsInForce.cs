@@ -1,6 +1,6 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Millrace.Base;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
+using Millrace.Base;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups;

@@ -1,8 +1,8 @@
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Groups.Consumer;
 using Millrace.Core.Groups.Modern;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Groups;
 

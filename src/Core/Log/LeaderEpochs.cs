@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
+using Millrace.Base;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Core.Log;
 

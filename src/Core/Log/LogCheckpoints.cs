@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Core.Log;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Protocol;

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Core.Model;
 

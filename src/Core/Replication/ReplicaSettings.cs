@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Core.Replication;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Core.Security;

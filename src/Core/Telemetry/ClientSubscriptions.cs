@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Telemetry;

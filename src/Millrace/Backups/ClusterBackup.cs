@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io.Disk;
@@ -7,7 +8,6 @@ using Millrace.Client.Routing;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 using Millrace.Streams.Catalogs;
 using Millrace.Web.Sql;

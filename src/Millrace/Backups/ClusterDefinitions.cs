@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Backups;

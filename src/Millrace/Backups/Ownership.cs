@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Disk;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Tiering;
-using Millrace.Protocol;
 
 namespace Millrace.Backups;
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Coordinators;
 using Millrace.Client;
@@ -8,7 +9,6 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Core.Controller;
 using Millrace.Core.Transactions;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Streams.Catalogs;
 

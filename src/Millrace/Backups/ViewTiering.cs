@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Sql;

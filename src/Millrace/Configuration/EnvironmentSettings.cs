@@ -1,5 +1,5 @@
 using System.Collections;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Configuration;
 

@@ -1,9 +1,9 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Tls;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 using Millrace.Web.Access;
 
 namespace Millrace.Configuration;

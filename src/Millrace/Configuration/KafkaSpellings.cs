@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Broker.Io.Disk;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Configuration;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Configuration;
 

@@ -1,8 +1,8 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Configuration;
 

@@ -1,10 +1,10 @@
 using System.Collections;
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Core.Security;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Configuration;

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Configuration;
 

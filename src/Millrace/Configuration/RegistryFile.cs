@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Configuration;
 

@@ -1,10 +1,10 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Disk;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 using Millrace.Tiering;
 using Millrace.Web.Access;
 using Millrace.Web.Sql;

@@ -1,11 +1,11 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io.Tls;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Security;
 using Millrace.Logins;
-using Millrace.Protocol;
 using Millrace.Protocol.Sasl;
 using Millrace.Web;
 using Millrace.Web.Access;

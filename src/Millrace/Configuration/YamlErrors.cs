@@ -1,4 +1,4 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using YamlDotNet.Core;
 
 namespace Millrace.Configuration;

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Commands.Answers;
-using Millrace.Protocol;
 using Millrace.Web.Rest;
 using Millrace.Web.Ui;
 

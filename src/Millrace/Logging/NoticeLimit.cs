@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Logging;
 

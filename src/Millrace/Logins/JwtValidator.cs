@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Broker.Sasl;
 using Millrace.Core.Configs;
 using Millrace.Core.Security;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Logins;
 

@@ -1,7 +1,7 @@
 using Microsoft.IdentityModel.Tokens;
+using Millrace.Base;
 using Millrace.Core.Security;
-using Millrace.Protocol;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Logins;
 

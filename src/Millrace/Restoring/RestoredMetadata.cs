@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Millrace.Backups;
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Millrace.Backups;
+using Millrace.Base.Config;
 using Millrace.Broker.Io.Disk;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Restoring;
 

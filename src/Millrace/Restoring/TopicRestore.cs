@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Backups;
+using Millrace.Base.Config;
 using Millrace.Broker.Io;
 using Millrace.Client;
 using Millrace.Client.Routing;
@@ -8,7 +9,6 @@ using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Tiering;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;

@@ -1,6 +1,6 @@
+using Millrace.Base.Config;
 using Millrace.Core.Tiering;
-using Millrace.Protocol.Config;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Tiering;
 

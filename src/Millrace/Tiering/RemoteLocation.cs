@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.ObjectStores;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Tiering;
 

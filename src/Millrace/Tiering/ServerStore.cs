@@ -1,5 +1,5 @@
 using Millrace.Backups;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Tiering;
 

@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Registry.Model;
 

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client;
-using Millrace.Protocol;
 using Millrace.Registry.Model;
 using Millrace.Registry.Storage;
 using Millrace.Schemas.Lookup;

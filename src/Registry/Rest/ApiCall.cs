@@ -1,7 +1,7 @@
 using System.Collections.Specialized;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Registry.Model;
 using Millrace.Registry.Operations;
 using Millrace.Schemas.Lookup;

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Client.Tables;
-using Millrace.Protocol;
 using Millrace.Registry.Model;
 
 namespace Millrace.Registry.Storage;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 

@@ -1,6 +1,6 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Schemas.Lookup;
-using static Millrace.Protocol.Config.ConfigRule;
+using static Millrace.Base.Config.ConfigRule;
 
 namespace Millrace.Schemas.Converters;
 

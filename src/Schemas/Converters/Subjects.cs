@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Lookup;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Schemas.Data;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Schemas.Formats;
 

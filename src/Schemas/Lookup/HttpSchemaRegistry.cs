@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Schemas.Lookup;
 

@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Protocol;
-using Millrace.Protocol.Io.Certificates;
-using Millrace.Protocol.Io.Http;
+using Millrace.Base;
+using Millrace.Credentials.Certificates;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Schemas.Lookup;
 

@@ -2,8 +2,8 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Protocol.Io.Certificates;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Certificates;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Schemas.Lookup;
 

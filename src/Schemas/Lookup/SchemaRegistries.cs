@@ -1,4 +1,4 @@
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 using Millrace.Schemas.Formats;
 
 namespace Millrace.Schemas.Lookup;

@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Client.Tables;
-using Millrace.Protocol;
 using Millrace.Schemas.Lookup;
 using Millrace.Streams.Inputs;
 

@@ -1,4 +1,4 @@
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 

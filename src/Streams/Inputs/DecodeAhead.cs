@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 using Millrace.Streams.Workers;
 

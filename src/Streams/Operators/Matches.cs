@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;

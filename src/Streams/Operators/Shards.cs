@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Streams.State;
 using Millrace.Streams.Workers;
 

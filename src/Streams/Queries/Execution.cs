@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Millrace.Protocol;
-using Millrace.Protocol.Io.Http;
+using Millrace.Base;
+using Millrace.Credentials.Http;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client;
-using Millrace.Protocol;
 using Millrace.Schemas.Lookup;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.State;

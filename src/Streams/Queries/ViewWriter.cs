@@ -1,7 +1,7 @@
 using System.Text.Unicode;
+using Millrace.Base;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 using Millrace.Protocol.Records;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Catalogs;

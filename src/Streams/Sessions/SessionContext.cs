@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
-using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Values;

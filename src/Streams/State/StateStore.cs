@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Protocol.Encryption;
 using Millrace.Streams.Values;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.State;

@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Streams.Workers;
 

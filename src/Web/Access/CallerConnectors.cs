@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
-using Millrace.Protocol.Config;
 using static Millrace.Core.Authorization.AclOperation;
 
 namespace Millrace.Web.Access;

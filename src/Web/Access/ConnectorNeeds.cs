@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Web.Access;
 

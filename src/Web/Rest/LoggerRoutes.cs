@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Millrace.Protocol;
+using Millrace.Base;
 using static Millrace.Web.Rest.RestBodies;
 
 namespace Millrace.Web.Rest;

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
 using static Millrace.Web.Rest.RestBodies;
 
 namespace Millrace.Web.Rest;

@@ -1,10 +1,10 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Descriptions;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol.Config;
 using static Millrace.Web.Rest.RestBodies;
 
 namespace Millrace.Web.Rest;

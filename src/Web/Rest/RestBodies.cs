@@ -4,9 +4,9 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Web.Rest;
 

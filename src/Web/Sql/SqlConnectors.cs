@@ -1,7 +1,7 @@
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Control;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Values;

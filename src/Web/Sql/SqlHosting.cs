@@ -1,12 +1,12 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using Millrace.Base;
 using Millrace.Broker.Hosting;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;

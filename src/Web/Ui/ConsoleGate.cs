@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Components.Endpoints;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Millrace.Base;
 using Millrace.Core.Audit;
-using Millrace.Protocol;
 using Millrace.Web.Access;
 
 namespace Millrace.Web.Ui;

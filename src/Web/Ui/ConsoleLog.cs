@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Web.Ui;
 

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Millrace.Base;
 using Millrace.Broker.Sasl;
-using Millrace.Protocol;
 using Millrace.Web.Access;
 
 namespace Millrace.Web.Ui;

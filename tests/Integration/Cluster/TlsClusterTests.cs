@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Millrace.Base.Config;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd;
@@ -7,7 +8,6 @@ using Millrace.Broker.Io.Tls;
 using Millrace.Core.Configs;
 using Millrace.Integration.Cluster.Etcd;
 using Millrace.Integration.Security;
-using Millrace.Protocol.Config;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;

@@ -124,10 +124,10 @@ public sealed class SourceWriterTests(Servers servers)
         Assert.InRange(log.Bytes, 1, value.Length / 10);
     }
 
-    private SourceWriter NewSink(string name, Action<Millrace.Protocol.Notice> log) =>
+    private SourceWriter NewSink(string name, Action<Millrace.Base.Notice> log) =>
         NewSink(ConnectorUnderTest.Properties(servers.Postgres, name, name), log);
 
-    private SourceWriter NewSink(IReadOnlyDictionary<string, string> properties, Action<Millrace.Protocol.Notice> log)
+    private SourceWriter NewSink(IReadOnlyDictionary<string, string> properties, Action<Millrace.Base.Notice> log)
     {
         var config = PostgresConfig.Of(properties);
         return new SourceWriter(servers.Bootstrap, config, StoredState.Keys(config), (_, _) => { }, log);

@@ -3,7 +3,6 @@ using Millrace.Admin.Connectors;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Pipelines;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
@@ -11,6 +10,7 @@ using Millrace.Integration.Capture.SqlServer;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Pipelines.Control;
 using Millrace.Shared;
 using Millrace.Testing;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Security;

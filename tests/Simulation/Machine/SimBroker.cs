@@ -1,4 +1,5 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Hosting;
@@ -8,7 +9,6 @@ using Millrace.Broker.Requests;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 using Millrace.Simulation.Network;

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Bench;
 using Millrace.Bench.Load;
 using Millrace.Bench.Wire;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Unit.Bench;

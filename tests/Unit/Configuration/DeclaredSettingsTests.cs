@@ -1,9 +1,9 @@
 using System.Reflection;
+using Millrace.Base.Config;
 using Millrace.Configuration;
 using Millrace.Connect.Objects.Layout;
 using Millrace.Connect.Sinks;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Unit.Configuration;

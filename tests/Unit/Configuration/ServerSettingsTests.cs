@@ -1,7 +1,7 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Commands.Config;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Configuration;
 

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Connect;
 

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Connect.Descriptions;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Connect;
 

@@ -1,6 +1,6 @@
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Migrations;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Unit.Connect;
 
@@ -42,8 +42,8 @@ public sealed class MigrationMatchingTests
     {
         if (names?.Split(' ') is not { } all)
             return null;
-        var columns = all.Select((name, at) => new ColumnState(at + 1, name, "integer")).Where(it => it.Name != "-");
-        return new TrackedTable(1, new TableState("public", "t", [.. columns], []),
+        var columns = all.Select((name, at) => new ColumnDefinition(at + 1, name, "integer")).Where(it => it.Name != "-");
+        return new TrackedTable(1, new TableDefinition("public", "t", [.. columns], []),
             [.. columns.Select(column => new TrackedColumn(column.Id, 23, -1, 0))])
         {
             LastNumber = all.Length,

@@ -1,5 +1,5 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Descriptions;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Connect;
 

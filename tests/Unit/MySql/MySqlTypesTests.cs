@@ -35,7 +35,7 @@ public sealed class MySqlTypesTests
     [InlineData("timestamp", null, "Text", "2024-01-01", "\"2023-12-31T18:30:00Z\"")]
     public async Task ADefaultIsWhatARowWouldHave(string type, int? length, string kind, string literal, string? json)
     {
-        var column = new ColumnDefinition("c", type)
+        var column = new DeclaredColumn("c", type)
         {
             Length = length,
             Scale = type == "decimal" ? 1 : null,
@@ -50,7 +50,7 @@ public sealed class MySqlTypesTests
     [Fact]
     public async Task ADecimalIsItsUnscaledValueInTheFewestBytes()
     {
-        var type = (await TypesAsync(new TypeModes(new ValueModes()))).TypeOf(new ColumnDefinition("c", "decimal"));
+        var type = (await TypesAsync(new TypeModes(new ValueModes()))).TypeOf(new DeclaredColumn("c", "decimal"));
         foreach (var power in Enumerable.Range(0, 216).Select(bits => BigInteger.One << bits))
         {
             foreach (var value in (BigInteger[])[power, power - 1, -power, -power - 1])
@@ -62,7 +62,7 @@ public sealed class MySqlTypesTests
     [Fact]
     public async Task ATimeThatItsTypeCannotHoldIsNullOrAnError()
     {
-        var (column, failing) = (new ColumnDefinition("c", "time"), Readable with { FailsOnLoss = true });
+        var (column, failing) = (new DeclaredColumn("c", "time"), Readable with { FailsOnLoss = true });
         var (types, strict) = (await TypesAsync(Readable), await TypesAsync(failing));
         Assert.Equal("null", Written(types.TypeOf(column), "24:00:00"));
         Assert.Throws<OverflowException>(() => Written(strict.TypeOf(column), "24:00:00"));

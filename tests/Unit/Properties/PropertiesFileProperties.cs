@@ -1,6 +1,6 @@
 using System.Text;
 using CsCheck;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Unit.Properties;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Shared;
 using Millrace.Shared.Simulated;
 using Millrace.Unit.Core.Log;

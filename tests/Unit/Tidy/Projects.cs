@@ -5,49 +5,50 @@ namespace Millrace.Unit.Tidy;
 /// <summary>Who may reference whom, and which packages are quarantined where.</summary>
 public sealed class Projects
 {
-    private static readonly string[] DeterministicRooms = ["Protocol", "Core", "Broker"];
+    private static readonly string[] DeterministicRooms = ["Base", "Protocol", "Core", "Broker"];
 
-    private static readonly string[] ProtocolPackages =
-    [
-        "BouncyCastle.Cryptography", "Duende.IdentityModel", "K4os.Compression.LZ4.Streams", "Snappier",
-        "ZstdSharp.Port",
-    ];
+    private static readonly string[] ProtocolPackages = ["K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"];
+
+    private static readonly string[] CredentialPackages = ["BouncyCastle.Cryptography", "Duende.IdentityModel"];
 
     private static readonly Dictionary<string, (string[] Projects, string[] Packages)> Allowed = new()
     {
-        ["Protocol"] = ([], ProtocolPackages),
+        ["Base"] = ([], []),
+        ["Credentials"] = (["Base"], CredentialPackages),
+        ["Pipelines"] = (["Connect"], []),
+        ["Protocol"] = (["Base"], ProtocolPackages),
         ["Core"] = (["Protocol"], []),
-        ["Broker"] = (["Core", "Protocol"], []),
+        ["Broker"] = (["Credentials", "Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
-        ["Client"] = (["Protocol"], []),
-        ["Schemas"] = (["Protocol"], ["protobuf-net.Reflection"]),
+        ["Client"] = (["Credentials", "Protocol"], []),
+        ["Schemas"] = (["Credentials", "Protocol"], ["protobuf-net.Reflection"]),
         ["Registry"] = (["Client", "Schemas"], []),
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
         ["Connect"] = (["Client", "Schemas", "Protocol"], []),
-        ["Connect.Postgres"] = (["Connect"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
-        ["Connect.Jdbc"] = (["Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
-        ["Connect.SqlServer"] = (["Connect"], ["Microsoft.Data.SqlClient"]),
-        ["Connect.Http"] = (["Connect", "ObjectStores"], []),
-        ["Connect.Mongo"] = (["Connect"], ["MongoDB.Driver"]),
-        ["Connect.MySql"] = (["Connect"], ["libsodium", "System.IO.Hashing"]),
-        ["Connect.Redis"] = (["Connect"], ["StackExchange.Redis"]),
+        ["Connect.Postgres"] = (["Pipelines", "Connect"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
+        ["Connect.Jdbc"] = (["Pipelines", "Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
+        ["Connect.SqlServer"] = (["Pipelines", "Connect"], ["Microsoft.Data.SqlClient"]),
+        ["Connect.Http"] = (["Pipelines", "Connect", "ObjectStores"], []),
+        ["Connect.Mongo"] = (["Pipelines", "Connect"], ["MongoDB.Driver"]),
+        ["Connect.MySql"] = (["Pipelines", "Connect"], ["libsodium", "System.IO.Hashing"]),
+        ["Connect.Redis"] = (["Pipelines", "Connect"], ["StackExchange.Redis"]),
         ["Connect.PubSub"] = (["Connect", "ObjectStores"], ["Google.Cloud.PubSub.V1"]),
-        ["Connect.Objects"] = (["Connect", "ObjectStores"], ["Apache.Avro", "Parquet.Net"]),
+        ["Connect.Objects"] = (["Pipelines", "Connect", "ObjectStores"], ["Apache.Avro", "Parquet.Net"]),
         ["ObjectStores"] = (
-            ["Protocol"],
+            ["Credentials", "Protocol"],
             [
                 "AWSSDK.S3", "AWSSDK.SecurityToken", "Azure.Storage.Blobs", "Google.Apis.Auth",
                 "Google.Cloud.Storage.V1",
             ]),
         ["Streams"] = (["Client", "Schemas", "Protocol"], ["NodaTime", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Admin"] = (["Client", "Connect", "Schemas", "Protocol"], []),
-        ["Web"] = (["Admin", "Registry", "Broker", "Schemas", "Connect", "Streams"],
+        ["Web"] = (["Pipelines", "Admin", "Registry", "Broker", "Schemas", "Connect", "Streams"],
             [
                 "Microsoft.AspNetCore.App.Internal.Assets", "Microsoft.IdentityModel.JsonWebTokens", "MudBlazor",
                 "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Apache.Arrow", "BlazorMonaco",
             ]),
         ["Demo"] =
-            (["Protocol"],
+            (["Credentials", "Protocol"],
                 ["Confluent.Kafka", "HdrHistogram", "MongoDB.Driver", "MySqlConnector", "Npgsql", "Spectre.Console"]),
         ["Bench"] = (["Broker", "Client", "Demo"], ["Confluent.Kafka", "HdrHistogram"]),
         ["Millrace"] = (
@@ -61,7 +62,7 @@ public sealed class Projects
                 "Microsoft.Extensions.Hosting.Systemd", "Microsoft.IdentityModel.JsonWebTokens", "Spectre.Console",
                 "System.CommandLine", "YamlDotNet",
             ]),
-        ["Testing"] = (["Broker"], ProtocolPackages),
+        ["Testing"] = (["Broker"], [.. ProtocolPackages, .. CredentialPackages]),
     };
 
     public static TheoryData<string> Rooms =>

@@ -15,12 +15,12 @@ public sealed class SharedMechanisms
         + @"|Math\.Pow\(([0-9]|.*(attempt|retr|failure|backoff))";
 
     [Theory]
-    [InlineData("src/Protocol/Io/Certificates/",
+    [InlineData("src/Credentials/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
-    [InlineData("src/Protocol/Io/Certificates/", @"\.Import(\w*PrivateKey|FromEncryptedPem)\(")]
-    [InlineData("src/Protocol/ExponentialBackoff.cs", Doubling)]
-    [InlineData("src/Protocol/Io/Http/", NewHttpClient)]
-    [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
+    [InlineData("src/Credentials/Certificates/", @"\.Import(\w*PrivateKey|FromEncryptedPem)\(")]
+    [InlineData("src/Base/ExponentialBackoff.cs", Doubling)]
+    [InlineData("src/Credentials/Http/", NewHttpClient)]
+    [InlineData("src/Credentials/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
     [InlineData("src/ObjectStores/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
     [InlineData("src/Connect/Config/NameTemplate.cs", @"(Replace\(|Contains\(|const string \w+ = )""\$\{topic\}""")]
     [InlineData("src/Connect/Config/ConfigReferences.cs", @"\(\?<provider>|""\$\{(file|env):""")]

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 using Millrace.Web.Access;
 
 namespace Millrace.Unit.Web;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Core.Audit;
 using Millrace.Core.Authorization;
 using Millrace.Core.Controller;

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Controller.Brokers;

@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Lifecycle;
 

@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Cluster.Lifecycle;

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Lifecycle;
 

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Lifecycle;
 

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Cluster.Lifecycle;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster.Lifecycle;

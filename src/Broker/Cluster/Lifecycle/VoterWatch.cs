@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster.Lifecycle;

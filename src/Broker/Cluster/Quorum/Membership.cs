@@ -1,6 +1,6 @@
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Core.Log;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Broker.Cluster.Quorum;
 

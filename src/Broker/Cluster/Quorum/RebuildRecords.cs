@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Quorum;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Quorum;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Core.Audit;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Audit;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Audit;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Audit;
 

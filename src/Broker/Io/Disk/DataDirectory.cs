@@ -1,6 +1,6 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Broker.Io.Linux;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io.Disk;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Disk;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Encryption;
 
 namespace Millrace.Broker.Io.Disk;

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Disk;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
+using Millrace.Base;
 using Millrace.Broker.Network;
 using Millrace.Core.Model;
 using Millrace.Protocol;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Millrace.Core.Security;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Broker.Io.Logins;

@@ -1,10 +1,10 @@
 using System.ComponentModel;
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Io.Net;
 using Millrace.Broker.Network;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Broker.Io.Logins;

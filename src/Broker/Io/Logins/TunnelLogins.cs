@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
+using Millrace.Base;
 using Millrace.Broker.Sasl;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Logins;
 

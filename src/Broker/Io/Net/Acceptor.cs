@@ -1,11 +1,11 @@
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Io.Tls;
 using Millrace.Broker.Network;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Net;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Net;
 

@@ -2,8 +2,8 @@ using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
-using Millrace.Protocol;
 using static Millrace.Broker.Io.Net.TcpSocket;
 
 namespace Millrace.Broker.Io.Net;

@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Network;
 using Millrace.Core.Configs;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Net;
 

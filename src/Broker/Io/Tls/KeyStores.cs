@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using static Millrace.Core.Configs.TlsConfigs;
 
 namespace Millrace.Broker.Io.Tls;

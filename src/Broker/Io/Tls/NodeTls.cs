@@ -1,10 +1,10 @@
 using System.Net;
+using Millrace.Base;
 using Millrace.Broker.Network;
 using Millrace.Core.Audit;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Tls;
 

@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Tls;
 

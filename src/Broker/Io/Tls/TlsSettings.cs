@@ -3,9 +3,9 @@ using System.Formats.Asn1;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Broker.Io.Tls;
 

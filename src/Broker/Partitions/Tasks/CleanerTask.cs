@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Core.Log.Cleaner;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Partitions.Tasks;

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Log.Segments;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Partitions.Tasks;
 

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Partitions.Tasks;

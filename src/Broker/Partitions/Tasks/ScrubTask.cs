@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Partitions.Tasks;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Network;
 using Millrace.Broker.Partitions;
 using Millrace.Protocol;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Network;
 using Millrace.Broker.Requests.Authorization;
@@ -7,7 +8,6 @@ using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Controller.Resources;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests.Configs;

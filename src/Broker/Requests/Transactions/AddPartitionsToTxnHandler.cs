@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Core.Authorization;

@@ -3,6 +3,7 @@ using System.Globalization;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
+using Millrace.Schemas.Tables;
 using Npgsql;
 using NpgsqlTypes;
 
@@ -75,7 +76,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         [
             .. from table in described
                from fact in facts[table.Oid]
-               let state = new TableState(
+               let state = new TableDefinition(
                    table.Schema, table.Name, [.. columns[table.Oid].Select(StateOf)], filter.Keys.Of(table))
                {
                    PartitionKey = fact[2],
@@ -96,13 +97,13 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     }
 
     /// <summary>The columns of a Relation message with the names of their types, and without numbers.</summary>
-    public async Task<List<ColumnState>> ColumnsAsync(Relation relation, CancellationToken cancellation)
+    public async Task<List<ColumnDefinition>> ColumnsAsync(Relation relation, CancellationToken cancellation)
     {
         var types = await QueryAsync(DefinitionQueries.Types,
             [relation.Columns.Select(it => it.TypeOid).ToArray(), relation.Columns.Select(it => it.TypMod).ToArray()],
             cancellation);
         return [.. relation.Columns.Zip(types, (it, type) =>
-            new ColumnState(0, it.Name, type[0]!) { BaseType = type[1] })];
+            new ColumnDefinition(0, it.Name, type[0]!) { BaseType = type[1] })];
     }
 
     public async Task<PostgresObjects> ObjectsAsync(CancellationToken cancellation) => new(
@@ -132,14 +133,14 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
 
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
-    private static List<PartState> PartsOf(IEnumerable<string?[]> rows) =>
+    private static List<PartDefinition> PartsOf(IEnumerable<string?[]> rows) =>
         [.. rows.Select(
-            row => new PartState(row[1]!, row[2]!, row[3]!, row[4] ?? "") { File = row.ElementAtOrDefault(5) })];
+            row => new PartDefinition(row[1]!, row[2]!, row[3]!, row[4] ?? "") { File = row.ElementAtOrDefault(5) })];
 
     private static TrackedColumn TrackedOf(string?[] row) =>
         new(Number(row[1]), Oid(row[5]), Number(row[6]), Oid(row[7]));
 
-    private static ColumnState StateOf(string?[] row) => new(Number(row[1]), row[2]!, row[3]!)
+    private static ColumnDefinition StateOf(string?[] row) => new(Number(row[1]), row[2]!, row[3]!)
     {
         BaseType = row[4],
         NotNull = row[8] == "t",

@@ -7,6 +7,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Types;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations.Io;
 
@@ -148,7 +149,7 @@ internal sealed class TableMigrations(
             : table.State with { Name = $"millrace_{table.Oid}" }, cancellation);
     }
 
-    private Task ChangeAsync(TrackedTable table, TableState state, CancellationToken cancellation) => StepAsync(
+    private Task ChangeAsync(TrackedTable table, TableDefinition state, CancellationToken cancellation) => StepAsync(
         new Description(table with { State = state, Fingerprint = null }, WithoutColumns(table.Oid, state), null),
         Tightening.None, cancellation);
 
@@ -170,7 +171,7 @@ internal sealed class TableMigrations(
     }
 
     /// <summary>The schema for an event of a name that no table has now.</summary>
-    private TableSchema WithoutColumns(uint oid, TableState table) => schemas.Build(
+    private TableSchema WithoutColumns(uint oid, TableDefinition table) => schemas.Build(
         new TableDescription(oid, table.Schema, table.Name, 'r', 'd', []), null, new Dictionary<uint, PgType>());
 
     private void Store(ImmutableDictionary<uint, TrackedTable> tables) => output.Store(_tracked = new(tables));

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Sasl;
 using Npgsql;
 

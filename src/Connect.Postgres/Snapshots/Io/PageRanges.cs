@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
@@ -10,7 +11,6 @@ using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Snapshots.Io;
 

@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Cdc.Config;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
@@ -5,7 +6,6 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Kinds;
 

@@ -1,7 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Connect.Migrations;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc.Migrations;
 
@@ -49,7 +49,7 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
     /// <summary>Call it before <see cref="PublishAsync"/>.</summary>
     /// <param name="namesOf">The names by which the column rules select a table.</param>
     /// <exception cref="ConnectorException">A rename would publish a hidden column.</exception>
-    public void RequireSameMasks(Migration migration, Func<TableState, IEnumerable<string>> namesOf)
+    public void RequireSameMasks(Migration migration, Func<TableDefinition, IEnumerable<string>> namesOf)
     {
         foreach (var (old, now) in migration.Kept)
         {

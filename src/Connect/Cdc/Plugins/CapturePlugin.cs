@@ -1,10 +1,10 @@
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Plugins;
 

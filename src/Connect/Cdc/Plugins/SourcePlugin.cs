@@ -1,10 +1,10 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Cdc.Plugins;
 

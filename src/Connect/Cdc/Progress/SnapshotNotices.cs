@@ -1,7 +1,7 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Progress;
 

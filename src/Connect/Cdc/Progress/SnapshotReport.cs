@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Progress;
 

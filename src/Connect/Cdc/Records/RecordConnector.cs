@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Signals;
@@ -6,7 +7,6 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Records;
 

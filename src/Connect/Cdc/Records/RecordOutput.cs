@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Records;
 

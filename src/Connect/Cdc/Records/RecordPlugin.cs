@@ -1,11 +1,11 @@
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Records;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Signals.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 

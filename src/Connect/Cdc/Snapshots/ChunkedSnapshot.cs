@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 

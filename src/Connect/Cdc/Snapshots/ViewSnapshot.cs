@@ -1,10 +1,10 @@
 using System.Threading.Channels;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 

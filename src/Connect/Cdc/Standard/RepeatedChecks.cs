@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Rules;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Standard;
 

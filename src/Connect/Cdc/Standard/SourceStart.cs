@@ -1,11 +1,11 @@
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Cdc.Standard;
 

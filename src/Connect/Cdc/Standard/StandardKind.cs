@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
@@ -7,7 +8,6 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Standard;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
@@ -5,7 +6,6 @@ using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Tasks;
 

@@ -1,10 +1,10 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Tasks;
 

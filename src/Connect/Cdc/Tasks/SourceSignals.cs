@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc.Tasks;

@@ -1,9 +1,9 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
-using Millrace.Connect.Migrations;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc.Verification;
 
@@ -70,7 +70,7 @@ internal sealed class KeySweep(TopicAccess access)
     {
         using var topic = new TopicFold(access, found.Topic);
         var live = new Dictionary<(UInt128 Digest, int Partition), long>();
-        TableState? last = null;
+        TableDefinition? last = null;
         await topic.ReadToAsync(high, CatchUpTimeout, record =>
         {
             // The tombstone of a key of another form would not fit the target's table, or delete a row that it has.

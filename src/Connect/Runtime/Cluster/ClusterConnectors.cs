@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Client.Placing;
 using Millrace.Client.Tables;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime.Cluster;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
 using Millrace.Client.Placing;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime.Cluster;
 

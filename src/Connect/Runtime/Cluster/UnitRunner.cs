@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client.Placing;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime.Cluster;
 

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;

@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

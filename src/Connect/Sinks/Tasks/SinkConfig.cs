@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
@@ -6,7 +7,6 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

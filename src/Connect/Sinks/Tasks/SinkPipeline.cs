@@ -1,9 +1,9 @@
 using System.Text.Json;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;

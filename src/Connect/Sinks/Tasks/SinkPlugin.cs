@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;

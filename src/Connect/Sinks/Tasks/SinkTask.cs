@@ -2,13 +2,14 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

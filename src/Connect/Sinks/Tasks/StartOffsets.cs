@@ -1,9 +1,9 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

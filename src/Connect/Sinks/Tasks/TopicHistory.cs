@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Protocol;

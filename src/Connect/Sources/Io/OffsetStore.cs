@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;

@@ -1,8 +1,8 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources.Io;
 

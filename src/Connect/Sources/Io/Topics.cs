@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;

@@ -1,6 +1,6 @@
+using Millrace.Base;
 using Millrace.Client.Producing;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources.Io;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Millrace.Protocol;
+using Millrace.Base;
 
 namespace Millrace.Connect.Transforms.Expressions;
 

@@ -1,4 +1,4 @@
-using Millrace.Protocol;
+using Millrace.Base;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

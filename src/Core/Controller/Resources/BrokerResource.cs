@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller.Resources;
 

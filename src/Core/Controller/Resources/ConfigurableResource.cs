@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Protocol.Config;
+using Millrace.Base.Config;
 
 namespace Millrace.Core.Controller.Resources;
 

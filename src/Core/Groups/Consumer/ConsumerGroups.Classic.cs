@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Classic;
 using Millrace.Core.Groups.Modern;

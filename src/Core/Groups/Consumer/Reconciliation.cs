@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Core.Groups.Modern;
-using Millrace.Protocol;
 
 namespace Millrace.Core.Groups.Consumer;
 

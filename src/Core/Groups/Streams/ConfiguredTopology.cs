@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Base;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using TaskIds = Millrace.Protocol.Messages.StreamsGroupHeartbeatResponse.TaskIds;
 using TopicPartition = Millrace.Protocol.Messages.StreamsGroupHeartbeatResponse.TopicPartition;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Modern;
 using Millrace.Core.Model;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Bench.Brokers;
 using Millrace.Bench.Compare;
 using Millrace.Bench.Wire;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Bench;
 

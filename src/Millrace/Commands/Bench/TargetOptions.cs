@@ -1,11 +1,11 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Bench.Limits;
 using Millrace.Bench.Reports;
 using Millrace.Bench.Wire;
 using Millrace.Client.Connections;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Bench;
 

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using Millrace.Base;
 using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Logging;
-using Millrace.Protocol;
 
 namespace Millrace.Commands.Cdc;
 

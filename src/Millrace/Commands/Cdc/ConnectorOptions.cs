@@ -1,8 +1,8 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Cdc;
 

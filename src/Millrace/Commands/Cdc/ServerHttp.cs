@@ -9,7 +9,7 @@ using Millrace.Client;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Commands.Cdc;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Millrace.Admin.Replication;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Commands.Answers;
-using Millrace.Protocol;
 
 namespace Millrace.Commands.Clusters;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using Millrace.Admin.Recovery;
+using Millrace.Base.Config;
 using Millrace.Broker.Io.Disk;
 using Millrace.Client;
 using Millrace.Configuration;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Clusters;
 

@@ -1,6 +1,6 @@
 using Millrace.Admin.Recovery;
+using Millrace.Base;
 using Millrace.Commands.Answers;
-using Millrace.Protocol;
 
 namespace Millrace.Commands.Clusters;
 

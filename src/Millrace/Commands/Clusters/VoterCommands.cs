@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Broker.Cluster;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Clusters;
 

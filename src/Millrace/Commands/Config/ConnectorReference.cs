@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Configuration;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Descriptions;
 using Millrace.Connect.Runtime;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Config;
 

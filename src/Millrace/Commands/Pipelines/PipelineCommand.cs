@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Commands.Pipelines;
 

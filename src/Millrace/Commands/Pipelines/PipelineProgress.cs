@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Commands.Pipelines;
 

@@ -4,7 +4,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
 using Millrace.Connect;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Commands.Pipelines;
 

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Millrace.Broker.Io.Linux;
 using Millrace.Configuration;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 
 namespace Millrace.Commands.Security;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Server;
 

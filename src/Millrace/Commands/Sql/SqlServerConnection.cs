@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Net;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
-using Millrace.Protocol.Config;
 using Millrace.Streams.Postgres;
 using Npgsql;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
+using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Lookup;
 
 namespace Millrace.Commands.Subjects;

@@ -1,8 +1,8 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Commands.Workers;
 

@@ -1,9 +1,9 @@
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 

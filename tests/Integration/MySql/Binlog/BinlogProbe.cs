@@ -73,7 +73,7 @@ internal sealed class BinlogProbe(PrivateMySql server, ServerConnection session,
     }
 
     /// <summary>The new rows since the mark in JSON. One table must have changed.</summary>
-    public async Task<List<string>> StreamedAsync(ColumnDefinition[] columns, DumpRequest? request = null)
+    public async Task<List<string>> StreamedAsync(DeclaredColumn[] columns, DumpRequest? request = null)
     {
         var (layout, change) = (await Types.LayoutAsync(columns, Token), new RowChange());
         var types = columns.Select(Types.TypeOf).ToArray();
@@ -89,7 +89,7 @@ internal sealed class BinlogProbe(PrivateMySql server, ServerConnection session,
         return rows;
     }
 
-    public async Task<List<string>> SelectedAsync(ColumnDefinition[] columns, string from)
+    public async Task<List<string>> SelectedAsync(DeclaredColumn[] columns, string from)
     {
         var (layout, row) = (await Types.LayoutAsync(columns, Token), new Row());
         var types = columns.Select(Types.TypeOf).ToArray();
@@ -108,7 +108,7 @@ internal sealed class BinlogProbe(PrivateMySql server, ServerConnection session,
     }
 
     /// <summary>A table's columns from information_schema. Labels must have neither quotes nor escapes.</summary>
-    public async Task<ColumnDefinition[]> ColumnsAsync(string table) =>
+    public async Task<DeclaredColumn[]> ColumnsAsync(string table) =>
     [
         .. (await session.QueryAsync("SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, IS_NULLABLE "
             + $"FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = '{table}' "
@@ -117,13 +117,13 @@ internal sealed class BinlogProbe(PrivateMySql server, ServerConnection session,
 
     public ValueTask DisposeAsync() => session.DisposeAsync();
 
-    private static ColumnDefinition Definition(string[] row)
+    private static DeclaredColumn Definition(string[] row)
     {
         var arguments = row[2].Split('(', ')') is [_, var inner, ..] ? inner : "";
         var hasLabels = row[1] is "enum" or "set";
         int?[] numbers = hasLabels || arguments == "" ? []
             : [.. arguments.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
-        return new ColumnDefinition(row[0], row[1])
+        return new DeclaredColumn(row[0], row[1])
         {
             Length = numbers.ElementAtOrDefault(0),
             Scale = numbers.ElementAtOrDefault(1),

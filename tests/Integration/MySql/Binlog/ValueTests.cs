@@ -104,7 +104,7 @@ public sealed class ValueTests(BinlogServers servers)
             ("uuid" or "inet4" or "inet6" or "float" or "double" or "decimal")))
             Assert.Equal(Brief(own), Brief(other));
 
-        static string Brief(ColumnDefinition c) =>
+        static string Brief(DeclaredColumn c) =>
             $"{c.Name} {c.Type} {c.Unsigned} {c.Charset} {string.Join(',', c.Labels)}";
     }
 

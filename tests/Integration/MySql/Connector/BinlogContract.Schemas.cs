@@ -39,7 +39,7 @@ public abstract partial class BinlogContract
             Assert.True(expected.SequenceEqual(found), $"after {sql}\nthe server has "
                 + $"{string.Join(", ", expected.Except(found))}\nthe parser has "
                 + $"{string.Join(", ", found.Except(expected))}");
-            foreach (var table in statement.Tables.Select(catalog.Find).OfType<TableDefinition>())
+            foreach (var table in statement.Tables.Select(catalog.Find).OfType<DeclaredTable>())
             {
                 var shown = new Catalog(_ => true, ignoresCase: false);
                 var create = await session.QueryAsync($"SHOW CREATE TABLE {table.Name.Quoted()}", Cancellation);

@@ -79,7 +79,7 @@ internal static class DdlSamples
     ];
 
     /// <summary>Several clauses in a random order, each about another column of the table r.</summary>
-    public static string RandomAlter(TableDefinition table, Random random, int step)
+    public static string RandomAlter(DeclaredTable table, Random random, int step)
     {
         string[] types = ["int", "bigint unsigned NOT NULL", "varchar(9)", "text CHARSET ascii", "datetime(3)"];
         var columns = table.Columns.Select(column => column.Name).Where(name => name != "id").ToArray();

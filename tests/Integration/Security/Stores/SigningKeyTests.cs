@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Millrace.Protocol.Io.Certificates;
+using Millrace.Credentials.Certificates;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Security.Stores;

@@ -25,7 +25,7 @@ using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 using Millrace.Schemas.Lookup;
 using Millrace.Shared;
 using MongoDB.Driver;

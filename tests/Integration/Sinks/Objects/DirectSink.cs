@@ -1,11 +1,11 @@
 using System.Text;
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Protocol;
 
 namespace Millrace.Integration.Sinks.Objects;
 

@@ -1,5 +1,5 @@
+using Millrace.Base;
 using Millrace.Broker.Cluster;
-using Millrace.Protocol;
 
 namespace Millrace.Unit.Broker.Cluster;
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Base;
 using Millrace.Broker.Hosting;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;

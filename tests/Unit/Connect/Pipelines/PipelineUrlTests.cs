@@ -3,7 +3,7 @@ using System.Text.Json;
 using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 using Millrace.Web.Access;
 
 namespace Millrace.Unit.Connect.Pipelines;

@@ -1,5 +1,5 @@
 using Millrace.Configuration;
-using Millrace.Connect.Pipelines;
+using Millrace.Pipelines.Control;
 
 namespace Millrace.Unit.Connect.Pipelines;
 

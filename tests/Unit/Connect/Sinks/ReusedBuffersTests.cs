@@ -1,4 +1,5 @@
 using System.Text;
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;

@@ -1,7 +1,7 @@
 using System.Net;
+using Millrace.Base.Config;
 using Millrace.Core.Authorization;
 using Millrace.Core.Controller;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Core.Configs;
 

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Controller.Resources;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Core.Controller;
 

@@ -1,7 +1,7 @@
+using Millrace.Base.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Protocol;
-using Millrace.Protocol.Config;
 using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;

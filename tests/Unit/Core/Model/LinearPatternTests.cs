@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Millrace.Base;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Unit.Core.Model;
 

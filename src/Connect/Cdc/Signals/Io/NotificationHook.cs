@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
+using Millrace.Base;
 using Millrace.Connect.Config;
-using Millrace.Protocol;
-using Millrace.Protocol.Io.Http;
+using Millrace.Credentials.Http;
 
 namespace Millrace.Connect.Cdc.Signals.Io;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Protocol;

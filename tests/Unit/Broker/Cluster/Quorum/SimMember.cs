@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Lifecycle;
@@ -10,7 +11,6 @@ using Millrace.Core.Audit;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
-using Millrace.Protocol;
 using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;

@@ -1,0 +1,28 @@
+using Millrace.Connect;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>Words the warnings about columns that a target cannot hold exactly.</summary>
+public static class ColumnCaveats
+{
+    /// <summary>One finding for each kind of value, which names all of its columns.</summary>
+    /// <param name="columns">Each with the values that the target cannot hold.</param>
+    public static IEnumerable<Finding> Of(IEnumerable<(string Table, string Column, string Values)> columns) =>
+        columns.GroupBy(column => column.Values, (values, same) => new Finding("column_not_exact",
+            $"the target cannot hold {values}: {Names(same.Select(it => (it.Table, it.Column)))}",
+            "none is needed unless such a value occurs. It then stops the pipeline, and is never changed silently")
+        { Severity = Severity.Hint });
+
+    /// <summary>The warning about PostgreSQL's generated columns, if there are any.</summary>
+    public static IEnumerable<Finding> OfGenerated(IEnumerable<(string Table, string Column)> columns)
+    {
+        if (Names(columns) is { Length: > 0 } names)
+            yield return new Finding("column_left_out",
+                $"generated columns are left out, because PostgreSQL does not publish their values: {names}",
+                "compute them in the target")
+            { Severity = Severity.Hint };
+    }
+
+    private static string Names(IEnumerable<(string Table, string Column)> columns) => string.Join(", ",
+        columns.GroupBy(it => it.Table, it => it.Column, (table, names) => $"{table} ({string.Join(", ", names)})"));
+}

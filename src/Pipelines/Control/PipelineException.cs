@@ -1,0 +1,20 @@
+using Millrace.Connect.Runtime;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>A request about a pipeline that cannot be carried out in its present state.</summary>
+public sealed class PipelineException(ConnectorRefusal refusal) : Exception(refusal.Message)
+{
+    internal PipelineException(RefusalKind kind, string problem, string remedy)
+        : this(new ConnectorRefusal(kind, $"{problem}\n  Fix: {remedy}"))
+    {
+    }
+
+    public ConnectorRefusal Refusal => refusal;
+
+    internal static void ThrowIf(ConnectorRefusal? refusal)
+    {
+        if (refusal is not null)
+            throw new PipelineException(refusal);
+    }
+}

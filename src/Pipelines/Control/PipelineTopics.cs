@@ -1,0 +1,66 @@
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Connect.Config;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Protocol;
+using Millrace.Protocol.Messages;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>The topics of a pipeline's source, as its connector may see them.</summary>
+internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapServers) : IDisposable
+{
+    /// <summary>A day less than the topics' min.compaction.lag.ms, which leaves a new reader that day.</summary>
+    private static readonly TimeSpan Uncompacted = TimeSpan.FromDays(6);
+
+    private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
+    private readonly string _prefix = source.Given[CaptureProperties.TopicPrefix] + ".";
+
+    public async Task<List<string>> NamesAsync(CancellationToken cancellation) =>
+        [.. (await PartitionsAsync(cancellation)).Select(partition => partition.Topic).Distinct()];
+
+    /// <summary>The ends of the tables' topics, with the records of a transaction that is being committed.</summary>
+    public async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation) =>
+        (await _router.AllOffsetsAsync(
+            (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0),
+            OffsetSpec.Latest, cancellation)).ToDictionary();
+
+    /// <summary>Whether a table's topic has records that are old enough for compaction.</summary>
+    public async Task<bool> MayBeCompactedAsync(CancellationToken cancellation)
+    {
+        var written = (await EndsAsync(cancellation)).Where(end => end.Value > 0).Select(end => end.Key).ToList();
+        var recent = OffsetSpec.At(DateTimeOffset.UtcNow - Uncompacted);
+        return (await _router.AllOffsetsAsync(written, recent, cancellation)).Any(first => first.Value != 0);
+    }
+
+    /// <summary>The topics that the source has written. Those of applications may have its prefix too.</summary>
+    /// <param name="schemas">The names that follow the prefix in the topics of its tables.</param>
+    public async Task<List<string>> OwnAsync(IEnumerable<string> schemas, CancellationToken cancellation)
+    {
+        var starts = schemas.Select(schema => TopicCharacters.Sanitised($"{_prefix}{schema}.")).ToList();
+        return (await NamesAsync(cancellation)).FindAll(topic => topic[_prefix.Length..] is "transaction" or "message"
+            || starts.Exists(start => topic.StartsWith(start, StringComparison.Ordinal)));
+    }
+
+    public async Task DeleteAsync(List<string> names, CancellationToken cancellation)
+    {
+        if (names.Count == 0)
+            return;
+        var request = new DeleteTopicsRequest { TopicNames = names, TimeoutMs = RequestRouter.ControllerTimeoutMs };
+        var response = await _router.ControllerAsync(new Request<DeleteTopicsResponse>(ApiKey.DeleteTopics, request, 5,
+            deleted => deleted.Responses.FirstOrDefault()?.ErrorCode ?? ErrorCode.None), cancellation);
+        foreach (var topic in response.Responses)
+            ClusterException.Check(topic.ErrorCode, $"topic {topic.Name}");
+    }
+
+    public void Dispose() => _router.Dispose();
+
+    private async Task<List<TopicPartition>> PartitionsAsync(CancellationToken cancellation) =>
+    [
+        .. from topic in (await _router.MetadataAsync(null, cancellation)).Topics
+           where topic.Name!.StartsWith(_prefix, StringComparison.Ordinal)
+           from partition in Enumerable.Range(0, topic.Partitions.Count)
+           select new TopicPartition(topic.Name!, partition),
+    ];
+}

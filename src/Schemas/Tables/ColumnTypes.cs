@@ -1,0 +1,44 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Millrace.Schemas.Tables;
+
+/// <summary>Compares types as the catalogs of PostgreSQL and MySQL print them.</summary>
+internal static partial class ColumnTypes
+{
+    private static readonly string[] Integers = ["tinyint", "smallint", "mediumint", "int", "integer", "bigint"];
+    private static readonly string[] Texts = ["varchar", "character varying", "text", "mediumtext", "longtext"];
+
+    /// <summary>Whether a column that changes its type without an expression keeps every value, or refuses the change.
+    /// False if that is not certain.</summary>
+    public static bool KeepsValues(string before, string after)
+    {
+        if (before == after)
+            return true;
+        if (before.StartsWith("enum(", StringComparison.Ordinal) || before.StartsWith("set(", StringComparison.Ordinal))
+            return after.StartsWith(before[..^1] + ",", StringComparison.Ordinal);
+        var (old, now) = (Parts(before), Parts(after));
+        if (Integers.Contains(old.Name) && Integers.Contains(now.Name))
+        {
+            var growth = Array.IndexOf(Integers, now.Name) - Array.IndexOf(Integers, old.Name);
+            return old.Suffix == now.Suffix ? growth >= 0 : growth > 0 && now.Suffix.Length == 0;
+        }
+        var isLonger = now.Size is null || now.Size >= old.Size;
+        if (Texts.Contains(old.Name) && Texts.Contains(now.Name))
+            return isLonger && Array.IndexOf(Texts, now.Name) >= Array.IndexOf(Texts, old.Name);
+        return old.Name == now.Name && old.Suffix == now.Suffix && isLonger && old.Scale == now.Scale
+            && old.Name is "numeric" or "decimal" or "varbinary" or "char" or "character";
+    }
+
+    private static (string Name, int? Size, int? Scale, string Suffix) Parts(string type)
+    {
+        var parts = Declaration().Match(type).Groups;
+        return (parts["name"].Value, Number(parts["size"]), Number(parts["scale"]), parts["suffix"].Value);
+
+        static int? Number(Group digits) =>
+            int.TryParse(digits.ValueSpan, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
+
+    [GeneratedRegex(@"\A(?<name>[a-z]+( varying)?)(\((?<size>\d+)(,(?<scale>\d+))?\))?(?<suffix> unsigned)?\z")]
+    private static partial Regex Declaration();
+}

@@ -1,0 +1,129 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Millrace.Schemas.Tables;
+
+/// <summary>
+/// A change of one table's definition. It travels in a header of an event without rows in the table's own topic, so it
+/// is ordered with the table's rows, and through its transaction with those of other tables. Immutable.
+/// </summary>
+/// <param name="Product">PostgreSQL, MySQL or MariaDB.</param>
+/// <param name="Before">Null if the table is created.</param>
+/// <param name="After">Null if it is dropped.</param>
+internal sealed record Migration(string Product, TableDefinition? Before, TableDefinition? After)
+{
+    public const string Header = "__millrace.migration";
+
+    /// <summary>
+    /// Marks an update that lacks values, of a row that a snapshot may not have published yet. A target without the row
+    /// skips it: the row arrives whole later, unless it is deleted first.
+    /// </summary>
+    public const string EarlyHeader = "__millrace.early";
+
+    /// <summary>Marks the last event in the topic of a table's old name. The next event renames it.</summary>
+    public bool IsDeparture { get; init; }
+
+    /// <summary>Whether the table's rows follow again, as those of an incremental snapshot.</summary>
+    public bool IsBackfilled { get; init; }
+
+    /// <summary>MySQL: the source's statement without its database's name; null if it cannot run elsewhere.</summary>
+    public string? Statement { get; init; }
+
+    /// <summary>MySQL: the sql_mode that the statement needs.</summary>
+    public string? SqlMode { get; init; }
+
+    /// <summary>MySQL: the offset from UTC in which the statement's times are meant; null if it is not known.</summary>
+    public string? TimeZone { get; init; }
+
+    /// <summary>What removes rows without events, such as "partition p1".</summary>
+    public string? RemovedRows { get; init; }
+
+    /// <summary>PostgreSQL: the statements for the types, sequences and functions that a target may lack.</summary>
+    public IReadOnlyList<string>? Prerequisites { get; init; }
+
+    /// <summary>Why the change is not known; null if it is.</summary>
+    public string? Problem { get; init; }
+
+    [JsonIgnore]
+    public TableDefinition Table => After ?? Before!;
+
+    [JsonIgnore]
+    public bool RenamesTable => Before is not null && After is not null && Before.FullName != After.FullName;
+
+    [JsonIgnore]
+    public IEnumerable<ColumnDefinition> Added =>
+        Before is null || After is null ? [] : After.Columns.Where(column => Before.Find(column.Id) is null);
+
+    [JsonIgnore]
+    public IEnumerable<ColumnDefinition> Dropped =>
+        Before is null || After is null ? [] : Before.Columns.Where(column => After.Find(column.Id) is null);
+
+    /// <summary>The columns that the table has both before and after.</summary>
+    [JsonIgnore]
+    public IEnumerable<(ColumnDefinition Old, ColumnDefinition New)> Kept =>
+        (Before?.Columns ?? []).Join(After?.Columns ?? [], old => old.Id, now => now.Id, (old, now) => (old, now));
+
+    [JsonIgnore]
+    public IEnumerable<(EnumLabel Old, EnumLabel New)> RenamedLabels => (Before?.Labels ?? [])
+        .Join(After?.Labels ?? [], old => old.Id, now => now.Id, (old, now) => (Old: old, New: now))
+        .Where(label => label.Old.Text != label.New.Text);
+
+    [JsonIgnore]
+    public bool ChangesKey => Before is not null && After is { Key.Count: > 0 }
+        && !Before.KeyIds.ToHashSet().SetEquals(After.KeyIds);
+
+    /// <summary>Whether the rows get other keys, so that a backfill cannot find the rows that a target has.</summary>
+    [JsonIgnore]
+    public bool ReplacesKeys => Before is not null && After is not null
+        && (Added.Any(column => After.Key.Contains(column.Name))
+            || Kept.Any(it => After.Key.Contains(it.New.Name) && !ColumnTypes.KeepsValues(it.Old.Type, it.New.Type)));
+
+    /// <summary>Whether even a database of the source's product needs the rows again.</summary>
+    [JsonIgnore]
+    public bool RewritesRows => MayRemoveKeys || After?.Columns.Any(column => column.IsRewritten) == true
+        || ReusesLabels;
+
+    /// <summary>Whether an enum's label takes the name that another had.</summary>
+    [JsonIgnore]
+    public bool ReusesLabels => RenamedLabels.Any(
+        label => Before!.Labels!.Any(old => (old.Type, old.Text) == (label.Old.Type, label.New.Text)));
+
+    /// <summary>Whether keys may be gone without events: USING can compute others, and a partition has a new file after
+    /// its truncate.</summary>
+    [JsonIgnore]
+    public bool MayRemoveKeys => ReplacesKeys || Kept.Any(it => it.New.IsRewritten && Table.Key.Contains(it.New.Name))
+        || (Before?.Partitions ?? []).Join(After?.Partitions ?? [], old => old.Id, now => now.Id,
+            (old, now) => old.File != now.File).Contains(true);
+
+    /// <summary>Whether old rows change in a way that a database of another product cannot derive.</summary>
+    [JsonIgnore]
+    public bool FillsRows =>
+        RewritesRows || RemovedRows is not null || Added.Any(column => column.IsFilled) || RenamedLabels.Any();
+
+    /// <summary>Whether an event from before the migration may not fit the table after it.</summary>
+    [JsonIgnore]
+    public bool OutdatesEvents => IsDeparture || After is null || Dropped.Any() || ChangesKey
+        || Kept.Any(it => it.Old.Name != it.New.Name || it.Old.Type != it.New.Type);
+
+    /// <exception cref="FormatException">The text is no migration.</exception>
+    public static Migration Parse(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, MigrationJson.Default.Migration) is { Product: not null } read
+                && (read.After ?? read.Before) is { Columns: not null, Key: not null } ? read
+                : throw new FormatException($"the header {Header} describes no table");
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException($"the header {Header} cannot be read: {e.Message}", e);
+        }
+    }
+
+    public string ToJson() => JsonSerializer.Serialize(this, MigrationJson.Default.Migration);
+}
+
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(Migration))]
+internal sealed partial class MigrationJson : JsonSerializerContext;
