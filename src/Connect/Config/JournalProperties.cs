@@ -1,0 +1,37 @@
+using Millrace.Base.Config;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>The properties of a pipeline's capture, which writes a journal. The pipeline's commands set them.</summary>
+internal static class JournalProperties
+{
+    public static readonly SettingList All = new();
+
+    public static readonly StringSetting Topic = new(All, "journal.topic", "",
+        "Set by a pipeline: the topic of the journal that its targets read");
+
+    public static readonly PasswordSetting Secret = new(All, "journal.secret", "",
+        "Set by a pipeline: authenticates the journal's records, so that only the capture can make a target act");
+
+    public static readonly BoolSetting WritesTopics = new(All, "journal.topics.enabled", true,
+        "Whether the tables' topics are a target of the journal");
+
+    public static readonly LongSetting MaxBytes = new(All, "journal.max.bytes", 16L << 30,
+        "The size beyond which unread records of the journal are deleted. Their readers copy the tables again");
+
+    public static readonly LongSetting MaxSourceLogBytes = new(All, "journal.source.wal.max.bytes", 0,
+        "The retained WAL at which the capture gives up its slot; 0 for no limit");
+
+    public static readonly StringSetting Repairs = new(All, "journal.repairs", "",
+        "Set by a pipeline: the latest requests to copy tables again");
+
+    public static readonly StringSetting StartPosition = new(All, "journal.start.position", "",
+        "Set by a pipeline: the position of a target, at which an empty journal begins");
+
+    public static readonly StringSetting StartState = new(All, "journal.start.state", "",
+        "Set by a pipeline: the capture's state at that position, compressed with Brotli, in Base64");
+
+    /// <param name="properties">Those of any connector.</param>
+    public static bool HasJournal(IReadOnlyDictionary<string, string> properties) =>
+        !string.IsNullOrEmpty(properties.GetValueOrDefault(Topic.Name));
+}

@@ -1,0 +1,35 @@
+using System.Text.Json;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>
+/// A user's request to copy tables again. It is part of the capture's properties, so it reaches the capture and each
+/// of its readers in any state. Each of them stores the id of the last request that it has taken.
+/// </summary>
+/// <param name="Id">The time of the request in milliseconds since the Unix epoch, and above all earlier ids.</param>
+/// <param name="Pipeline">The pipeline that the user has named.</param>
+/// <param name="Tables">Full names; null for all tables.</param>
+internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<string>? Tables)
+{
+    private const int MaxKept = 16;
+
+    /// <summary>Lets a source that has gone back in time overwrite the target of that pipeline.</summary>
+    public bool OverwritesTarget { get; init; }
+
+    /// <summary>The requests in a capture's properties, the oldest first.</summary>
+    public static List<RepairRequest> AllOf(IReadOnlyDictionary<string, string> capture) =>
+        capture.GetValueOrDefault(JournalProperties.Repairs.Name) is { Length: > 0 } text
+            ? JsonSerializer.Deserialize<List<RepairRequest>>(text) ?? []
+            : [];
+
+    /// <summary>The property's value. The oldest request that is kept stands for those that are not.</summary>
+    public static string Encode(IReadOnlyList<RepairRequest> requests)
+    {
+        var kept = requests.TakeLast(MaxKept).ToList();
+        if (requests.Count > MaxKept)
+            kept[0] = kept[0] with { Tables = null };
+
+        // A dollar sign is escaped, so that no table's name is taken for a reference to a secret.
+        return JsonSerializer.Serialize(kept).Replace("$", @"\u0024", StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,76 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Copying;
+
+/// <summary>A capture's database, for those who copy its tables. Each call makes its own connections.</summary>
+internal interface ICopySource
+{
+    /// <summary>Reads <see cref="JournalPosition.Source"/>.</summary>
+    LogPosition Parse(string position);
+
+    /// <summary>Identifies the database, whatever its address, and also after a failover.</summary>
+    Task<string> IdentityAsync(CancellationToken cancellation);
+
+    /// <summary>Says why the database may lack transactions before a position; null if it has them all.</summary>
+    Task<string?> FindRewindAsync(LogPosition position, CancellationToken cancellation);
+
+    /// <param name="readers">How many reads and queries run at once. Further ones wait.</param>
+    Task<ICopyView> OpenViewAsync(int readers, CancellationToken cancellation);
+
+    /// <summary>
+    /// What the server is doing or waiting for on behalf of this object's views, such as "the source waits for
+    /// transaction 731". Null if it only waits for us, so that our own long wait means a frozen connection.
+    /// </summary>
+    Task<string?> ActivityAsync(CancellationToken cancellation);
+}
+
+/// <summary>
+/// The captured tables at one position of the log, with the capture's masks and without its excluded columns.
+/// Thread-safe. A read throws an <see cref="IOException"/> if DDL has made the view unusable for its table.
+/// </summary>
+internal interface ICopyView : IAsyncDisposable
+{
+    /// <summary>The view has each transaction whose end this covers. The journal reaches it without a write.</summary>
+    LogPosition Position { get; }
+
+    IReadOnlyList<ViewTable> Tables { get; }
+
+    /// <summary>
+    /// Whether the journal has every change of these tables after the view, and has had all their migrations before
+    /// it. If not, a later view is needed.
+    /// </summary>
+    /// <param name="state">The capture's state at <see cref="Position"/>.</param>
+    /// <param name="tables">Full names, also of tables that are gone; null for all.</param>
+    Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation);
+
+    /// <summary>Describes tables, in the given order.</summary>
+    Task<IReadOnlyList<DescribedTable>> DescribeAsync(IReadOnlyList<ViewTable> tables, CancellationToken cancellation);
+
+    /// <summary>Conditions that divide a table into about so many ranges. A single null stands for all rows.</summary>
+    Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation);
+
+    /// <summary>Reads rows as snapshot events, a few megabytes at a time.</summary>
+    /// <param name="condition">In the database's own language; null for all rows.</param>
+    IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, CancellationToken cancellation);
+
+    /// <summary>Runs SQL in the view, for checksums. Only for tables that have a definition.</summary>
+    /// <param name="settings">A statement that sets the session up for this query alone; empty for none.</param>
+    Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation);
+
+    /// <summary>
+    /// A position after all that the reads have seen. It is later than <see cref="Position"/> only for a database
+    /// that cannot keep a view, and whose changes can be applied twice.
+    /// </summary>
+    Task<LogPosition> EndAsync(CancellationToken cancellation);
+}
+
+internal sealed record ViewTable(JournalTable Names, long EstimatedRows);
+
+/// <param name="Row">The schema of the rows in events; null for documents.</param>
+/// <param name="Key">The fields of the key; none if the table has no key.</param>
+/// <param name="Creation">The difference from nothing; null if the product has no definitions.</param>
+internal sealed record DescribedTable(ViewTable Table, Schema? Row, IReadOnlyList<string> Key, Migration? Creation);

@@ -1,0 +1,58 @@
+using Millrace.Connect.Copying;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>
+/// Makes some tables of a target equal to a view of the source, whatever they contain. From its beginning until the
+/// switch, the pipeline writes no change to them. An interrupted copy is ordered again with a later view, and keeps
+/// what it has loaded where that is still right.
+/// </summary>
+internal interface ITableCopy : IAsyncDisposable
+{
+    /// <summary>Whether the pipeline may write other tables during <see cref="StageAsync"/>.</summary>
+    bool RunsBesideWrites { get; }
+
+    /// <summary>Loads the rows that differ beside the old ones. The view is closed afterwards.</summary>
+    Task StageAsync(CancellationToken cancellation);
+
+    /// <summary>Puts them in place, in the target's open transaction or a new one, and leaves that open.</summary>
+    Task SwitchAsync(CancellationToken cancellation);
+
+    /// <summary>After the commit: adds the missing indexes and constraints, and removes what was staged.</summary>
+    Task FinishAsync(CancellationToken cancellation);
+}
+
+internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> Tables, ICopyProgress Progress)
+{
+    /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
+    public int Jobs { get; init; } = 1;
+
+    /// <summary>The tables that this pipeline has never written. One that has rows in the target is refused.</summary>
+    public IReadOnlySet<string> Foreign { get; init; } = new HashSet<string>();
+
+    /// <summary>The tables that were never complete, so that no reader relies on them. They load in place.</summary>
+    public IReadOnlySet<string> Incomplete { get; init; } = new HashSet<string>();
+
+    /// <summary>The tables that the pipeline follows or copies, and that foreign keys may refer to.</summary>
+    public IReadOnlySet<string> Current { get; init; } = new HashSet<string>();
+
+    /// <summary>
+    /// The migrations that the target has not got, in their order. They tell a rename from a drop. Some may be
+    /// unknown, and an interrupted copy may have followed some.
+    /// </summary>
+    public IReadOnlyList<Migration> Missed { get; init; } = [];
+
+    /// <summary>The followed tables that the source has dropped meanwhile.</summary>
+    public IReadOnlyList<Connect.Journal.JournalTable> Dropped { get; init; } = [];
+}
+
+/// <summary>Any thread may report. Each report also shows that the copy's connections are alive.</summary>
+internal interface ICopyProgress
+{
+    /// <summary>More rows are loaded, or were found equal. 0 reports any other finished step.</summary>
+    void Advance(string table, long rows);
+
+    /// <summary>The table has its rows, and gets its indexes.</summary>
+    void Index(string table);
+}

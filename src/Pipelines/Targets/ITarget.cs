@@ -1,0 +1,69 @@
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>What a target has: every change before a position, for the tables that its state calls followed.</summary>
+/// <param name="State">JSON of any size, which only the pipeline's core reads.</param>
+internal sealed record Checkpoint(JournalPosition Position, string State);
+
+/// <summary>
+/// A session with something that follows a journal. After any exception it is disposed of, which rolls back its open
+/// transaction and never waits for the server, and another is opened. Calls are not concurrent, apart from
+/// <see cref="ActivityAsync"/> and <see cref="ITableCopy.StageAsync"/>.
+/// A <see cref="TableRefusedException"/> or a ConnectorException needs the user. Anything else is retried.
+/// </summary>
+internal interface ITarget : IAsyncDisposable
+{
+    JournalContent Content => JournalContent.Rows;
+
+    /// <summary>The last position that survives a crash. It trails the commits in a target that buffers.</summary>
+    JournalPosition? Durable { get; }
+
+    /// <summary>Fences earlier sessions and returns the checkpoint; null if there is none. Called first.</summary>
+    Task<Checkpoint?> ClaimAsync(CancellationToken cancellation);
+
+    /// <summary>Applies rows and migrations in the open transaction, or in a new one, and leaves it open.</summary>
+    Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation);
+
+    /// <summary>
+    /// Applies the last changes, if any, and commits with the position. Called at least each second while the source
+    /// answers. It throws if the target no longer has this session's last checkpoint.
+    /// </summary>
+    /// <param name="state">A new state, which makes the commit durable at once; null keeps the stored one.</param>
+    Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation);
+
+    /// <summary>Whether the target cannot derive what a migration does to the old rows.</summary>
+    bool NeedsRows(Migration migration);
+
+    /// <summary>The groups of tables that change each other in the target, and so are copied together.</summary>
+    Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<IReadOnlyList<string>>>([]);
+
+    /// <summary>The followed tables that someone has removed from the target. Called every few seconds.</summary>
+    Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<string>>([]);
+
+    /// <summary>Between transactions: creates or alters the tables, so that they can take the view's rows.</summary>
+    Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation);
+
+    /// <summary>
+    /// Asks on a new connection what the server is doing or waiting for on behalf of this session and its copy. Null
+    /// if it only waits for us, so that our own long wait means a frozen connection.
+    /// </summary>
+    Task<string?> ActivityAsync(CancellationToken cancellation) => Task.FromResult<string?>(null);
+}
+
+/// <summary>The target cannot take a row, a migration or the copy of one table.</summary>
+/// <param name="table">Its full name in the source.</param>
+/// <param name="problem">A sentence that names the table, and for a row its key and the column.</param>
+internal sealed class TableRefusedException(string table, string problem, Exception? cause = null)
+    : Exception(problem, cause)
+{
+    public string Table => table;
+
+    /// <summary>What the user must do; null if copying the table again is enough.</summary>
+    public string? Remedy { get; init; }
+}

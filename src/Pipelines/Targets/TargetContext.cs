@@ -1,0 +1,47 @@
+using Millrace.Base;
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>A sink that is a pipeline's target by its own means. Other sinks are written through their tasks.</summary>
+internal interface ITargetFactory
+{
+    /// <summary>Connects; null if this configuration is to be written through the sink's tasks.</summary>
+    Task<ITarget?> OpenTargetAsync(TargetContext context, CancellationToken cancellation);
+}
+
+/// <summary>What a session with a target runs with. The secrets are read anew for each session.</summary>
+/// <param name="Config">The pipeline's sink connector; for the tables' topics, the capture.</param>
+/// <param name="Capture">The source connector.</param>
+internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Capture, string BootstrapServers)
+{
+    public Action<Notice> Log { get; init; } = _ => { };
+
+    /// <summary>Receives a warning for the status. The pipeline keeps it until the next copy of all tables.</summary>
+    public Action<Finding> Found { get; init; } = _ => { };
+
+    /// <summary>Receives each DDL statement that has run, for the history and the audit log.</summary>
+    public Action<string> Altered { get; init; } = _ => { };
+
+    /// <summary>Receives how many rows of a table a copy has replaced or removed, for the same.</summary>
+    public Action<string, long> Repaired { get; init; } = (_, _) => { };
+
+    /// <summary>For a target that cannot keep its checkpoint itself.</summary>
+    public required ITargetNotes Notes { get; init; }
+}
+
+/// <summary>Named texts of any size that Kafka keeps for one target. A write is durable on return.</summary>
+internal interface ITargetNotes
+{
+    Task<string?> ReadAsync(string name, CancellationToken cancellation);
+
+    Task WriteAsync(string name, string text, CancellationToken cancellation);
+}
+
+/// <summary>A target that was written without a journal, and has every change before this position.</summary>
+/// <param name="Tables">All of its tables.</param>
+/// <param name="Unfinished">The full names of those that may lack rows or indexes.</param>
+internal sealed record Takeover(
+    JournalPosition Position, IReadOnlyList<JournalTable> Tables, IReadOnlyList<string> Unfinished);
