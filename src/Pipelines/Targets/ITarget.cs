@@ -17,6 +17,12 @@ internal interface ITarget : IAsyncDisposable
 {
     JournalContent Content => JournalContent.Rows;
 
+    /// <summary>
+    /// Whether its readers expect every change. Before a copy, such a target gets all changes that the journal has up
+    /// to the view's position, and commits them. Only its first copy starts at that position.
+    /// </summary>
+    bool KeepsHistory => false;
+
     /// <summary>The last position that survives a crash. It trails the commits in a target that buffers.</summary>
     JournalPosition? Durable { get; }
 
