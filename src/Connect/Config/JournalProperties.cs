@@ -5,6 +5,9 @@ namespace Millrace.Connect.Config;
 /// <summary>The properties of a pipeline's capture, which writes a journal. The pipeline's commands set them.</summary>
 internal static class JournalProperties
 {
+    /// <summary>Marks a position and a state in the offsets topic as those of the topics' target.</summary>
+    public const string PositionMember = "journal";
+
     public static readonly SettingList All = new();
 
     public static readonly StringSetting Topic = new(All, "journal.topic", "",

@@ -89,6 +89,10 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         var given = before.Where(p => !removed.Contains(p.Key) && !removed.Contains(Secrets.ShownKey(p.Key)))
             .ToDictionary();
         var changed = changes.Where(change => change.Value is not null).ToDictionary(c => c.Key, c => c.Value!);
+
+        // Pipelines that share a capture may each give it a journal, whose records the first secret has signed.
+        if (JournalProperties.HasJournal(before) && JournalProperties.HasJournal(changed))
+            changed.Remove(JournalProperties.Secret.Name);
         foreach (var (key, value) in Secrets.Restore(before, changed))
             given[key] = value;
         return await StoreAsync(connector, given, null, warnings);

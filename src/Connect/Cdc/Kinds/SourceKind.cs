@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 
 namespace Millrace.Connect.Cdc.Kinds;
@@ -65,6 +66,11 @@ internal abstract class SourceKind : SourceProduct
     /// <summary>How to read the connector's topics and its positions.</summary>
     public TopicAccess Access(ConnectorConfig config, string bootstrapServers) => new(
         bootstrapServers, config, Keys(config).Position, json => CaptureOffset.Of(ParsePosition, json, null).Log);
+
+    /// <summary>Creates the writer of the connector's topics, for a reader of its journal.</summary>
+    public SourceWriter NewTopicsWriter(
+        ConnectorConfig config, string bootstrapServers, Action<ISourceOffset> committed, Action<Notice> log) =>
+        new(bootstrapServers, config, Keys(config), (offset, _) => committed(offset), log);
 
     public sealed override bool IsUnreachable(Exception error, ConnectorConfig config) =>
         FailureOf(error, config).Remedy == UnreachableRemedy;

@@ -15,6 +15,8 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
 
     internal CapturePlugin(SourceKind kind) : base(kind) => _kind = kind;
 
+    internal SourceKind Kind => _kind;
+
     public override IConnector Create(
         ConnectorConfig config, string bootstrapServers, IConnectorLease? lease, Action<Notice> log) =>
         new SourceConnector(_kind, config, bootstrapServers, log) { Lease = lease };

@@ -13,7 +13,7 @@ namespace Millrace.Connect.Cdc.Verification;
 /// </summary>
 internal sealed class KeySweep(TopicAccess access)
 {
-    private const int KeysPerPass = 2_000_000;
+    public const int KeysPerPass = 2_000_000;
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(5);
 
     private readonly RecordPipeline _pipeline = new(access.Config, _ => { });
@@ -49,6 +49,11 @@ internal sealed class KeySweep(TopicAccess access)
         }
     }
 
+    /// <summary>Whether the keys before a migration in a topic have another form, and so get no tombstones.</summary>
+    /// <param name="last">The table after the topic's previous migration.</param>
+    public static bool ChangesFormOfKeys(Migration migration, TableDefinition? last) =>
+        (migration.RenamesTable ? last : migration.Before ?? last)?.HasKeysOf(migration.Table) == false;
+
     /// <summary>Locates the table's records; null if the table is gone or they cannot be found by key.</summary>
     private RecordOrigin? OriginOf(string table, List<TableNames> tables, SweptKeys found)
     {
@@ -76,7 +81,7 @@ internal sealed class KeySweep(TopicAccess access)
             // The tombstone of a key of another form would not fit the target's table, or delete a row that it has.
             if (record.Header(Migration.Header) is { } header && Migration.Parse(header) is var migration)
             {
-                if ((migration.RenamesTable ? last : migration.Before ?? last)?.HasKeysOf(migration.Table) == false)
+                if (ChangesFormOfKeys(migration, last))
                     live.Clear();
                 last = migration.Table;
             }

@@ -71,6 +71,10 @@ internal sealed class TopicFold : IDisposable
             await ReadToEndAsync(_topic, timeout, apply, cancellation);
     }
 
+    /// <summary>Reads the whole topic, for its writer, which has committed all of its records.</summary>
+    public Task ReadAllAsync(Action<ReadRecord> apply, CancellationToken cancellation) =>
+        ReadToEndAsync(_topic!, _router.Settings.RequestTimeout, apply, cancellation);
+
     /// <summary>A position can be visible before the rows of its transaction are, so this reads to the high watermark.
     /// </summary>
     private async Task ReadToEndAsync(

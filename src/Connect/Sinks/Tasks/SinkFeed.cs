@@ -36,6 +36,9 @@ internal sealed class SinkFeed(
     /// <summary>Whether the last fetch found no records, and none wait.</summary>
     public bool IsIdle => _isAtEnd && _chunks.Reader.Count == 0;
 
+    /// <summary>Whether a reading with limits has reached them, and all of its items are returned.</summary>
+    public bool HasEnded => _chunks.Reader.Completion.IsCompletedSuccessfully;
+
     /// <summary>
     /// Whether a reader that is ahead of the target waits for <see cref="BeginWrite"/>. Its garbage collections then
     /// happen while the target works, instead of delaying the batch that the target waits for.
@@ -67,7 +70,22 @@ internal sealed class SinkFeed(
         }
     }
 
-    /// <summary>Reads source transactions in commit order until cancelled.</summary>
+    /// <summary>Reads each partition from its position to its limit.</summary>
+    public async Task RunToAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long> limits,
+        CancellationToken cancellation)
+    {
+        try
+        {
+            await ReadAsync(positions, limits, cancellation);
+            _chunks.Writer.Complete();
+        }
+        catch (Exception e)
+        {
+            _chunks.Writer.Complete(e);
+        }
+    }
+
+    /// <summary>Reads source transactions in commit order until cancelled, or to the reader's limits.</summary>
     public async Task RunAsync(
         TransactionReader reader, Dictionary<TopicPartition, StartOffset> starts, CancellationToken cancellation)
     {
@@ -96,6 +114,7 @@ internal sealed class SinkFeed(
                 }
                 _isAtEnd = reader.IsAtEnd;
             }
+            _chunks.Writer.Complete();
         }
         catch (Exception e)
         {

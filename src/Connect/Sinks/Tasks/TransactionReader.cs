@@ -32,6 +32,9 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
     /// <summary>Whether the last fetch found no records, and none wait.</summary>
     public bool IsAtEnd { get; private set; }
 
+    /// <summary>The offset of each partition at which reading ends; null to follow the topics.</summary>
+    public Dictionary<TopicPartition, long>? Limits { get; init; }
+
     /// <summary>Returns the items in commit order, and null each time before it waits for a fetch.</summary>
     /// <exception cref="SinkUnavailableException">An event or an END record does not arrive.</exception>
     public async IAsyncEnumerable<SinkItem?> ReadAsync(
@@ -51,6 +54,8 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
             CheckWaits(order, fetches);
             ChooseLanes(order, fetches);
             var fetched = await fetches.NextAsync(cancellation);
+            if (fetched is null && Limits is not null)
+                yield break;
             if (fetched is null)
                 await Task.Delay(TimeSpan.FromMilliseconds(500), cancellation); // a needed topic is not assigned yet
             IsAtEnd = fetched is [] && !fetches.IsFailing && _lanes.Values.All(lane => lane.IsEmpty);
@@ -59,7 +64,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
                 var lane = _lanes[new TopicPartition(data.Topic, data.Partition)];
                 if (data.Range.Next != lane.Fetched)
                     throw new SinkUnavailableException($"records of {lane.Id} were deleted before they were read");
-                order.Receive(lane, data, fetches.PositionOf(lane.Id));
+                order.Receive(lane, data, Math.Min(fetches.PositionOf(lane.Id), data.Range.End ?? long.MaxValue));
             }
         }
     }
@@ -71,10 +76,11 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
             throw new ConnectorException(
                 $"topic {_ends.Topic} has several partitions, so it does not give the order of commits",
                 $"create it with one partition before the source starts, or remove {SinkProperties.Transactions}");
-        var history = starts.TryGetValue(_ends, out var ofEnds) && !ofEnds.IsInTarget
+        var history = Limits is null && starts.TryGetValue(_ends, out var ofEnds) && !ofEnds.IsInTarget
             ? await TransactionHistory.FindAsync(router, pipeline, _ends, ofEnds.Start, starts.Keys, cancellation)
             : null;
-        var firstEnds = history?.Ends ?? await router.AllOffsetsAsync(starts.Keys, OffsetSpec.LastStable, cancellation);
+        var firstEnds = Limits ?? history?.Ends
+            ?? await router.AllOffsetsAsync(starts.Keys, OffsetSpec.LastStable, cancellation);
         var order = new CommitOrder(_ends.Topic, Subscription.Selector(config), pipeline)
         {
             IsHistory = history is null ? null : history.Contains,
@@ -94,7 +100,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
         foreach (var lane in _lanes.Values)
         {
             if ((hasRoom && lane.Bytes < LaneBytes) || order.Needs(lane))
-                fetches.Add(lane.Id.Topic, new() { [lane.Id.Partition] = new OffsetRange(lane.Fetched, null) });
+                fetches.Add(lane.Id.Topic, new() { [lane.Id.Partition] = new(lane.Fetched, Limits?[lane.Id]) });
             else
                 fetches.Pause(lane.Id);
         }

@@ -1,0 +1,40 @@
+using System.Text;
+using Millrace.Client.Consuming;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>
+/// Edits the JSON of a change event. The source block and op follow the rows, so the last match is never a row's.
+/// </summary>
+internal static class EventText
+{
+    /// <summary>Replaces source.snapshot of a copied row.</summary>
+    public static ChangeEntry WithMarker(ChangeEntry row, string marker)
+    {
+        var value = row.Record.ValueBytes;
+        var marked = WithString(value.Own.Span, ",\"snapshot\":\""u8, marker);
+        return row with { Record = row.Record with { ValueBytes = value with { Own = marked } } };
+    }
+
+    /// <summary>Returns the event without its rows and with op m; null if it is no change event in JSON.</summary>
+    public static RecordBytes? WithoutRows(RecordBytes value)
+    {
+        var text = value.Own.Span;
+        var start = text.IndexOf("{\"before\":"u8);
+        var end = text.LastIndexOf(",\"source\":{\"version\":"u8);
+        if (start < 0 || end < start)
+            return null;
+        byte[] rest = WithString(text[end..], ",\"op\":\""u8, "m");
+        return value with { Own = (byte[])[.. text[..start], .. "{\"before\":null,\"after\":null"u8, .. rest] };
+    }
+
+    private static byte[] WithString(ReadOnlySpan<byte> json, ReadOnlySpan<byte> opening, string text)
+    {
+        var at = json.LastIndexOf(opening);
+        if (at < 0)
+            return json.ToArray();
+        var rest = json[(at + opening.Length)..];
+        return [.. json[..at], .. opening, .. Encoding.UTF8.GetBytes(text), .. rest[rest.IndexOf((byte)'"')..]];
+    }
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using System.Text;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+using Millrace.Protocol;
+using Millrace.Protocol.Messages;
+using Millrace.Protocol.Records;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>
+/// Replaces an event that its topic would refuse with one that has no rows. That keeps the counts of its transaction,
+/// for which readers wait. Owned by one task.
+/// </summary>
+internal sealed class LargeEvents(RequestRouter router, TargetContext context)
+{
+    /// <summary>A topic that refuses smaller records is set up wrongly, and stops the topics' target.</summary>
+    public const int CheckedFrom = 64 << 10;
+
+    /// <summary>The header of a replacement, with the size of the event in bytes.</summary>
+    private const string Header = "__millrace.omitted";
+
+    /// <summary>The limit of the connector's own topics, and about that of a broker's requests.</summary>
+    private const int MaxBytes = 100_000_000;
+
+    /// <summary>A broker decompresses this much, however low a topic's limit is.</summary>
+    private const int DecompressedBytes = 16 << 20;
+    private const int BatchOverhead = 512;
+    private const string SizeLimit = "max.message.bytes";
+    private const sbyte TopicResource = 2;
+    private readonly Dictionary<string, int> _limits = [];
+
+    /// <summary>Returns the change's record, or its replacement.</summary>
+    public async Task<ReadRecord> FitAsync(ChangeEntry change, CancellationToken cancellation)
+    {
+        var record = change.Record;
+        var overhead = BatchOverhead + record.Headers.Sum(header => header.Value?.Length ?? 0);
+        var size = record.Length + overhead;
+        if (size <= _limits.GetValueOrDefault(change.Topic) || change is not { Table: { } table, Migration: null })
+            return record;
+        var limit = _limits[change.Topic] = Math.Min(await LimitAsync(change.Topic, cancellation), MaxBytes);
+        var fits = size <= limit || (size <= DecompressedBytes && CompressedSize(record) + overhead <= limit);
+        if (fits || EventText.WithoutRows(record.ValueBytes) is not { } value)
+            return record;
+        var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(record.Key));
+        context.Found(new Finding("row_too_large",
+            $"topic {change.Topic} lacks a change of {table.FullName} with the key {key}: its event has "
+            + $"{record.Length} bytes, and the limit is {limit}",
+            (size <= MaxBytes ? $"raise {SizeLimit} of the topic" : "make the row smaller or exclude its large column")
+            + ", and then copy the tables again. Only readers of the topic are affected")
+        { Severity = Severity.Hint });
+        return record with { ValueBytes = value, Headers = [new(Header, Encoding.UTF8.GetBytes($"{record.Length}"))] };
+    }
+
+    private int CompressedSize(ReadRecord record)
+    {
+        using var batch = new RecordBatchBuilder(record.Length) { Compression = context.Capture.Compression() };
+        batch.Append(0, record.Key, record.Value);
+        return batch.Build().Length;
+    }
+
+    /// <summary>A topic that is missing, or may not be described, has the limit that the connector gives it.</summary>
+    private async Task<int> LimitAsync(string topic, CancellationToken cancellation)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = [SizeLimit] }],
+        };
+        var response = await router.AnyAsync(
+            new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
+            cancellation);
+        var text = response.Results[0].Configs.FirstOrDefault()?.Value
+            ?? new Connect.Sources.Io.TopicGroups(context.Capture).For(topic).Settings.GetValueOrDefault(SizeLimit);
+        return int.TryParse(text, CultureInfo.InvariantCulture, out var limit) ? limit : MaxBytes;
+    }
+}

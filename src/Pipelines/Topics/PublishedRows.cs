@@ -1,0 +1,128 @@
+using Millrace.Client.Consuming;
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sources;
+using Millrace.Connect.Transforms;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>
+/// The rows that a table's topic leads to, as digests. A row counts as published only if the last event of its key has
+/// all of it, because compaction leaves a new reader nothing else. Single use; owned by one task.
+/// </summary>
+internal sealed class PublishedRows(TopicAccess access, JournalTable table, int partitions) : IDisposable
+{
+    private const int RecordsPerReport = 1000;
+    private readonly TopicFold _topic = new(access, table.Topic);
+    private readonly ComparableRecords _comparable = new(access.Config);
+    private readonly Dictionary<(UInt128 Key, int Partition), Event> _live = [];
+
+    /// <summary>For a table without a key, how many events have each row.</summary>
+    private readonly Dictionary<UInt128, int> _keyless = [];
+    private TableDefinition? _definition;
+
+    /// <summary>The offset of the last truncate, or of the last migration after which readers need all rows.</summary>
+    private long _outdatedBefore;
+
+    /// <summary>The keys that this object covers, of a table whose keys exceed memory.</summary>
+    public required (uint Pass, uint Passes) Share { get; init; }
+
+    public Task ReadAsync(Action progressed, CancellationToken cancellation)
+    {
+        var count = 0;
+        return _topic.ReadAllAsync(record =>
+        {
+            Apply(record);
+            if (++count % RecordsPerReport == 0)
+                progressed();
+        }, cancellation);
+    }
+
+    /// <summary>Whether a row of the table is to be written. Its key gets no tombstone.</summary>
+    public bool Lacks(ReadRecord row)
+    {
+        if (Share.Passes == 1 && _live.Count + _keyless.Count == 0)
+            return true;
+        row = _comparable.Of(table.Topic, row);
+        var identity = IdentityOf(row);
+        if (!IsInShare(identity))
+            return false;
+        if (row.KeyBytes.IsNull)
+            return !_keyless.ContainsKey(identity) || --_keyless[identity] < 0;
+        var isEqual = false;
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            if (_live.Remove((identity, partition), out var last))
+                isEqual = last.Offset >= _outdatedBefore && last.Row == (ulong)DigestOf(row);
+        }
+        return !isEqual || partitions > 1; // Partitions have no order, so a key's last event is not known.
+    }
+
+    /// <summary>The tombstones of the keys that <see cref="Lacks"/> has not met.</summary>
+    public async Task<IEnumerable<SourceRecord>> TombstonesAsync(CancellationToken cancellation)
+    {
+        if (access.Config[CaptureProperties.SkippedOperations].Contains("d"))
+            return [];
+        var keys = await _topic.KeysAtAsync([.. _live.Select(it => (it.Key.Partition, it.Value.Offset))], cancellation);
+        return keys.Select(it => new SourceRecord(table.Topic, it.Value, default) { Partition = it.Key.Partition });
+    }
+
+    public void Dispose() => _topic.Dispose();
+
+    private static UInt128 IdentityOf(ReadRecord row) => row.Key is { } key ? SweptKeys.Digest(key) : DigestOf(row);
+
+    /// <summary>Our headers say what the row's own text cannot, so they are a part of it.</summary>
+    private static UInt128 DigestOf(ReadRecord row)
+    {
+        var digest = RowDigests.Of(ChangeEvent.AfterOf(row.Value));
+        foreach (var (name, value) in row.Headers)
+        {
+            if (name is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader)
+                digest += RowDigests.Of(value);
+        }
+        return digest;
+    }
+
+    private bool IsInShare(UInt128 identity) => identity % Share.Passes == Share.Pass;
+
+    private void Apply(ReadRecord record)
+    {
+        if (record.Header(Migration.Header) is { } header)
+        {
+            Migrate(Migration.Parse(header), record.Offset);
+            return;
+        }
+        var change = ChangeEvent.Parse(record.Value);
+        var isOwn = change.Source("name") == access.Config[CaptureProperties.TopicPrefix]
+            && change.Table == (table.Schema, table.Name);
+        if (isOwn && change.Operation == ChangeOperation.Truncate)
+        {
+            _outdatedBefore = record.Offset;
+            _keyless.Clear();
+            return;
+        }
+        var isRow = isOwn && change.Operation != ChangeOperation.Delete;
+        if ((record.KeyBytes.IsNull && !isRow) || (IdentityOf(record) is var identity && !IsInShare(identity)))
+            return;
+        if (record.KeyBytes.IsNull)
+            _keyless[identity] = _keyless.GetValueOrDefault(identity) + 1;
+        else if (isRow)
+            _live[(identity, record.Partition)] = new Event(record.Offset, (ulong)DigestOf(record));
+        else
+            _live.Remove((identity, record.Partition));
+    }
+
+    private void Migrate(Migration migration, long offset)
+    {
+        if (KeySweep.ChangesFormOfKeys(migration, _definition))
+            _live.Clear();
+        if (migration.IsBackfilled || migration.OutdatesEvents)
+            _outdatedBefore = offset;
+        _definition = migration.Table;
+    }
+
+    private readonly record struct Event(long Offset, ulong Row);
+}

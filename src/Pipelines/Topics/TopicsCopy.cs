@@ -1,0 +1,116 @@
+using System.Diagnostics;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>
+/// Writes a snapshot event for each row that its topic lacks, and a tombstone for each key that its table lacks. It
+/// commits as it goes, because a Kafka transaction has a time limit. After a crash, those rows are found equal.
+/// </summary>
+internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAccess access, RequestRouter router)
+    : ITableCopy
+{
+    private static readonly TimeSpan CommitInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether this is what a plain connector calls its initial snapshot.</summary>
+    private readonly bool _isInitial = order.Incomplete.IsSupersetOf(
+        order.Tables.Select(described => described.Table.Names.FullName).Concat(order.Current));
+
+    /// <summary>The last row of an initial snapshot so far. Its marker depends on the row that follows it.</summary>
+    private ChangeEntry? _held;
+    private string? _lastTopic;
+    private long _committedAt = Stopwatch.GetTimestamp();
+
+    /// <inheritdoc cref="TargetContext.Repaired"/>
+    public required Action<string, long> Repaired { get; init; }
+
+    /// <summary>Notes that the topics are complete. The rows are in place already.</summary>
+    public required Func<CancellationToken, Task> Switch { get; init; }
+
+    public bool RunsBesideWrites => false;
+
+    public Task StageAsync(CancellationToken cancellation) => output.GuardAsync(async stop =>
+    {
+        await output.FlushAsync(stop); // The comparison must see the changes before the view.
+        foreach (var described in order.Tables)
+            await CopyAsync(described.Table, stop);
+        await ReleaseAsync(next: null, stop);
+        await output.FlushAsync(stop);
+    }, cancellation);
+
+    public Task SwitchAsync(CancellationToken cancellation) => Switch(cancellation);
+
+    public Task FinishAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+    public ValueTask DisposeAsync() => default;
+
+    private async Task CopyAsync(ViewTable table, CancellationToken cancellation)
+    {
+        var name = table.Names.FullName;
+        var ranges = await router.RangesAsync(table.Names.Topic, cancellation) ?? [];
+        var records = ranges.Values.Sum(range => range.End - range.Next) ?? 0;
+        var passes = (uint)(Math.Clamp(table.EstimatedRows, 0, records) / KeySweep.KeysPerPass) + 1;
+        var written = 0L;
+        for (var pass = 0u; pass < passes; pass++)
+        {
+            using var published = new PublishedRows(access, table.Names, ranges.Count) { Share = (pass, passes) };
+            if (records > 0)
+                await published.ReadAsync(() => order.Progress.Advance(name, 0), cancellation);
+            await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
+            {
+                foreach (var row in rows.Where(row => published.Lacks(row.Record)))
+                {
+                    await WriteAsync(row, cancellation);
+                    written++;
+                }
+                order.Progress.Advance(name, rows.Count / passes);
+                await CommitIfDueAsync(cancellation);
+            }
+            foreach (var tombstone in await published.TombstonesAsync(cancellation))
+            {
+                await output.Writer.WriteAsync(tombstone, cancellation);
+                written++;
+            }
+            order.Progress.Advance(name, 0);
+        }
+        if (written > 0 && !order.Incomplete.Contains(name))
+            Repaired(name, written);
+    }
+
+    private async ValueTask WriteAsync(ChangeEntry row, CancellationToken cancellation)
+    {
+        if (_isInitial)
+            await ReleaseAsync(next: row, cancellation);
+        else
+            await output.WriteAsync(EventText.WithMarker(row, SourcePosition.Incremental), cancellation);
+    }
+
+    private ValueTask ReleaseAsync(ChangeEntry? next, CancellationToken cancellation)
+    {
+        var row = _held;
+        _held = next;
+        if (row is null)
+            return default;
+        var marker = next is null ? "last"
+            : _lastTopic is null ? "first"
+            : next.Topic != row.Topic ? "last_in_data_collection"
+            : _lastTopic != row.Topic ? "first_in_data_collection"
+            : null;
+        _lastTopic = row.Topic;
+        return output.WriteAsync(marker is null ? row : EventText.WithMarker(row, marker), cancellation);
+    }
+
+    private async ValueTask CommitIfDueAsync(CancellationToken cancellation)
+    {
+        if (Stopwatch.GetElapsedTime(_committedAt) < CommitInterval)
+            return;
+        await output.FlushAsync(cancellation);
+        _committedAt = Stopwatch.GetTimestamp();
+    }
+}

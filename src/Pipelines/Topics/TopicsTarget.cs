@@ -1,0 +1,162 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Millrace.Client.Routing;
+using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sources;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>
+/// The Debezium topics of a capture's tables, written as a plain connector writes them. Invariants:
+/// 1. A checkpoint is in the Kafka transaction of the changes before it, so each change is written once.
+/// 2. No record is committed after a plain connector's before the <see cref="PlainEnd"/> is.
+/// </summary>
+internal sealed class TopicsTarget : ITarget
+{
+    /// <summary>How often a position is stored that has moved in the source's log. A verification waits for it.
+    /// </summary>
+    private static readonly TimeSpan MovedInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often any other progress mark is stored, so that the journal can be trimmed.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+    private readonly TargetContext _context;
+    private readonly TopicAccess _access;
+    private readonly RequestRouter _router;
+    private readonly TopicsOutput _output;
+    private readonly WrittenTopics _topics;
+    private volatile JournalPosition? _lastMark;
+    private long _storedAt;
+
+    private TopicsTarget(SourceKind kind, TargetContext context)
+    {
+        _context = context with { BootstrapServers = context.Capture.BootstrapServers ?? context.BootstrapServers };
+        _access = kind.Access(context.Capture, _context.BootstrapServers);
+        _router = new RequestRouter(context.Capture.ClientSettings(_context.BootstrapServers));
+        _output = new TopicsOutput(kind, _context, new LargeEvents(_router, _context));
+        _topics = new WrittenTopics(_router);
+    }
+
+    public JournalContent Content => JournalContent.Events;
+
+    public bool KeepsHistory => true;
+
+    public JournalPosition? Durable => _output.Durable?.Position;
+
+    /// <summary>The topics have every change before it. It passes the marks that are not stored. Thread-safe.</summary>
+    public JournalPosition? Reached =>
+        _lastMark is { } mark && ReferenceEquals(_output.Queued, _output.Durable) ? mark : Durable;
+
+    /// <summary>The records of this session, by topic. Thread-safe.</summary>
+    public IReadOnlyList<TopicLag> Lags => _output.Writer.Pending.Topics;
+
+    public static Task<ITarget> OpenAsync(
+        ConnectorPlugins plugins, TargetContext context, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        return Task.FromResult<ITarget>(
+            new TopicsTarget(((CapturePlugin)plugins.Of(context.Capture.Given)).Kind, context));
+    }
+
+    public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
+    {
+        await _output.GuardAsync(async stop =>
+        {
+            var followsPlainConnector = await _output.OpenAsync(stop) is { Position: { } stored }
+                && TopicsOffset.IsPlain(stored);
+            if (followsPlainConnector && await PlainEnd.FindAsync(_router, _access, stop) is { } end)
+                await _output.Writer.WriteAsync(end.ToRecord(_context.Capture), stop);
+        }, cancellation);
+        if (_output.Durable is not var (position, state))
+            return null;
+        _topics.Ids = state.TopicIds.ToImmutableDictionary();
+        await _topics.LookAsync([.. _topics.Ids.Keys], cancellation);
+        return new Checkpoint(position, state.Tables);
+    }
+
+    public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        _output.GuardAsync(stop => AppendAsync(changes, stop), cancellation);
+
+    public Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
+        _output.GuardAsync(async stop =>
+        {
+            await AppendAsync(changes, stop);
+            var offset = new TopicsOffset(position, StateWith(state));
+            if (_output.HasRecords || IsDue(offset))
+            {
+                _storedAt = Stopwatch.GetTimestamp();
+                await _output.CompleteAsync(offset, waits: state is not null, stop);
+            }
+            _lastMark = position;
+        }, cancellation);
+
+    /// <summary>The rows of a table without a key would not replace their earlier events.</summary>
+    public bool NeedsRows(Migration migration) => migration is { IsBackfilled: true, Table.Key.Count: > 0 };
+
+    public async Task<IReadOnlyList<string>> LostAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        await LookAsync(tables, cancellation);
+        return [.. tables.Where(table => _topics.IsLost(table.Topic)).Select(table => table.FullName)];
+    }
+
+    public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var tables = order.Tables.Select(described => described.Table.Names).ToList();
+        await LookAsync(tables, cancellation);
+        return new TopicsCopy(order, _output, _access, _router)
+        {
+            Repaired = _context.Repaired,
+            Switch = stop =>
+            {
+                _topics.Restore(tables.Select(table => table.Topic));
+                return LookAsync(tables, stop);
+            },
+        };
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _output.Dispose();
+        _router.Dispose();
+        return default;
+    }
+
+    private async Task AppendAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        foreach (var change in changes)
+            await _output.WriteAsync(change, cancellation);
+    }
+
+    private TopicsState StateWith(string? tables)
+    {
+        var last = _output.Queued?.Stored;
+        if (tables is null && last is not null && ReferenceEquals(last.TopicIds, _topics.Ids))
+            return last;
+        return new TopicsState(
+            tables ?? last?.Tables ?? throw new InvalidOperationException("the first commit has no state"),
+            _topics.Ids);
+    }
+
+    private bool IsDue(TopicsOffset offset)
+    {
+        if (_output.Queued is not { } last || !ReferenceEquals(last.Stored, offset.Stored))
+            return true;
+        var hasMoved = last.Position.Source != offset.Position.Source;
+        return Stopwatch.GetElapsedTime(_storedAt) >= (hasMoved ? MovedInterval : IdleInterval);
+    }
+
+    /// <summary>A producer keeps what it knows of a topic, so only a new session can write a deleted one.</summary>
+    private async Task LookAsync(IEnumerable<JournalTable> tables, CancellationToken cancellation)
+    {
+        if (await _topics.LookAsync(tables.Select(table => table.Topic).ToHashSet(), cancellation) is { } deleted)
+            throw new IOException($"topic {deleted} was deleted, so its table is copied again");
+    }
+}
