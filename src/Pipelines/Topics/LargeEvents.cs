@@ -28,8 +28,8 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
     /// <summary>The limit of the connector's own topics, and about that of a broker's requests.</summary>
     private const int MaxBytes = 100_000_000;
 
-    /// <summary>A broker decompresses this much, however low a topic's limit is.</summary>
-    private const int DecompressedBytes = 16 << 20;
+    /// <summary>A broker decompresses at least this multiple of a topic's limit.</summary>
+    private const int Expansion = 15;
     private const int BatchOverhead = 512;
     private const string SizeLimit = "max.message.bytes";
     private const sbyte TopicResource = 2;
@@ -44,7 +44,8 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
         if (size <= _limits.GetValueOrDefault(change.Topic) || change is not { Table: { } table, Migration: null })
             return record;
         var limit = _limits[change.Topic] = Math.Min(await LimitAsync(change.Topic, cancellation), MaxBytes);
-        var fits = size <= limit || (size <= DecompressedBytes && CompressedSize(record) + overhead <= limit);
+        var mayCompress = size <= Math.Min((long)Expansion * limit, MaxBytes);
+        var fits = size <= limit || (mayCompress && CompressedSize(record) + overhead <= limit);
         if (fits || EventText.WithoutRows(record.ValueBytes) is not { } value)
             return record;
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(record.Key));
