@@ -19,8 +19,8 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
         using var source = await OpenAsync("source", pair.Source, cancellation);
         using var target = await OpenAsync("target", pair.Target, cancellation);
         var (plan, weakened) = (new SchemaPlan(), new List<string>());
-        var existing = (await CollectionsAsync(target, cancellation)).Select(it => it["name"].AsString).ToHashSet();
-        foreach (var collection in await CollectionsAsync(source, cancellation))
+        var existing = await UuidsAsync(target.Database, cancellation);
+        foreach (var collection in await CollectionsAsync(source.Database, cancellation))
         {
             var name = collection["name"].AsString;
             var fullName = $"{source.Database.DatabaseNamespace.DatabaseName}.{name}";
@@ -29,13 +29,13 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
             if (!name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'))
                 plan.Findings.Add(new Finding("name_not_possible", $"the name of collection {fullName} has a character "
                     + "that its topic cannot have", $"rename it, or leave it out with --exclude {fullName}"));
-            if (!existing.Contains(name))
+            if (!existing.ContainsKey(name))
                 plan.Before.Add(Creation(name, collection["options"].AsBsonDocument, weakened));
             else if (await target.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
                 plan.Findings.Add(new Finding("target_not_empty", $"the target's collection {name} has documents",
                     "empty it, give another target, or leave the collection out with --exclude"));
-            if (!existing.Contains(name) || await IndexesAsync(target, name, cancellation) is [])
-                plan.After.AddRange((await IndexesAsync(source, name, cancellation))
+            if (!existing.ContainsKey(name) || await IndexesAsync(target.Database, name, cancellation) is [])
+                plan.After.AddRange((await IndexesAsync(source.Database, name, cancellation))
                     .Select(index => Indexing(name, index, weakened)));
         }
 
@@ -72,25 +72,30 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
     public Task FinishAsync(ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation) =>
         CreateAsync(target, statements, cancellation);
 
+    /// <summary>The UUID of each collection, which changes when the collection is created again.</summary>
+    public static async Task<Dictionary<string, BsonValue>> UuidsAsync(
+        IMongoDatabase database, CancellationToken cancellation) => (await CollectionsAsync(database, cancellation))
+        .ToDictionary(it => it["name"].AsString, it => it["info"].AsBsonDocument.GetValue("uuid", BsonNull.Value));
+
     private static async Task<List<BsonDocument>> CollectionsAsync(
-        MongoConnection mongo, CancellationToken cancellation)
+        IMongoDatabase database, CancellationToken cancellation)
     {
-        using var all = await mongo.Database.ListCollectionsAsync(null, cancellation);
+        using var all = await database.ListCollectionsAsync(null, cancellation);
         return (await all.ToListAsync(cancellation)).FindAll(
             it => it["type"] == "collection" && !it["name"].AsString.StartsWith("system.", StringComparison.Ordinal));
     }
 
     /// <summary>All indexes but that of _id.</summary>
-    private static async Task<List<BsonDocument>> IndexesAsync(
-        MongoConnection mongo, string collection, CancellationToken cancellation)
+    public static async Task<List<BsonDocument>> IndexesAsync(
+        IMongoDatabase database, string collection, CancellationToken cancellation)
     {
-        using var all = await mongo.Collection(collection).Indexes.ListAsync(cancellation);
+        using var all = await database.GetCollection<BsonDocument>(collection).Indexes.ListAsync(cancellation);
         return (await all.ToListAsync(cancellation))
             .FindAll(index => index["name"] != "_id_" && !index.Contains("clustered"));
     }
 
     /// <summary>A validator may be newer than some documents, and a capped collection takes no transactions.</summary>
-    private static string Creation(string name, BsonDocument options, List<string> weakened)
+    public static string Creation(string name, BsonDocument options, List<string> weakened)
     {
         weakened.AddRange(options.Names.Intersect(["validator", "capped", "expireAfterSeconds"])
             .Select(option => $"{option} of {name}"));
@@ -100,7 +105,7 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
 
     /// <summary>An update arrives with the document as it is later, so two can have one unique value for a moment.
     /// </summary>
-    private static string Indexing(string collection, BsonDocument index, List<string> weakened)
+    public static string Indexing(string collection, BsonDocument index, List<string> weakened)
     {
         string[] acting = ["unique", "expireAfterSeconds"];
         weakened.AddRange(index.Names.Intersect(acting).Select(it => $"{it} of index {index["name"]} of {collection}"));

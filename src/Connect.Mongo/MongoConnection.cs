@@ -70,6 +70,17 @@ internal sealed class MongoConnection : IDisposable
     public static BsonDocument Among(IEnumerable<BsonValue> ids) =>
         new("_id", new BsonDocument("$in", new BsonArray(ids)));
 
+    /// <summary>Commits the session's transaction, if it has one.</summary>
+    public static Task CommitAsync(IClientSessionHandle session, CancellationToken cancellation) =>
+        session.IsInTransaction ? session.CommitTransactionAsync(cancellation) : Task.CompletedTask;
+
+    /// <summary>Starts a transaction, unless one is open or the server has none.</summary>
+    public void Begin(IClientSessionHandle session)
+    {
+        if (HasTransactions && !session.IsInTransaction)
+            session.StartTransaction();
+    }
+
     public IMongoCollection<BsonDocument> Collection(string name) => Database.GetCollection<BsonDocument>(name);
 
     public Task<BsonDocument> AdminAsync(BsonDocument command, CancellationToken cancellation) =>

@@ -2,13 +2,14 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Targets;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo;
 
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
-public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
+public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITargetFactory
 {
     /// <summary>Shutdowns, elections, killed sessions, lock timeouts and write conflicts.</summary>
     private static readonly int[] TransientCodes =
@@ -137,6 +138,15 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
             return null;
         var mongo = await MongoConnection.OpenAsync(settings, cancellation);
         return settings.Events == MongoEvents.Debezium ? new CopyReader(mongo) : new RowReader(mongo);
+    }
+
+    async Task<ITarget?> ITargetFactory.OpenTargetAsync(TargetContext context, CancellationToken cancellation)
+    {
+        if (!IsKeyed(context.Config))
+            return null;
+        var mongo = await MongoConnection.OpenAsync(new MongoSettings(context.Config, flavor), cancellation);
+        var session = await mongo.Client.StartSessionAsync(null, CancellationToken.None);
+        return new PipelineTarget(this, mongo, session, context);
     }
 
     private static async Task<bool> WritesTimeSeriesAsync(MongoConnection mongo, CancellationToken cancellation)

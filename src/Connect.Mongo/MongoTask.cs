@@ -157,7 +157,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
     /// <summary>Writing only a key's last change can violate a unique index that the changes in their order do not.
     /// </summary>
-    private static IEnumerable<IEnumerable<SinkRecord>> WithoutRepeatedKeys(IEnumerable<SinkRecord> records)
+    internal static IEnumerable<IEnumerable<SinkRecord>> WithoutRepeatedKeys(IEnumerable<SinkRecord> records)
     {
         var (run, keys) = (new List<SinkRecord>(), new HashSet<Value>());
         foreach (var record in records)
@@ -216,7 +216,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         }
     }
 
-    private static string? RefusalOf(Exception error) => error switch
+    internal static string? RefusalOf(Exception error) => error switch
     {
         MongoBulkWriteException { WriteErrors: [var first, ..] } when OfDocument.Contains(first.Code) =>
             first.Message.Split(" dup key:")[0],

@@ -25,6 +25,14 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
 
     public IOriginStore Origins => new RedisOrigins(redis);
 
+    public bool SweepsKeys => _settings.Keys.PatternOf("topic") is not null;
+
+    public async Task<bool> HasOffsetsAsync(CancellationToken cancellation)
+    {
+        var stored = await ReadOffsetsAsync().WaitAsync(cancellation);
+        return _written.All(end => stored.GetValueOrDefault(end.Key) >= end.Value);
+    }
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
         foreach (var (partition, offset) in await ReadOffsetsAsync().WaitAsync(cancellation))
@@ -58,11 +66,16 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     {
         var appends = _settings.Mode == RedisMode.Stream;
         if (!appends && batch.Records is [{ Kind: ChangeKind.Truncate } truncate])
-            await TruncateAsync(truncate, batch.IsReplay, cancellation);
+            await TruncateAsync(truncate, batch, cancellation);
         var changes = batch.Records
             .Where(record => appends ? !record.IsTombstone : record.Kind is ChangeKind.Upsert or ChangeKind.Delete)
             .Select(record => new Change(record, _settings.Keys.KeyOf(record)))
             .ToLookup(change => (change.Record.Partition, Slot: redis.SlotOf(change.Key)));
+        if (batch.Copied is { } copied)
+        {
+            foreach (var change in changes.SelectMany(run => run))
+                copied.Add((byte[]?)change.Key);
+        }
         var writes = _settings.IsCluster || batch.IsReplay
             ? changes.Select(run => WriteAsync(batch.IsReplay ? "" : $"{run.Key.Partition}", run.Key.Slot, run, null))
             : batch.Ranges.Select(range => WriteAsync($"{range.Partition}", 0, changes[(range.Partition, 0)], range));
@@ -207,14 +220,15 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
             .All(field => !field.Second.IsUnchanged || stored.ContainsKey(field.First.Name)) ? stored : null;
     }
 
-    private async Task TruncateAsync(SinkRecord record, bool isReplay, CancellationToken cancellation)
+    private async Task TruncateAsync(SinkRecord record, SinkBatch batch, CancellationToken cancellation)
     {
         var pattern = _settings.Keys.PatternOf(record.Topic) ?? throw new SinkRecordException(
             "a truncate cannot tell the topic's keys from others: begin redis.keyspace with ${topic}:", null, record);
         var (position, keys) = (PositionOf(record), new List<RedisKey>());
         await foreach (var key in RedisReader.KeysAsync(redis, pattern, cancellation))
         {
-            keys.Add(key);
+            if (batch.Copied?.IsExtra((byte[]?)key) != false)
+                keys.Add(key);
             if (keys.Count == KeysPerScript)
                 await DeleteAsync();
         }
@@ -229,7 +243,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
                 foreach (var key in slot)
                     script.Delete(key);
                 return script.RunAsync(
-                    redis.Database, isReplay ? "" : $"{record.Partition}", lowest, position, position);
+                    redis.Database, batch.IsReplay ? "" : $"{record.Partition}", lowest, position, position);
             })).WaitAsync(cancellation);
             if (refusals.Any(stored => stored < lowest))
                 throw Lost($"{record.Partition}");

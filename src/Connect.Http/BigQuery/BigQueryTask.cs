@@ -50,6 +50,10 @@ internal sealed class BigQueryTask : ISinkTask
 
     public IOriginStore Origins => _offsets;
 
+    /// <summary>A query costs money, so only the next commit notices offsets from the past.</summary>
+    public async Task<bool> HasOffsetsAsync(CancellationToken cancellation) =>
+        await _api.TableAsync(_settings.OffsetsTable, cancellation) is not null;
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
         if (_context.Partitions.Count > 0)

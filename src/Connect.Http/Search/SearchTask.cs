@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
 using Millrace.Base;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
@@ -21,6 +23,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     private readonly BulkRequest _bulk = new(client);
     private readonly int _bulkBytes = settings.Config[SearchProperties.BulkSizeBytes];
 
+    public bool SweepsKeys => true;
+
     public SinkTargetName TargetOf(string topic, Struct? source) =>
         new(settings.IndexOf(topic), settings.GivenIndexOf(topic))
         {
@@ -39,9 +43,11 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             await CheckOriginAsync(index, deleted, topic.First(), cancellation);
             if (topic.First() is { Kind: ChangeKind.Truncate } truncate)
             {
-                await TruncateAsync(index, deleted, truncate, cancellation);
+                await TruncateAsync(index, deleted, truncate, batch.Copied, cancellation);
                 continue;
             }
+            foreach (var record in topic)
+                batch.Copied?.Add(Encoding.UTF8.GetBytes(settings.IdOf(record)));
             foreach (var changes in Rounds(topic))
                 await WriteAsync(index, deleted, changes, cancellation);
         }
@@ -197,7 +203,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
 
     /// <summary>Deletes the documents of a snapshot that was taken before any later record was written.</summary>
     private async Task TruncateAsync(
-        string index, DeletedIndex deleted, SinkRecord truncate, CancellationToken cancellation)
+        string index, DeletedIndex deleted, SinkRecord truncate, CopiedKeys? kept, CancellationToken cancellation)
     {
         if (!settings.OwnsIndex(truncate.Topic))
             throw new SinkRecordException($"a truncate would empty {index}, which topics share", null, truncate);
@@ -208,7 +214,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         var isComplete = await deleted.IsCompleteAsync(truncate, cancellation);
         while (!isComplete && page.GetProperty("hits").GetProperty("hits") is var hits && hits.GetArrayLength() > 0)
         {
-            foreach (var hit in hits.EnumerateArray())
+            foreach (var hit in hits.EnumerateArray().Where(IsRemoved))
                 _bulk.Add(deletes: true, hit.GetProperty("_index").GetString()!, hit.GetProperty("_id").GetString()!,
                     hit.GetProperty("_version").GetInt64() + 1, null, orEqual: false);
             await _bulk.SendAsync(cancellation);
@@ -216,5 +222,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
                 "_search/scroll", new { scroll = "2m", scroll_id = page.GetProperty("_scroll_id") }, cancellation);
         }
         await deleted.MarkAsync([new(truncate, "")], cancellation);
+
+        bool IsRemoved(JsonElement hit) => kept?.IsExtra(Encoding.UTF8.GetBytes($"{hit.GetProperty("_id")}")) != false;
     }
 }

@@ -145,7 +145,10 @@ internal sealed class SnowflakeTask : ISinkTask
             _channels[(name, record.Partition)] = channel;
         }
         if (record.Version <= channel.Last)
+        {
+            _context.Ignored?.Invoke(record, channel.Last);
             return;
+        }
         try
         {
             _line.Clear();

@@ -33,6 +33,8 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private bool _hasNotedTombstone;
     private bool _hasNotedUnrouted;
 
+    public bool SweepsKeys => true;
+
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
     public SinkTargetName TargetOf(string topic, Struct? source)
     {
@@ -66,7 +68,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
                 foreach (var name in TablesOf(record))
                 {
                     if (await WriterOfAsync(name, cancellation) is { } writer)
-                        await writer.AddAsync(record, batch.IsReplay, cancellation);
+                        await writer.AddAsync(record, batch, cancellation);
                     else
                         LeaveOut(record, "the route field names a table that does not exist");
                 }

@@ -39,6 +39,8 @@ internal sealed class PendingRows
 
     public void Append(Value[] cells) => _appended.Add(Value.OfItems(cells));
 
+    public void Delete(UInt128 key) => _keyed[key] = null;
+
     public void Delete(UInt128 key, Column root, SinkRecord record, RowIndex index)
     {
         // The tombstone after the delete has the header too.

@@ -29,6 +29,8 @@ internal sealed class RowIndex(RowKeys keys)
 
     public long Count => _files.Values.Sum(file => file.Content.Rows - file.Deleted.Count);
 
+    public IEnumerable<UInt128> Keys => _rows.Keys.Where(key => Find(key).Any());
+
     public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record, Cells? cells = null) =>
         new(new RowKeys(table, configured, record, cells ?? Cells.Exact));
 

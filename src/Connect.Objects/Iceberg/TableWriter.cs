@@ -35,20 +35,24 @@ internal sealed class TableWriter(
     private bool _isIndexStale = true;
 
     /// <summary>Adds a record, or throws what the runtime takes for poison and adds nothing.</summary>
-    public async ValueTask AddAsync(SinkRecord record, bool isReplay, CancellationToken cancellation)
+    public async ValueTask AddAsync(SinkRecord record, SinkBatch batch, CancellationToken cancellation)
     {
-        if (!isReplay && _offsets.Has(record))
+        if (!batch.IsReplay && _offsets.Has(record))
             return;
         if (_isShapeStale && _shape is not null)
             Adopt(await ReloadAsync(0, cancellation));
 
         // Another task may have created the table, with rows that this record removes.
         _shape ??= await catalog.LoadAsync(name, settings.Branch(name), cancellation);
-        if (settings.Upserts && record.Kind != ChangeKind.Upsert)
+        if (record.Kind == ChangeKind.Truncate && batch.Copied is { IsEmpty: false } kept)
+            await SweepAsync(kept, cancellation);
+        else if (settings.Upserts && record.Kind != ChangeKind.Upsert)
             await RemoveAsync(record, cancellation);
         else
             await WriteAsync(record, cancellation);
-        if (!isReplay && _shape is not null)
+        if (record.Kind == ChangeKind.Upsert && _index is not null)
+            batch.Copied?.Add(BitConverter.GetBytes(_index.KeyOf(record)));
+        if (!batch.IsReplay && _shape is not null)
             _offsets.Add(record);
     }
 
@@ -87,6 +91,14 @@ internal sealed class TableWriter(
 
         // A table that does not exist yet is loaded for its first record, and rows are pending from then on.
         _isShapeStale = _shape is not null;
+    }
+
+    private async Task SweepAsync(CopiedKeys kept, CancellationToken cancellation)
+    {
+        var index = _index ?? throw new SinkUnavailableException($"the key of table {name} has changed");
+        await RefreshAsync(index, cancellation);
+        foreach (var key in index.Keys.Where(key => kept.IsExtra(BitConverter.GetBytes(key))))
+            _pending.Delete(key);
     }
 
     private async ValueTask RemoveAsync(SinkRecord record, CancellationToken cancellation)
@@ -163,13 +175,16 @@ internal sealed class TableWriter(
     {
         _index ??= RowIndex.Of(_shape!, settings.IdColumns(name), record, settings.Cells);
         if (_isIndexStale && PendingRows.LooksUp(record))
-        {
-            var current = await ReloadAsync(0, cancellation);
-            using var files = new TableFiles(catalog, current);
-            await _index.RefreshAsync(await Manifests.ReadListAsync(current, files, cancellation), files, cancellation);
-            _isIndexStale = false;
-        }
+            await RefreshAsync(_index, cancellation);
         return _index;
+    }
+
+    private async Task RefreshAsync(RowIndex index, CancellationToken cancellation)
+    {
+        var current = await ReloadAsync(0, cancellation);
+        using var files = new TableFiles(catalog, current);
+        await index.RefreshAsync(await Manifests.ReadListAsync(current, files, cancellation), files, cancellation);
+        _isIndexStale = false;
     }
 
     private async Task CreateAsync(Struct row, SinkRecord record, CancellationToken cancellation)

@@ -107,6 +107,9 @@ public sealed record SinkContext(
     /// <summary>What the task's offsets are positions in; null for a replay or a change of offsets.</summary>
     public OriginCheck? Origins { get; init; }
 
+    /// <summary>Receives a record that the task skips, with the version up to which its table has records.</summary>
+    internal Action<SinkRecord, long>? Ignored { get; init; }
+
     /// <summary>How the task reaches the cluster that it reads.</summary>
     public required ClientSettings Cluster { get; init; }
 

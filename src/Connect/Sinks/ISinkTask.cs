@@ -15,6 +15,15 @@ public interface ISinkTask : IAsyncDisposable
     IOriginStore? Origins => null;
 
     /// <summary>
+    /// Whether the task adds the keys that it writes to <see cref="SinkBatch.Copied"/>, and a truncate with those
+    /// deletes only the other rows.
+    /// </summary>
+    bool SweepsKeys => false;
+
+    /// <summary>Whether the target still has the offsets that the task has stored. Asked each second.</summary>
+    Task<bool> HasOffsetsAsync(CancellationToken cancellation) => Task.FromResult(true);
+
+    /// <summary>
     /// For a sink with <see cref="ISink.KeysByOffset"/>: the origins of a table's rows. They belong to no connector,
     /// and a reset of offsets keeps them.
     /// </summary>

@@ -148,7 +148,7 @@ internal sealed class UnreadRecords : IDisposable
             failures => Config.ToleratesErrors ? letters.RejectAsync(failures, cancellation) : throw Refusal(failures))
         {
             Check = _ => Task.CompletedTask,
-            Conflicts = new VersionConflicts(_router),
+            CheckConflicts = new VersionConflicts(_router).CheckAsync,
             Tolerates = Config.ToleratesErrors,
         };
         for (var isFinal = false; !isFinal;)

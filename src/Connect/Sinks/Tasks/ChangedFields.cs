@@ -9,7 +9,8 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// Reports a topic whose key gets other fields, or whose rows get a new one or another type. The source sends no events
 /// for the rows that exist, so the target keeps them as they were. Owned by one task.
 /// </summary>
-internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRouter router)
+/// <param name="router">Reads the records before the first batch; null if they are in no topic.</param>
+internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRouter? router)
 {
     /// <summary>Enough offsets to find a record among transaction markers.</summary>
     private const int LookBack = 16;
@@ -21,7 +22,7 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
     {
         // The fields may have changed while the task was down, so each partition begins with its last written records.
         var unknown = batch.Ranges.Where(range => range.From > 0 && !_last.ContainsKey(range.Partition)).ToList();
-        if (unknown.Count > 0)
+        if (unknown.Count > 0 && router is not null)
         {
             var pipeline = new SinkPipeline(context.Config, _ => { }, sink);
             await foreach (var (id, raw) in router.ScanAsync(

@@ -22,7 +22,11 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Runs before each write, and may refuse a record as the target does.</summary>
     public required Func<SinkBatch, Task> Check { get; init; }
 
-    public required VersionConflicts Conflicts { get; init; }
+    /// <summary>Runs after each write, for <see cref="SinkBatch.Conflicts"/>.</summary>
+    public required Func<SinkBatch, CancellationToken, Task> CheckConflicts { get; init; }
+
+    /// <inheritdoc cref="SinkBatch.Copied"/>
+    public CopiedKeys? Copied { get; init; }
 
     /// <summary>Receives the number of records that each write has delivered.</summary>
     public Action<int>? Written { get; init; }
@@ -100,6 +104,7 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         })
         {
             IsReplay = next is null,
+            Copied = Copied,
             IsPartial = items[^1].IsMidTransaction,
         };
         try
@@ -113,7 +118,7 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
             return refusal;
         }
         IsMidTransaction = batch.IsPartial;
-        await Conflicts.CheckAsync(batch, cancellation);
+        await CheckConflicts(batch, cancellation);
         foreach (var range in ranges)
         {
             Invariant.That(next![range.Partition] == range.From);

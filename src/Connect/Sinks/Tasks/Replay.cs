@@ -61,7 +61,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
                 failures => letters.RejectAsync(failures, cancellation))
             {
                 Check = batch => _guards.CheckAsync(task, topics, batch, cancellation),
-                Conflicts = new VersionConflicts(router),
+                CheckConflicts = new VersionConflicts(router).CheckAsync,
                 Tolerates = true,
             };
             foreach (var batch in items.Chunk(context.Config[SinkProperties.BatchSize]))

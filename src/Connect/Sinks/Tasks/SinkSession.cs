@@ -114,7 +114,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         {
             Confirm = () => ConfirmAsync(abort),
             Check = batch => Guards.CheckAsync(task, Topics, batch, abort),
-            Conflicts = _conflicts,
+            CheckConflicts = _conflicts.CheckAsync,
             Written = Written,
             Tolerates = context.Config.ToleratesErrors,
         };

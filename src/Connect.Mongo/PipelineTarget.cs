@@ -1,0 +1,196 @@
+using System.Diagnostics;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+using MongoDB.Bson;
+using MongoDB.Driver;
+
+namespace Millrace.Connect.Mongo;
+
+/// <summary>
+/// A database as a pipeline's target. Documents and checkpoint change in one transaction. A server without
+/// transactions gets the same writes, with the checkpoint last.
+/// </summary>
+internal sealed class PipelineTarget(
+    ISink sink, MongoConnection mongo, IClientSessionHandle session, TargetContext context) : ITarget
+{
+    private const int DeletesPerTransaction = 5000;
+
+    /// <summary>The default of transactionLifetimeLimitSeconds.</summary>
+    private static readonly TimeSpan TransactionLifetime = TimeSpan.FromSeconds(60);
+
+    private readonly PipelineStore _store = new(mongo);
+    private readonly PipelineDocuments _documents = new(sink, mongo.Settings, context);
+    private readonly TableOwners _owners = new(context);
+    private readonly SinkContext _sinkContext = SinkWriter.ContextOf(context);
+
+    /// <summary>Whether each collection that was written has a unique index.</summary>
+    private readonly Dictionary<string, bool> _isUnique = [];
+
+    /// <summary>How long the finished writes of the open transaction have taken.</summary>
+    private TimeSpan _writeTime;
+
+    public JournalPosition? Durable { get; private set; }
+
+    public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
+    {
+        await _owners.ReadAsync(cancellation);
+        await _store.ClaimAsync(session, cancellation);
+        var checkpoint = await _store.ReadAsync(cancellation);
+        Durable = checkpoint?.Position;
+        return checkpoint;
+    }
+
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        foreach (var ofTable in changes.GroupBy(change => change.Table))
+        {
+            if (ofTable.Key is not { } table)
+                continue;
+            var began = Stopwatch.GetTimestamp();
+            try
+            {
+                if (_documents.RecordsOf(table, ofTable).ToList() is [_, ..] records)
+                    await WriteAsync(table, records, cancellation);
+            }
+            catch (MongoCommandException expired)
+                when (_writeTime + Stopwatch.GetElapsedTime(began) > TransactionLifetime / 2)
+            {
+                throw TableRecords.Refusal(
+                    table, "", $"its transaction is too long for MongoDB: {expired.ErrorMessage}", expired);
+            }
+            _writeTime += Stopwatch.GetElapsedTime(began);
+        }
+    }
+
+    public async Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation)
+    {
+        await WriteAsync(changes, cancellation);
+        await _store.WriteAsync(session, position, state, cancellation);
+        await MongoConnection.CommitAsync(session, cancellation);
+        Durable = position;
+        _writeTime = TimeSpan.Zero;
+    }
+
+    public bool NeedsRows(Migration migration) => TableRecords.AreOutdatedBy(migration);
+
+    /// <summary>A write creates a dropped collection again, so only its UUID shows the loss.</summary>
+    public async Task<IReadOnlyList<string>> LostAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        var uuids = await CollectionCopier.UuidsAsync(mongo.Database, cancellation);
+        var lost = new List<string>();
+        foreach (var table in tables)
+        {
+            var uuid = uuids.GetValueOrDefault(_documents.CollectionOf(table));
+            var known = _store.Uuids.GetValueOrDefault(table.FullName);
+            if (known is null && uuid is not null)
+                await _store.WriteUuidAsync(session, table.FullName, uuid, cancellation);
+            else if (known != uuid)
+                lost.Add(table.FullName);
+        }
+        return lost;
+    }
+
+    public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        foreach (var table in order.Tables.Select(described => described.Table.Names))
+        {
+            var name = _documents.CollectionOf(table);
+            var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(name);
+            if (isNew && await mongo.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
+                throw TableRecords.NotEmpty(table, $"collection {name}", context.Config.Name);
+            await RefuseCappedAsync(table, name, cancellation);
+            _owners.Claim(table, name, order);
+            order.Progress.Advance(table.FullName, 0);
+        }
+        await _owners.StoreAsync(cancellation);
+        return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order), session);
+    }
+
+    public async Task<string?> ActivityAsync(CancellationToken cancellation)
+    {
+        var found = await mongo.AdminAsync(new BsonDocument
+        {
+            ["currentOp"] = 1,
+            ["$ownOps"] = true,
+            ["active"] = true,
+            ["appName"] = mongo.Client.Settings.ApplicationName,
+        }, cancellation);
+        return found["inprog"].AsBsonArray
+            .Select(operation => operation["command"].AsBsonDocument.Names.FirstOrDefault())
+            .Where(command => command is not ("currentOp" or "hello" or "isMaster"))
+            .Select(command => $"the target runs {(command == "q" ? "a write" : command)}").FirstOrDefault();
+    }
+
+    public ValueTask DisposeAsync() => new(Closing.WithoutWaitAsync(() =>
+    {
+        using (mongo)
+            session.Dispose();
+    }));
+
+    private async Task WriteAsync(JournalTable table, List<SinkRecord> records, CancellationToken cancellation)
+    {
+        var name = _documents.CollectionOf(table);
+        if (!_isUnique.TryGetValue(name, out var isUnique))
+        {
+            await RefuseCappedAsync(table, name, cancellation);
+            _owners.Claim(table, name);
+            await _owners.StoreAsync(cancellation);
+            _isUnique[name] = isUnique = await HasUniqueIndexAsync(name, cancellation);
+        }
+        try
+        {
+            var truncate = records.FindLastIndex(record => record.Kind == ChangeKind.Truncate);
+            if (truncate >= 0)
+                await TruncateAsync(mongo.Collection(name), mayCommit: truncate == 0, cancellation);
+            records.RemoveRange(0, truncate + 1);
+            mongo.Begin(session);
+            var writer = new CollectionWriter(mongo, name, session, _sinkContext, _documents.Findings);
+            foreach (var run in isUnique ? MongoTask.WithoutRepeatedKeys(records) : [records])
+                await writer.WriteAsync(run, cancellation);
+        }
+        catch (Exception error) when (PipelineDocuments.IsRefusal(error))
+        {
+            if (PipelineDocuments.IsDuplicate(error) && !isUnique && await HasUniqueIndexAsync(name, cancellation))
+                throw new SinkUnavailableException($"collection {name} has a new unique index", error);
+            throw _documents.Refusal(table, error, records);
+        }
+    }
+
+    /// <summary>
+    /// A transaction has limits of size and time, so a truncate that begins one deletes a large collection in several.
+    /// </summary>
+    private async Task TruncateAsync(
+        IMongoCollection<BsonDocument> collection, bool mayCommit, CancellationToken cancellation)
+    {
+        var commitsParts = mayCommit && !session.IsInTransaction;
+        while (true)
+        {
+            mongo.Begin(session);
+            var some = await collection.Find(session, new BsonDocument()).Project(new BsonDocument("_id", 1))
+                .Limit(DeletesPerTransaction).ToListAsync(cancellation);
+            await _store.FenceAsync(session, null, cancellation);
+            await collection.DeleteManyAsync(
+                session, MongoConnection.Among(some.Select(document => document["_id"])), null, cancellation);
+            if (some.Count < DeletesPerTransaction)
+                return;
+            if (commitsParts)
+                await MongoConnection.CommitAsync(session, cancellation);
+        }
+    }
+
+    private async Task<bool> HasUniqueIndexAsync(string name, CancellationToken cancellation) =>
+        (await CollectionCopier.IndexesAsync(mongo.Database, name, cancellation))
+            .Exists(index => index.Contains("unique"));
+
+    private async Task RefuseCappedAsync(JournalTable table, string name, CancellationToken cancellation)
+    {
+        if (mongo.HasTransactions && await mongo.IsCappedAsync(name, cancellation))
+            throw new TableRefusedException(table.FullName, $"collection {name} is capped, so it cannot take the "
+                + $"transactions of table {table.FullName}. First drop it");
+    }
+}
