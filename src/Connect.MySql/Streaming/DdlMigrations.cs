@@ -4,7 +4,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Migrations;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
-using Millrace.Connect.MySql.Events;
+using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Types;
 using Millrace.Schemas.Tables;
 
@@ -17,7 +17,8 @@ internal sealed record TableChange(DeclaredTable? Before, DeclaredTable? After);
 internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput output)
 {
     private const ulong PipesAsConcat = 2;
-    private readonly MigrationPublisher _publisher = new(tables.Schemas.Server.Context.Config, output);
+    private readonly MigrationPublisher _publisher = new(tables.Schemas.Server.Context.Config, output,
+        new HiddenColumns(tables.Schemas.Server.Context.Config, TableCreations.AliasesOf));
 
     /// <summary>The definitions that a statement may change. Call it before the catalog has the statement.</summary>
     public Dictionary<TableName, DeclaredTable?> Before(Statement statement) => (statement switch
@@ -48,7 +49,8 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
                 var options = await CharsetAsync(statement, sql, now!, cancellation);
                 migration = migration with { Statement = text + options };
             }
-            _publisher.RequireSameMasks(migration, NamesOf);
+            if (old is null)
+                _publisher.Masks.Remember(tables.Catalog.Tables.Select(DefinitionOf));
             await _publisher.PublishAsync(migration, await SchemaAsync(now ?? old!),
                 migration.RenamesTable ? await SchemaAsync(old!) : null, cancellation);
             if (old is null && statement is not CreateTable)
@@ -59,8 +61,19 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
             (await tables.Schemas.BuildAsync(table, cancellation)).Schema;
     }
 
-    private static IEnumerable<string> NamesOf(TableDefinition table) =>
-        TableSchemas.OriginalsOf(new TableName(table.Schema, table.Name)).Prepend(table.FullName);
+    public static TableDefinition DefinitionOf(DeclaredTable table) =>
+        StateOf(table, table.Columns.Select((column, at) => StateOf(column, at + 1)));
+
+    /// <summary>A generated column that the statement names may use each column that its expressions name.</summary>
+    private static TableDefinition WithUses(TableDefinition table, DeclaredTable declared, string sql)
+    {
+        var expressions = string.Concat(GeneratedExpression().Matches(sql));
+        List<int> used = [.. table.Columns.Where(column => Regex.IsMatch(
+            expressions, $@"(?<!\w){Regex.Escape(column.Name)}(?!\w)", RegexOptions.IgnoreCase)).Select(it => it.Id)];
+        var columns = table.Columns.Zip(declared.Columns,
+            (column, it) => it.Generated && Mentions(sql, it.Name) ? column with { Uses = used } : column);
+        return table with { Columns = [.. columns] };
+    }
 
     /// <summary>The type as information_schema.COLUMNS.COLUMN_TYPE has it.</summary>
     private static string TypeOf(DeclaredColumn column)
@@ -169,8 +182,8 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
         var isReplayable = now is not null && IsReplayable(statement, old, now);
         var isUnknown = now?.Unknown is not null && statement is not RenameTables;
         return new Migration(context.IsMariaDb ? "MariaDB" : "MySQL",
-            old is null ? null : StateOf(old, old.Columns.Select((column, at) => StateOf(column, at + 1))),
-            now is null ? null : StateOf(now, columns!))
+            old is null ? null : DefinitionOf(old),
+            now is null ? null : WithUses(StateOf(now, columns!), now, sql))
         {
             Statement = isReplayable ? Unqualified.Of(sql, now!.Name.Database, context) : null,
             TimeZone = offset,
@@ -209,6 +222,9 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
         return $"\nDEFAULT CHARSET={charset}" + (collations is [[{ } collation]] && !Mentions(sql, "uca1400")
             && DataTypes.CharsetOf(collation) == charset ? $" COLLATE={collation}" : "");
     }
+
+    [GeneratedRegex(@"\bAS\s*\((?>'[^']*'|[^()]|(?<open>\()|(?<-open>\)))*", RegexOptions.IgnoreCase)]
+    private static partial Regex GeneratedExpression();
 
     [GeneratedRegex(@"\bdefault\s*(?!null\b)[(a-z]", RegexOptions.IgnoreCase)]
     private static partial Regex DefaultExpression();

@@ -1,3 +1,5 @@
+using Millrace.Connect.Cdc.Migrations;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Schemas.Tables;
 
@@ -19,23 +21,22 @@ internal enum Tightening
 /// <param name="Migration">What to publish; null if a target needs to change nothing.</param>
 internal sealed record TableStep(TrackedTable Table, Migration? Migration)
 {
-    public const string Product = "PostgreSQL";
+    public const string Product = PostgresDefinitions.Product;
 
     /// <param name="known">Null if the table is new.</param>
     /// <param name="seen">The table at the stream's position, with the catalog's constraints.</param>
-    /// <param name="isHidden">Whether a column is masked, so that the target does not have its values.</param>
-    public static TableStep Of(
-        TrackedTable? known, TrackedTable seen, Tightening tightening, Predicate<string> isHidden)
+    public static TableStep Of(TrackedTable? known, TrackedTable seen, Tightening tightening, HiddenColumns hidden)
     {
         var before = known?.State;
         var after = seen.State with
         {
-            Columns = [.. seen.State.Columns.Select(column => WithOldRows(column, known, seen, isHidden(column.Name)))],
+            Columns = [.. seen.State.Columns.Select(column =>
+                WithOldRows(column, known, seen, isHidden: hidden.RuleOf(seen.State, column.Name) is not null))],
             Key = KeyOf(before, seen.State),
         };
         if (new Migration(Product, before, after) is { RewritesRows: true } or { RenamesTable: true })
             tightening = Tightening.None;
-        var possible = (after.Parts ?? []).Where(part => !RefusesMask(part, after, isHidden)).ToList();
+        var possible = hidden.Apply(after).AllParts.ToList();
         var tight = after with { Parts = possible };
         after = after with
         {
@@ -45,7 +46,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
                     || (before?.Find(column.Id)?.NotNull == true && !column.IsRewritten)),
             })],
             Parts = possible.FindAll(part => before?.Parts?.Any(old => old.Id == part.Id) == true
-                || tightening >= (IsForeignKey(part) ? Tightening.All : Tightening.WithoutForeignKeys)),
+                || tightening >= (part.Role == PartRole.ForeignKey ? Tightening.All : Tightening.WithoutForeignKeys)),
         };
         var isLoose = seen.IsLoose || after.Parts!.Count < possible.Count
             || !after.Columns.SequenceEqual(tight.Columns);
@@ -54,18 +55,14 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         {
             RemovedRows = gone.Any() ? $"partition {string.Join(", ", gone.Select(it => it.Name))}" : null,
         };
-        var state = Remembered(after);
+        var state = after.Remembered();
         var isNeeded = before is null || migration.RewritesRows || !IsSame(before, state);
         return new(seen with { State = state, IsLoose = isLoose }, isNeeded ? migration : null);
     }
 
-    /// <summary>A state without what only one migration needs.</summary>
-    public static TableDefinition Remembered(TableDefinition table) => table with
-    {
-        Columns = [.. table.Columns.Select(it => it with { Fill = null, IsFilled = false, IsRewritten = false })],
-        Parts = [.. (table.Parts ?? []).Select(part => part with { Sql = "" })],
-        Partitions = [.. (table.Partitions ?? []).Select(part => part with { Sql = "", IsRequired = false })],
-    };
+    /// <summary>A rule that hides a column of a partition holds for the whole table.</summary>
+    public static IEnumerable<string> AliasesOf(TableDefinition table) =>
+        (table.Partitions ?? []).Select(partition => string.Join('.', SqlNames.Split(partition.Name)));
 
     /// <summary>The table at a Relation message. The catalog may be ahead of that.</summary>
     /// <param name="found">The catalog's table; null if it is dropped.</param>
@@ -124,7 +121,8 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     /// Says what the step does to a column's old rows. The catalog has an added column's value until the table is
     /// rewritten. ALTER TYPE may compute any value, and shows as a changed column in a rewritten table.
     /// </summary>
-    private static ColumnDefinition WithOldRows(ColumnDefinition column, TrackedTable? known, TrackedTable seen, bool isHidden)
+    private static ColumnDefinition WithOldRows(
+        ColumnDefinition column, TrackedTable? known, TrackedTable seen, bool isHidden)
     {
         var plain = column with { Fill = null, IsFilled = false, IsRewritten = false };
         if (known is null)
@@ -158,12 +156,6 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     private static IReadOnlyList<string> KeyOf(TableDefinition? before, TableDefinition after) =>
         after.Key.Count > 0 || before is null || before.KeyIds.Any(id => after.Find(id) is null) ? after.Key
             : [.. before.KeyIds.Select(id => after.Find(id)!.Name)];
-
-    private static bool IsForeignKey(PartDefinition part) => part.Id.StartsWith('f');
-
-    private static bool RefusesMask(PartDefinition part, TableDefinition table, Predicate<string> isHidden) =>
-        !part.Sql.StartsWith("CREATE INDEX", StringComparison.Ordinal) && table.Columns.Any(
-            column => isHidden(column.Name) && part.Sql.Contains(column.Name, StringComparison.Ordinal));
 
     private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
         && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)

@@ -18,7 +18,7 @@ internal sealed class TrackedTables(ImmutableDictionary<uint, TrackedTable> tabl
 
     /// <summary>The state of tables that a target has as they are.</summary>
     public static TrackedTables Of(IEnumerable<TrackedTable> tables) => new(
-        tables.ToImmutableDictionary(it => it.Oid, it => it with { State = TableStep.Remembered(it.State) }));
+        tables.ToImmutableDictionary(it => it.Oid, it => it with { State = it.State.Remembered() }));
 
     /// <summary>Returns null if a connector's stored state has no tables.</summary>
     public static TrackedTables? Parse(byte[]? state)

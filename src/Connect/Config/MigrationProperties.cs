@@ -13,6 +13,8 @@ internal static class MigrationProperties
     public static readonly StringSetting Backfill = new(All, "migrations.backfill", "needed",
         "When a migration has the table's rows read again. needed: if a database of the same product cannot derive "
         + "them; always: whenever old rows change, for other targets", Among("needed", "always"));
+    public static readonly ListSetting Unmasked = new(All, "migrations.unmasked.columns", "",
+        "Columns, as SCHEMA.TABLE.COLUMN, that are published although a migration may give them a masked one's values");
 
     /// <param name="properties">Those of any source, which need not know migrations.</param>
     public static bool AreProvided(IReadOnlyDictionary<string, string> properties) =>
@@ -24,6 +26,8 @@ internal static class MigrationProperties
         {
             if (config.Given.ContainsKey(Backfill.Name))
                 report.Warn(Backfill, $"{Provide.Name} is false");
+            if (config.Given.ContainsKey(Unmasked.Name))
+                report.Warn(Unmasked, $"{Provide.Name} is false");
             return;
         }
         if (!config[CaptureProperties.ProvideTransactionMetadata])
@@ -31,10 +35,7 @@ internal static class MigrationProperties
         if (config.ChangesRecords())
             report.Add(
                 Provide, "true", "needs the JSON converter with its default format of decimals, and no transforms");
-        foreach (var list in (string[])["column.include.list", "column.exclude.list"])
-        {
-            if (config.Given.GetValueOrDefault(list, "").Length > 0)
-                report.Add(Provide, "true", $"cannot be combined with {list}: mask the columns instead");
-        }
+        if (config.Given.GetValueOrDefault("column.include.list", "").Length > 0)
+            report.Add(Provide, "true", "cannot be combined with column.include.list: use column.exclude.list instead");
     }
 }

@@ -1,3 +1,5 @@
+using Millrace.Schemas.Tables;
+
 namespace Millrace.Connect.Migrations;
 
 /// <summary>A schema, type, sequence, function, collation or extension that a table's definition names.</summary>
@@ -12,6 +14,13 @@ internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerabl
 {
     private readonly Dictionary<string, string?[]> _objects = objects.ToDictionary(row => row[0]!);
     private readonly ILookup<string, string?[]> _needs = needs.ToLookup(row => row[0]!);
+
+    /// <summary>The statements for all that a table and its partitions need.</summary>
+    public List<string> StatementsFor(TableDefinition table) =>
+    [
+        .. NeededBy((table.Partitions ?? []).Select(it => it.Id).Prepend(table.Id).Select(oid => $"pg_class:{oid}"))
+            .Where(it => it.Identity != "schema public").Select(it => it.Sql),
+    ];
 
     /// <summary>Returns each object after those that it needs itself.</summary>
     /// <param name="keys">Tables, as pg_class:OID.</param>

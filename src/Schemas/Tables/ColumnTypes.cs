@@ -30,6 +30,9 @@ internal static partial class ColumnTypes
             && old.Name is "numeric" or "decimal" or "varbinary" or "char" or "character";
     }
 
+    public static bool IsText(string type) =>
+        Parts(type).Name is var name && (Texts.Contains(name) || name is "char" or "character" or "tinytext");
+
     private static (string Name, int? Size, int? Scale, string Suffix) Parts(string type)
     {
         var parts = Declaration().Match(type).Groups;

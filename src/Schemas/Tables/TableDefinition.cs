@@ -14,27 +14,67 @@ internal sealed record TableDefinition(
 
     /// <summary>The key's columns by their ids, which a rename keeps.</summary>
     [JsonIgnore]
-    public IEnumerable<int> KeyIds => Key.Select(name => Columns.FirstOrDefault(it => it.Name == name)?.Id ?? 0);
+    public IEnumerable<int> KeyIds => Key.Select(name => Find(name)?.Id ?? 0);
 
-    /// <summary>PostgreSQL: what follows PARTITION BY.</summary>
+    /// <summary>PostgreSQL: its OID. Definitions with the same id have the same ids for their columns.</summary>
+    public string? Id { get; init; }
+
+    /// <summary>PostgreSQL: the extension that creates the table; null for a user's table.</summary>
+    public string? Extension { get; init; }
+
+    /// <summary>PostgreSQL: the quoted name of the primary key, if that is not among the parts.</summary>
+    public string? KeyName { get; init; }
+
+    /// <summary>MySQL: what follows the columns in CREATE TABLE, without the partitions.</summary>
+    public string? Options { get; init; }
+
+    /// <summary>PostgreSQL: what follows PARTITION BY. MySQL: that whole clause, with the partitions.</summary>
     public string? PartitionKey { get; init; }
 
     /// <summary>PostgreSQL: its partitions, each before its own.</summary>
     public IReadOnlyList<PartDefinition>? Partitions { get; init; }
 
-    /// <summary>PostgreSQL: its indexes, constraints and identities, apart from the key.</summary>
+    /// <summary>
+    /// Its indexes, constraints and identities. A streamed migration of PostgreSQL lacks the primary key and the parts
+    /// of single partitions, and one of MySQL has none.
+    /// </summary>
     public IReadOnlyList<PartDefinition>? Parts { get; init; }
+
+    /// <summary>The names of the parts that it lacks because they use a masked or excluded column.</summary>
+    public IReadOnlyList<string>? LeftOut { get; init; }
+
+    [JsonIgnore]
+    public IReadOnlyList<PartDefinition> AllParts => Parts ?? [];
+
+    /// <summary>The part that makes the key unique; null if it is not among the parts.</summary>
+    [JsonIgnore]
+    public PartDefinition? KeyPart => AllParts.Where(part => part is { IsUnique: true, Partition: null }
+            && (part.IsPlain || part.Role == PartRole.PrimaryKey) && KeyIds.ToHashSet().SetEquals(part.Columns ?? []))
+        .OrderBy(part => part.Role != PartRole.PrimaryKey).FirstOrDefault();
 
     /// <summary>PostgreSQL: the labels of its columns' enums, in their order.</summary>
     public IReadOnlyList<EnumLabel>? Labels { get; init; }
 
     public ColumnDefinition? Find(int id) => Columns.FirstOrDefault(column => column.Id == id);
 
+    public ColumnDefinition? Find(string name) => Columns.FirstOrDefault(column => column.Name == name);
+
+    public List<string> NamesOf(IEnumerable<int>? ids) => [.. (ids ?? []).Select(id => Find(id)?.Name ?? "")];
+
+    /// <summary>Without what only one migration or a creation needs. Its columns and parts compare by value.</summary>
+    public TableDefinition Remembered() => this with
+    {
+        Columns = [.. Columns.Select(column => column.Remembered())],
+        Parts = [.. AllParts.Select(part => part.Remembered())],
+        Partitions = [.. (Partitions ?? []).Select(part => part.Remembered())],
+        LeftOut = null,
+    };
+
     /// <summary>Whether a row's key is the same text in the records of a later table.</summary>
     public bool HasKeysOf(TableDefinition later) => Key.SequenceEqual(later.Key)
         && Key.All(name => ColumnTypes.KeepsValues(TypeOf(name), later.TypeOf(name)));
 
-    private string TypeOf(string column) => Columns.FirstOrDefault(it => it.Name == column)?.Type ?? "";
+    private string TypeOf(string column) => Find(column)?.Type ?? "";
 }
 
 /// <param name="Id">Equal before and after a migration for the same column, whatever its name. Never 0.</param>
@@ -61,20 +101,27 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
 
     /// <summary>Whether the migration gives old rows values that only reading them can show.</summary>
     public bool IsRewritten { get; init; }
-}
 
-/// <summary>An index, a constraint or a partition.</summary>
-/// <param name="Id">Stays the same until it is dropped.</param>
-/// <param name="Kind">INDEX, CONSTRAINT, TABLE, IDENTITY or SEQUENCE.</param>
-/// <param name="Name">Quoted, and with its schema if it has one. An identity has its column's.</param>
-/// <param name="Sql">The statement that adds it.</param>
-internal sealed record PartDefinition(string Id, string Kind, string Name, string Sql)
-{
-    /// <summary>Whether rows would be lost if a target continued without it.</summary>
-    public bool IsRequired { get; init; }
+    /// <summary>Whether an identity, a sequence or AUTO_INCREMENT fills it.</summary>
+    public bool IsCounted { get; init; }
 
-    /// <summary>A partition's relfilenode.</summary>
-    public string? File { get; init; }
+    /// <summary>Whether a target has other values, because it is masked or computed from a masked column.</summary>
+    public bool IsMasked { get; init; }
+
+    /// <summary>The ids of the columns that it is computed from; null if it is not computed.</summary>
+    public IReadOnlyList<int>? Uses { get; init; }
+
+    /// <summary>MySQL: all that follows its name in CREATE TABLE. A streamed migration does not have it.</summary>
+    public string? Clause { get; init; }
+
+    public ColumnDefinition Remembered() => new(Id, Name, Type)
+    {
+        BaseType = BaseType,
+        NotNull = NotNull,
+        Collation = Collation,
+        Default = Default,
+        Generated = Generated,
+    };
 }
 
 /// <param name="Id">Stays the same when the label is renamed.</param>

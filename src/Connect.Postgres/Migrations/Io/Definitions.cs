@@ -12,10 +12,6 @@ namespace Millrace.Connect.Postgres.Migrations.Io;
 /// <summary>Reads tables' definitions as statements for another database. Uses one ordinary connection.</summary>
 internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
 {
-    /// <summary>With only pg_catalog in the search path, every name has its schema.</summary>
-    private const string Session = "SET LOCAL search_path = pg_catalog; SET LOCAL DateStyle = ISO; "
-        + "SET LOCAL jit = off; SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3";
-
     /// <summary>
     /// Runs reads on one snapshot, which the methods that return SQL need. The server's functions that print DDL see
     /// the latest catalog instead, so for an object that was just dropped they return NULL or fail.
@@ -24,7 +20,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     public async Task<T> InTransactionAsync<T>(Func<Task<T>> read, CancellationToken cancellation)
     {
         await using var transaction = await sql.BeginTransactionAsync(IsolationLevel.RepeatableRead, cancellation);
-        await QueryAsync(Session, cancellation);
+        await QueryAsync(PostgresDefinitions.Session, cancellation);
         try
         {
             var result = await read();
@@ -62,33 +58,35 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         (await QueryAsync(DefinitionQueries.Fingerprints, [oids], cancellation))
             .ToDictionary(row => Oid(row[0]), row => row[1]!);
 
+    public async Task<Dictionary<uint, string?>> ObstaclesAsync(uint[] oids, CancellationToken cancellation) =>
+        (await QueryAsync(DefinitionQueries.Obstacles, [oids], cancellation))
+            .ToDictionary(row => Oid(row[0]), row => row[1]);
+
+    /// <summary>Reads the whole definitions of the tables that exist.</summary>
+    public async Task<Dictionary<uint, TableDefinition>> ReadAsync(uint[] oids, CancellationToken cancellation)
+    {
+        var described = await new Catalog(sql).TablesAsync(oids, cancellation);
+        var rows = await QueryAsync(PostgresDefinitions.Query(oids.Select(oid => $"{oid}")), cancellation);
+        return described.Join(rows.Select(PostgresDefinitions.Parse), table => table.Oid, read => Oid(read.Id),
+            (table, read) => (table.Oid, read with { Key = filter.Keys.Of(table) })).ToDictionary();
+    }
+
     /// <summary>Reads the tables that exist. The fingerprints are read first, so they show any DDL meanwhile.</summary>
     public async Task<List<TrackedTable>> TablesAsync(uint[] oids, CancellationToken cancellation)
     {
         var fingerprints = await FingerprintsAsync(oids, cancellation);
-        var described = await new Catalog(sql).TablesAsync(oids, cancellation);
-        var facts = await ByTableAsync(DefinitionQueries.Tables);
-        var columns = await ByTableAsync(DefinitionQueries.Columns);
-        var parts = await ByTableAsync(DefinitionQueries.Parts);
-        var partitions = await ByTableAsync(DefinitionQueries.Partitions);
-        var labels = await ByTableAsync(DefinitionQueries.Labels);
+        var tables = await ReadAsync(oids, cancellation);
+        var files = await ByTableAsync(DefinitionQueries.Files);
+        var stamps = await ByTableAsync(DefinitionQueries.Stamps);
         return
         [
-            .. from table in described
-               from fact in facts[table.Oid]
-               let state = new TableDefinition(
-                   table.Schema, table.Name, [.. columns[table.Oid].Select(StateOf)], filter.Keys.Of(table))
+            .. from table in tables
+               from file in files[table.Key]
+               select new TrackedTable(table.Key, AsStreamed(table.Value), [.. stamps[table.Key].Select(TrackedOf)])
                {
-                   PartitionKey = fact[2],
-                   Parts = PartsOf(parts[table.Oid]),
-                   Partitions = PartsOf(partitions[table.Oid]),
-                   Labels = [.. labels[table.Oid].Select(row => new EnumLabel(row[1]!, row[2]!, row[3]!))],
-               }
-               select new TrackedTable(table.Oid, state, [.. columns[table.Oid].Select(TrackedOf)])
-               {
-                   LastNumber = Number(fact[1]),
-                   Files = fact[3],
-                   Fingerprint = fingerprints.GetValueOrDefault(table.Oid),
+                   LastNumber = Number(file[1]),
+                   Files = file[2],
+                   Fingerprint = fingerprints.GetValueOrDefault(table.Key),
                },
         ];
 
@@ -133,21 +131,13 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
 
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
-    private static List<PartDefinition> PartsOf(IEnumerable<string?[]> rows) =>
-        [.. rows.Select(
-            row => new PartDefinition(row[1]!, row[2]!, row[3]!, row[4] ?? "") { File = row.ElementAtOrDefault(5) })];
+    /// <summary>In the stream, a key comes from the Relation message, which the catalog may be ahead of.</summary>
+    private static TableDefinition AsStreamed(TableDefinition table) => table with
+    {
+        KeyName = table.KeyPart is { Role: PartRole.PrimaryKey } key ? key.Name : null,
+        Parts = [.. table.AllParts.Where(part => part is { Partition: null, Role: not PartRole.PrimaryKey })],
+    };
 
     private static TrackedColumn TrackedOf(string?[] row) =>
-        new(Number(row[1]), Oid(row[5]), Number(row[6]), Oid(row[7]));
-
-    private static ColumnDefinition StateOf(string?[] row) => new(Number(row[1]), row[2]!, row[3]!)
-    {
-        BaseType = row[4],
-        NotNull = row[8] == "t",
-        Collation = row[9],
-        Default = row[10],
-        Generated = row[11],
-        IsFilled = row[12] == "t",
-        Fill = row[13],
-    };
+        new(Number(row[1]), Oid(row[2]), Number(row[3]), Oid(row[4]));
 }

@@ -22,7 +22,7 @@ namespace Millrace.Connect.Postgres.Migrations.Io;
 internal sealed class TableMigrations(
     ConnectorConfig config, Definitions catalog, TableSchemas schemas, IChangeOutput output, TrackedTables start)
 {
-    private readonly MigrationPublisher _publisher = new(config, output);
+    private readonly MigrationPublisher _publisher = NewPublisher(config, output, start);
     private readonly Dictionary<uint, TableSchema> _checked = [];
     private readonly Dictionary<uint, LabelRenames> _renames = [];
     private volatile TrackedTables _tracked = start;
@@ -91,6 +91,13 @@ internal sealed class TableMigrations(
         round.Done.SetResult();
     }
 
+    private static MigrationPublisher NewPublisher(ConnectorConfig config, IChangeOutput output, TrackedTables start)
+    {
+        var publisher = new MigrationPublisher(config, output, new HiddenColumns(config, TableStep.AliasesOf));
+        publisher.Masks.Remember(start.Tables.Values.Select(table => table.State));
+        return publisher;
+    }
+
     private static bool HasPartition(TrackedTable table, uint oid) =>
         table.State.Partitions?.Any(partition => partition.Id == $"{oid}") == true;
 
@@ -104,15 +111,10 @@ internal sealed class TableMigrations(
         var known = Tables.GetValueOrDefault(seen.Oid);
         if (known?.State.FullName != seen.State.FullName || seen.State.Partitions is [_, ..])
             await MakeRoomAsync(seen, cancellation);
-        var (table, migration) = TableStep.Of(
-            known, seen, tightening, column => _publisher.RuleHiding([seen.State.FullName], column) is not null);
+        var (table, migration) = TableStep.Of(known, seen, tightening, _publisher.Hidden);
         if (migration is not null)
-        {
-            var needed = objects?.NeededBy((seen.State.Partitions ?? []).Select(it => it.Id).Prepend($"{seen.Oid}")
-                .Select(oid => $"pg_class:{oid}")).Where(it => it.Identity != "schema public") ?? [];
             await PublishAsync(
-                migration with { Prerequisites = [.. needed.Select(it => it.Sql)] }, schema, cancellation);
-        }
+                migration with { Prerequisites = objects?.StatementsFor(seen.State) ?? [] }, schema, cancellation);
         Store(Tables.SetItem(table.Oid, table));
     }
 
@@ -163,12 +165,9 @@ internal sealed class TableMigrations(
         Store(Tables.Remove(oid));
     }
 
-    private ValueTask PublishAsync(Migration migration, TableSchema schema, CancellationToken cancellation)
-    {
-        _publisher.RequireSameMasks(migration, table => [table.FullName]);
-        return _publisher.PublishAsync(
+    private ValueTask PublishAsync(Migration migration, TableSchema schema, CancellationToken cancellation) =>
+        _publisher.PublishAsync(
             migration, schema, migration.RenamesTable ? WithoutColumns(0, migration.Before!) : null, cancellation);
-    }
 
     /// <summary>The schema for an event of a name that no table has now.</summary>
     private TableSchema WithoutColumns(uint oid, TableDefinition table) => schemas.Build(

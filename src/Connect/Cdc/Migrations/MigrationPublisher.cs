@@ -1,5 +1,4 @@
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Tables;
 
@@ -9,21 +8,22 @@ namespace Millrace.Connect.Cdc.Migrations;
 /// Publishes migrations in a stream's open transaction, and requests the rows whose new values the log does not have.
 /// Owned by the stream.
 /// </summary>
-internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput output)
+internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput output, HiddenColumns hidden)
 {
-    private readonly List<ColumnRule> _hiding = [.. new ColumnRules(config).Rules.Where(rule => rule.Hides)];
     private readonly bool _alwaysBackfills = config[MigrationProperties.Backfill] == "always";
 
-    /// <summary>The property that masks, hashes or cuts a column; null if none does.</summary>
-    /// <param name="tables">The names of its table.</param>
-    public string? RuleHiding(IEnumerable<string> tables, string column) =>
-        _hiding.Find(rule => rule.Selects(new RuleColumn(tables.Select(table => $"{table}.{column}"), [])))?.Property;
+    public HiddenColumns Hidden { get; } = hidden;
 
+    public MaskCheck Masks { get; } = new(config, hidden);
+
+    /// <exception cref="ConnectorException">The migration would publish a hidden column.</exception>
     /// <param name="schema">The table after the migration, or before if it is dropped.</param>
     /// <param name="former">The table under its old name, if it is renamed.</param>
     public async ValueTask PublishAsync(
         Migration migration, TableSchema schema, TableSchema? former, CancellationToken cancellation)
     {
+        Masks.Require(migration);
+        migration = Hidden.Apply(migration);
         var isBackfilled = migration.After is not null && (migration.RewritesRows || migration.RenamesTable
             || (_alwaysBackfills && (migration.FillsRows || migration.OutdatesEvents)));
         if (former is not null)
@@ -44,20 +44,5 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
 
         ValueTask SendAsync(TableSchema table, Migration sent) => output.PublishAsync(
             table, new RowChange { Operation = Operation.Migration, Migration = sent }, cancellation);
-    }
-
-    /// <summary>Call it before <see cref="PublishAsync"/>.</summary>
-    /// <param name="namesOf">The names by which the column rules select a table.</param>
-    /// <exception cref="ConnectorException">A rename would publish a hidden column.</exception>
-    public void RequireSameMasks(Migration migration, Func<TableDefinition, IEnumerable<string>> namesOf)
-    {
-        foreach (var (old, now) in migration.Kept)
-        {
-            if (RuleHiding(namesOf(migration.Before!), old.Name) is { } property
-                && RuleHiding(namesOf(migration.After!), now.Name) is null)
-                throw new ConnectorException($"{property} hides {migration.Before!.FullName}.{old.Name}, which is "
-                    + $"renamed to {migration.Table.FullName}.{now.Name} and would be published unchanged",
-                    $"add the new name to that property of connector {config.Name}, or remove the old one");
-        }
     }
 }

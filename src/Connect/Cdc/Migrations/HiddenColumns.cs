@@ -1,0 +1,80 @@
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Cdc.Migrations;
+
+/// <summary>Applies a capture's masks and lists of columns to definitions. Immutable.</summary>
+/// <param name="aliasesOf">The other names by which the rules select a table.</param>
+internal sealed class HiddenColumns(ConnectorConfig config, Func<TableDefinition, IEnumerable<string>> aliasesOf)
+{
+    private readonly List<ColumnRule> _rules =
+        [.. new ColumnRules(config).Rules.Where(rule => rule.Hides).OrderBy(rule => rule.Kind)];
+
+    public bool IsEmpty => _rules.Count == 0;
+
+    /// <summary>The rule that excludes, masks, hashes or cuts a column; null if none does.</summary>
+    public ColumnRule? RuleOf(TableDefinition table, string column) => _rules.Find(rule => rule.Selects(
+        new RuleColumn(aliasesOf(table).Prepend(table.FullName).Select(name => $"{name}.{column}"), [])));
+
+    /// <summary>
+    /// The table as its targets get it. It lacks the excluded columns with all that uses them, and the constraints that
+    /// could refuse a mask. A column that is computed from a masked one counts as masked.
+    /// </summary>
+    public TableDefinition Apply(TableDefinition table)
+    {
+        if (IsEmpty)
+            return table;
+        var hidden = IdsOf(table, rule => rule is not null);
+        var excluded = IdsOf(table, rule => rule?.Kind == ColumnRuleKind.Exclude);
+        excluded.ExceptWith(table.KeyIds); // Record keys have them all the same.
+        var parts = (table.Parts ?? []).ToLookup(IsPossible);
+        return table with
+        {
+            Columns = [.. table.Columns.Where(column => !excluded.Contains(column.Id))
+                .Select(column => column with { IsMasked = hidden.Contains(column.Id) })],
+            Parts = table.Parts is null ? null : [.. parts[true]],
+            LeftOut = parts.Contains(false) ? [.. parts[false].Select(part => part.Name)] : null,
+        };
+
+        bool IsPossible(PartDefinition part) => !part.UsesAny(part.RefusesRows ? hidden : excluded)
+            && !(part.Parent is { } parent && IsHidden(parent));
+    }
+
+    public Migration Apply(Migration migration)
+    {
+        if (IsEmpty)
+            return migration;
+        var before = migration.Before is null ? null : Apply(migration.Before);
+        var after = migration.After is null ? null : Apply(migration.After);
+
+        // A remembered column does not say what it is computed from.
+        var computed = migration.Kept.Where(it => it.New.Generated is not null && after!.Find(it.New.Id) is null)
+            .Select(it => it.Old.Id);
+        before = before is null ? null : before with { Columns = [.. before.Columns.ExceptBy(computed, it => it.Id)] };
+        var applied = migration with { Before = before, After = after };
+        if (migration.Statement is not { } sql || after is null
+            || !(NamesHidden(sql, migration.Before) || NamesHidden(sql, migration.After)))
+            return applied;
+
+        // A target cannot run the source's statement, so only the rows show what that does to them.
+        var columns = after.Columns.Select(it => it with { IsRewritten = it.IsRewritten || it.IsFilled });
+        return applied with { Statement = null, After = after with { Columns = [.. columns] } };
+    }
+
+    /// <summary>A pipeline's target can get the indexes and defaults from a copy, and a plain sink cannot.</summary>
+    private bool NamesHidden(string sql, TableDefinition? table) => table is not null && table.Columns.Any(column =>
+        sql.Contains(column.Name, StringComparison.OrdinalIgnoreCase) && RuleOf(table, column.Name) is { } rule
+        && (rule.Kind == ColumnRuleKind.Exclude || JournalProperties.HasJournal(config.Given)));
+
+    private bool IsHidden(ReferencedKey key) =>
+        key.Columns.Any(column => RuleOf(new TableDefinition(key.Schema, key.Name, [], []), column) is not null);
+
+    private HashSet<int> IdsOf(TableDefinition table, Predicate<ColumnRule?> selects)
+    {
+        var ids = table.Columns.Where(it => selects(RuleOf(table, it.Name))).Select(it => it.Id).ToHashSet();
+        foreach (var column in table.Columns.Where(it => ids.Overlaps(it.Uses ?? [])))
+            ids.Add(column.Id);
+        return ids;
+    }
+}
