@@ -21,7 +21,6 @@ public enum NoticeLevel
 /// A log message: its text, and its values by key for the JSON log. Write it as an interpolated string in the call of
 /// an <c>Action&lt;Notice&gt;</c>: <c>log($"Partition {Id.As("id")} is offline")</c>.
 /// </summary>
-/// <remarks>It is in Protocol because every project references Protocol.</remarks>
 [InterpolatedStringHandler]
 public sealed class Notice
 {

@@ -24,7 +24,8 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
     /// <summary>Receives the problems that the node reports for its connectors.</summary>
     public Action<Notice> NodeLog { get; init; } = _ => { };
 
-    internal ConnectorStarts Starts { get; } = new();
+    /// <summary>Null in a worker that runs no pipelines.</summary>
+    public IPipelineHost? Pipelines { get; init; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -26,6 +26,9 @@ public sealed record ConnectorReport(string Name, string State, string? Trace)
     /// <summary>The address of the stand-alone worker that runs the connector.</summary>
     public string? Worker { get; init; }
 
+    /// <summary>What a pipeline reports besides, in a form that only its status reads.</summary>
+    public string? Detail { get; init; }
+
     /// <summary>The topic of a sink's dead letters; null if it has none.</summary>
     public string? DeadLetterTopic { get; init; }
 

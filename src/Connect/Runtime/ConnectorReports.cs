@@ -15,6 +15,7 @@ public static class ConnectorReports
         return new ConnectorReport(name, state, status.Message.Length == 0 ? null : status.Message)
         {
             Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,
+            Detail = status.Detail,
             Reached = status.Reached,
             Source = status.LagBytes is null && status.LagSeconds is null ? null : new SourceReport(
                 status.Position, status.LagBytes ?? 0, status.LagSeconds ?? 0)

@@ -23,6 +23,9 @@ public sealed record ConnectorStatus(
     ConnectorState State, string Message, long ChangesCaptured, long Transactions, string Position,
     DateTimeOffset? LastCommitTime)
 {
+    /// <inheritdoc cref="ConnectorReport.Detail"/>
+    public string? Detail { get; init; }
+
     /// <summary>The topic of a sink's dead letters; null if it has none.</summary>
     public string? DeadLetterTopic { get; init; }
 

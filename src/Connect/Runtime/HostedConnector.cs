@@ -112,10 +112,9 @@ internal sealed class HostedConnector(
                 _running = Task.Run(() => connector.RunAsync(_stop.Token));
             else
                 connector.Rest();
-            var count = Target == TargetState.Stopped ? 0 : host.Plugins.Of(_config!.Given).TaskCount(_config);
+            var count = Target == TargetState.Stopped ? 0
+                : Pipeline is not null ? 1 : host.Plugins.Of(_config!.Given).TaskCount(_config);
             _tasks = [.. Enumerable.Range(0, count).Select(StartTask)];
-            if (Target == TargetState.Started)
-                host.Starts.Report(Name, Properties, _stop.Token);
         }
         catch (ConfigException wrong)
         {
@@ -164,8 +163,8 @@ internal sealed class HostedConnector(
     }
 
     /// <summary>Creates a task with the configuration of the last <see cref="Config"/>.</summary>
-    public IConnectorTask NewTask(int id) =>
-        host.Plugins.Of(_config!.Given).CreateTask(_config, id, host.BootstrapServers, LogRedacted);
+    public IConnectorTask NewTask(int id) => Pipeline?.CreateTask(_config!, LogRedacted)
+        ?? host.Plugins.Of(_config!.Given).CreateTask(_config, id, host.BootstrapServers, LogRedacted);
 
     public TaskReport Redact(TaskReport task) => task.Trace is null ? task : task with { Trace = Redact(task.Trace) };
 
@@ -207,6 +206,9 @@ internal sealed class HostedConnector(
     public string Redact(string message) =>
         Secrets.Redact(_resolved?.Redact(message) ?? message, _config?.Given ?? Properties);
 
+    /// <summary>What runs the connector's task if it is a pipeline's sink; otherwise null.</summary>
+    private IPipelineHost? Pipeline => host.Pipelines?.IsPipeline(_config!) == true ? host.Pipelines : null;
+
     private bool IsShared() => host.SharedSources is not null && Target == TargetState.Started
         && Config().Given is var given && host.Plugins.TypeOf(given) == ConnectorType.Source
         && string.IsNullOrWhiteSpace(given.GetValueOrDefault(RowState));
@@ -221,7 +223,8 @@ internal sealed class HostedConnector(
     private IConnector New()
     {
         var config = Config().Beside(_ => Task.FromResult(host.Sources()));
-        return host.Plugins.Of(config.Given).Create(config, host.BootstrapServers, host.Lease, LogRedacted);
+        var plain = host.Plugins.Of(config.Given).Create(config, host.BootstrapServers, host.Lease, LogRedacted);
+        return host.Pipelines?.Wrap(plain, config, host.Lease, LogRedacted) ?? plain;
     }
 
     public void LogRedacted(Notice notice)

@@ -35,6 +35,9 @@ public sealed record TaskReport(int Id, string State, string? Trace = null)
     /// <summary>Records that a sink's task has written since its start.</summary>
     public long Written { get; init; }
 
+    /// <inheritdoc cref="ConnectorReport.Detail"/>
+    public string? Detail { get; init; }
+
     public long DeadLetters { get; init; }
 
     public long Retries { get; init; }

@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
 using static Millrace.Pipelines.Control.PipelineProperties;
 
 namespace Millrace.Pipelines.Control;

@@ -83,35 +83,6 @@ public sealed record PipelinePlan(string Name, bool Exists)
 /// <summary>A <see cref="Finding"/> as the API shows it. An error keeps the pipeline from being created.</summary>
 public sealed record PipelineFinding(string Name, bool IsError, string Problem, string Fix);
 
-/// <param name="Name">The pipeline's name, which is its sink's.</param>
-/// <param name="State">copying, indexing, following, paused, retrying or failed.</param>
-/// <param name="Source">The source's URL, without its login.</param>
-/// <param name="Target">The target's.</param>
-/// <param name="Capture">The source connector.</param>
-public sealed record PipelineStatus(string Name, string State, string Source, string Target, string Capture)
-{
-    /// <summary>The age of the oldest change that the target lacks; null until it is measured.</summary>
-    public double? LagSeconds { get; init; }
-
-    /// <summary>During the initial copy, about the rows that the target has.</summary>
-    public long? CopiedRows { get; init; }
-
-    /// <summary>During the initial copy, the source's estimate of all rows.</summary>
-    public long? EstimatedRows { get; init; }
-
-    public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
-
-    /// <summary>After the initial copy, the progress of a table that is being read, whose rows the target may lack.
-    /// </summary>
-    public string? Snapshot { get; init; }
-
-    /// <summary>Why it retries or has failed.</summary>
-    public string? Problem { get; init; }
-
-    /// <summary>What the connectors have noticed that can make the target differ, each with its fix.</summary>
-    public IReadOnlyList<string> Warnings { get; init; } = [];
-}
-
 /// <summary>The result of a comparison or a cutover.</summary>
 /// <param name="IsEqual">Whether the target equals the source; for a cutover, whether it is safe to switch.</param>
 /// <param name="Report">Lines for the user.</param>

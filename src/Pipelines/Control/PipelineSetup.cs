@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Status;
 using static Millrace.Pipelines.Control.PipelineProperties;
 
 namespace Millrace.Pipelines.Control;
@@ -80,7 +81,6 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         // Each step can be repeated, and the sink, which makes the pipeline exist, comes last.
         var rows = survey.Selected.ToDictionary(table => table.FullName, table => table.EstimatedRows);
         (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{rows.Values.Sum()}", Encode(schema.After));
-        sink[PipelineTables.Property] = PipelineTables.Encode(rows);
         if (schema.Before.Count > 0)
             await CopierOf(connectors.Plugins, sinkConfig)
                 .CreateAsync(sinkConfig, schema.Before, CancellationToken.None);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
 using static Millrace.Pipelines.Control.PipelineProperties;
 
 namespace Millrace.Pipelines.Control;

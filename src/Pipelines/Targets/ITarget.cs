@@ -72,4 +72,7 @@ internal sealed class TableRefusedException(string table, string problem, Except
 
     /// <summary>What the user must do; null if copying the table again is enough.</summary>
     public string? Remedy { get; init; }
+
+    /// <summary>Whether the refused transaction itself orders a copy of the table, so that no user is needed.</summary>
+    public bool IsExpected { get; init; }
 }

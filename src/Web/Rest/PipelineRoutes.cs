@@ -7,7 +7,9 @@ using Microsoft.AspNetCore.Routing;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
 using static Millrace.Web.Rest.RestBodies;
 
 namespace Millrace.Web.Rest;

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;

@@ -2,6 +2,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Values;

@@ -26,6 +26,9 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     /// <summary>Makes the cluster check each creation without performing it.</summary>
     public bool ValidatesOnly { get; init; }
 
+    /// <summary>The segment.bytes of a new compacted topic; null for the cluster's default.</summary>
+    public int? CompactedSegmentBytes { get; init; }
+
     public bool IsKnown(string topic) => _known.Contains(topic);
 
     /// <summary>Creates topics in bulk, because each request waits for a flush of the cluster's metadata.</summary>
@@ -82,6 +85,8 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     private (int, short, Dictionary<string, string>) Compacted()
     {
         var settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" };
+        if (CompactedSegmentBytes is { } bytes)
+            settings["segment.bytes"] = $"{bytes}";
         return (1, (short)config[KafkaProperties.DefaultReplicationFactor], settings);
     }
 

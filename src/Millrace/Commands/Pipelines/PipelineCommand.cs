@@ -3,6 +3,7 @@ using System.Text.Json;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
 
 namespace Millrace.Commands.Pipelines;
 

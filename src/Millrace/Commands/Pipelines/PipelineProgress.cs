@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
 
 namespace Millrace.Commands.Pipelines;
 

@@ -195,7 +195,6 @@ internal static class ServerCommand
             : null;
         await using var own = shared is null ? new Connectors(files, host, providers, store) : null;
         var connectors = (IConnectors?)shared ?? own!;
-        await using var pipelines = new PipelineFinisher(connectors, host);
         await using var sql = new SqlHosting(node, settings.HttpPort, connectors, SqlOf(settings), Log.Line);
         var web = await StartWebAsync(node, settings, connectors, registry, sql);
         await using (web)

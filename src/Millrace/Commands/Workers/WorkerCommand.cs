@@ -86,7 +86,6 @@ internal static class WorkerCommand
         var providers = new ConfigProviders(settings.Given.Select(value => (value.Key, value.Text)), plugins.Validate);
         var host = new ConnectorHost(plugins, servers, Log.ConnectorLine);
         await using var connectors = new ClusterConnectors(IdOf(settings.Http), files, host, providers, store, topic);
-        await using var pipelines = new PipelineFinisher(connectors, host);
         using var port = settings.Port;
         await using var web = await ServeAsync(settings, connectors, clusterId);
         connectors.Start(AddressOf(settings, web.Address));

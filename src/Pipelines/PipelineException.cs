@@ -1,6 +1,6 @@
 using Millrace.Connect.Runtime;
 
-namespace Millrace.Pipelines.Control;
+namespace Millrace.Pipelines;
 
 /// <summary>A request about a pipeline that cannot be carried out in its present state.</summary>
 public sealed class PipelineException(ConnectorRefusal refusal) : Exception(refusal.Message)

@@ -1,0 +1,16 @@
+using Millrace.Base;
+using Millrace.Connect.Config;
+
+namespace Millrace.Connect.Runtime;
+
+/// <summary>Runs the connectors of pipelines, whose sinks read a journal and no topics.</summary>
+public interface IPipelineHost
+{
+    /// <summary>Whether a connector is a pipeline's sink, which has one task of this host.</summary>
+    bool IsPipeline(ConnectorConfig config);
+
+    /// <summary>Returns what runs in the place of a plugin's connector, and owns that; it may be the same.</summary>
+    IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log);
+
+    IConnectorTask CreateTask(ConnectorConfig config, Action<Notice> log);
+}

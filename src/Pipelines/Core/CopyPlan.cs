@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using Millrace.Base;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Core;
+
+/// <summary>
+/// Decides what one copy covers, from the journal's entries between the target's position and the view's. A table with
+/// a migration in between joins the copy, so that the transaction of the switch needs no DDL. Immutable and pure.
+/// </summary>
+/// <param name="Start">The state at the target's position.</param>
+internal sealed record CopyPlan(TargetState Start)
+{
+    /// <summary>The state at the view's position, without the copy.</summary>
+    public TargetState AtView { get; private init; } = Start;
+
+    /// <summary>Each name that a migrated table has had between the two positions.</summary>
+    public ImmutableHashSet<string> Migrated { get; private init; } = [];
+
+    public IReadOnlyList<ViewTable> Tables { get; private init; } = [];
+
+    /// <summary>The tables that need a copy, and that the view lacks.</summary>
+    public IReadOnlyList<string> Gone { get; private init; } = [];
+
+    public IEnumerable<string> Names => Tables.Select(table => table.Names.FullName);
+
+    /// <summary>Whether the capture selects a name. A table that has only left the selection is not dropped.</summary>
+    public Func<string, bool> Selects { get; init; } = _ => true;
+
+    public IEnumerable<JournalTable> Dropped => Gone.Where(Selects)
+        .Select(name => AtView.Tables[name]).Where(it => it.IsOwned).Select(it => it.Names).OfType<JournalTable>();
+
+    /// <summary>The missed migrations of the tables that need a copy, also under their earlier names.</summary>
+    public List<Migration> Missed
+    {
+        get
+        {
+            var (names, found) = (AtView.Due.ToHashSet(), new List<Migration>());
+            foreach (var migration in AtView.Missed.Reverse().Where(it => names.Contains(it.Table.FullName)))
+            {
+                names.Add((migration.Before ?? migration.Table).FullName);
+                found.Insert(0, migration);
+            }
+
+            return found;
+        }
+    }
+
+    /// <summary>The state to store at the target's position before the copy changes its tables.</summary>
+    public TargetState Ordered =>
+        Start.Order(Names.Union(Migrated), AtView.CopiesAll ?? "a migration has come before its copy");
+
+    /// <summary>The state to store there once the target has accepted the copy.</summary>
+    public TargetState Begun => Tables.Aggregate(Ordered,
+        (state, table) => state.Change([table.Names.FullName], it => it with { Names = table.Names, IsOwned = true }));
+
+    public CopyPlan After(JournalEntry entry) => entry switch
+    {
+        CopyEntry copy => this with { AtView = AtView.Order(copy.Tables, copy.Reason) },
+        DeselectEntry left => this with { AtView = AtView.Deselect(left.Tables) },
+        ChangeEntry { Migration: { } migration, Table: { } names } => this with
+        {
+            AtView = AtView.PassOver(migration, names),
+            Migrated = Migrated.Add(names.FullName).Add((migration.Before ?? migration.Table).FullName),
+        },
+        _ => this,
+    };
+
+    /// <summary>Chooses among the view's tables, after the last entry.</summary>
+    /// <param name="linked">The groups of tables that change each other in the target.</param>
+    public CopyPlan Choose(IReadOnlyList<ViewTable> all, IEnumerable<IReadOnlyList<string>> linked)
+    {
+        var names = all.Select(table => table.Names.FullName).ToHashSet();
+        var state = AtView.CopiesAll is { } reason ? AtView.Order(names, reason) : AtView;
+        var due = state.Due.Union(Migrated).ToHashSet();
+        foreach (var group in linked.Where(due.Overlaps))
+            state = state.Order(group.Where(names.Contains), "cascades link it to a table that is copied");
+        return this with
+        {
+            AtView = state,
+            Tables = [.. all.Where(table => state.Tables.GetValueOrDefault(table.Names.FullName)?.IsDue == true)],
+            Gone = [.. state.Due.Where(name => !names.Contains(name))],
+        };
+    }
+
+    public HashSet<string> NamesWhere(Func<TableProgress, bool> selects) =>
+        [.. Names.Where(name => selects(AtView.Tables[name]))];
+
+    /// <summary>Whether the target gets a table's changes between the two positions from the journal.</summary>
+    public bool Replays(string table) => AtView.CopiesAll is null && !Migrated.Contains(table)
+        && AtView.Tables.GetValueOrDefault(table)?.Phase is null or TablePhase.Following;
+
+    /// <summary>The state to store with the switch. The tables stay due, so that a crash repeats the finish.</summary>
+    /// <param name="state"><see cref="AtView"/>, or a later one that has ordered nothing more.</param>
+    public TargetState Switched(TargetState state)
+    {
+        Invariant.That(state.Due.ToHashSet().SetEquals(Names.Concat(Gone)));
+        foreach (var table in Tables)
+        {
+            state = state.Change([table.Names.FullName], it =>
+                it with { Phase = TablePhase.Stale, Names = table.Names, IsOwned = true, WasComplete = true });
+        }
+
+        var forgotten = Gone.Where(name => !state.Tables[name].IsOwned).Union(Dropped.Select(it => it.FullName));
+        return state with
+        {
+            Tables = state.Deselect(Gone).Tables.RemoveRange(forgotten),
+            Missed = state.Missed.RemoveRange(Missed, ReferenceEqualityComparer.Instance),
+            CopiesAll = null,
+            OwnsAll = false,
+            MayRewind = false,
+        };
+    }
+
+    /// <summary>The state once the tables have their indexes and constraints.</summary>
+    public TargetState Finished(TargetState switched) => (switched with { HasCopied = true })
+        .Change(Names, table => table with { Phase = TablePhase.Following, Reason = null });
+}

@@ -1,0 +1,47 @@
+using System.Text.Json.Serialization;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Core;
+
+internal enum TablePhase
+{
+    /// <summary>The target has every change of the table before its position.</summary>
+    Following,
+
+    /// <summary>It needs a copy. Readers rely on it, so the target stands still until then.</summary>
+    Stale,
+
+    /// <summary>It needs a copy, and its changes are passed over until then.</summary>
+    Waiting,
+
+    /// <summary>The target has refused something of it. Its changes are passed over.</summary>
+    SetAside,
+
+    /// <summary>The capture no longer selects it. It is remembered, because its rows are the pipeline's.</summary>
+    Deselected,
+}
+
+/// <summary>The stored state of one table in one target.</summary>
+internal sealed record TableProgress(TablePhase Phase)
+{
+    /// <summary>Null until a change or a view has had the table.</summary>
+    public JournalTable? Names { get; init; }
+
+    /// <summary>Whether the pipeline may replace the rows that the target has under this name.</summary>
+    public bool IsOwned { get; init; }
+
+    /// <summary>Whether the target has ever had all of its rows.</summary>
+    public bool WasComplete { get; init; }
+
+    /// <summary>Whether it is set aside for a cause that a copy does not remove.</summary>
+    public bool AwaitsRemedy { get; init; }
+
+    /// <summary>Why it is not followed.</summary>
+    public string? Reason { get; init; }
+
+    [JsonIgnore]
+    public bool IsDue => Phase is TablePhase.Stale or TablePhase.Waiting;
+
+    [JsonIgnore]
+    public bool TakesChanges => Phase is TablePhase.Following or TablePhase.Stale;
+}

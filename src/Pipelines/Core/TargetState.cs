@@ -1,0 +1,154 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Core;
+
+/// <summary>
+/// What a target has of each table, at the position with which this is stored. Immutable and pure. Invariants:
+/// 1. A table whose change was passed over follows again only after a copy.
+/// 2. A table that is set aside stays so until a request or a restart, so no refusal is repeated without end.
+/// </summary>
+internal sealed record TargetState
+{
+    /// <summary>Older ones are forgotten. A copy then takes a rename for a drop, and asks for consent.</summary>
+    private const int MaxMissed = 2000;
+
+    public ImmutableDictionary<string, TableProgress> Tables { get; init; } = [];
+
+    /// <summary>Why the next copy also takes all tables that are not known here; null if it does not.</summary>
+    public string? CopiesAll { get; init; }
+
+    /// <summary>Whether that copy may replace the rows of such tables.</summary>
+    public bool OwnsAll { get; init; }
+
+    /// <summary>Whether that copy may come from a source that has gone back in time.</summary>
+    public bool MayRewind { get; init; }
+
+    /// <summary>Whether the first copy has ended.</summary>
+    public bool HasCopied { get; init; }
+
+    /// <summary>The last <see cref="RepairRequest"/> that is taken.</summary>
+    public long RepairId { get; init; }
+
+    /// <summary>Grows with everything that makes a running copy insufficient.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>The migrations that were passed over, in their order.</summary>
+    public ImmutableList<Migration> Missed { get; init; } = [];
+
+    /// <summary>The capture's state at the position, packed, with which a new journal can begin there.</summary>
+    public string? SourceState { get; init; }
+
+    [JsonIgnore]
+    public IEnumerable<string> Due => Tables.Where(table => table.Value.IsDue).Select(table => table.Key);
+
+    [JsonIgnore]
+    public bool NeedsCopy => CopiesAll is not null || Due.Any();
+
+    /// <summary>Whether a further transaction would show readers some tables later than others.</summary>
+    [JsonIgnore]
+    public bool MustStandStill => CopiesAll is not null || Tables.Values.Any(it => it.Phase == TablePhase.Stale);
+
+    public static TargetState Parse(string json) => StoredJson.Read<TargetState>(json);
+
+    public List<JournalTable> NamesOf(Func<TableProgress, bool> selects) =>
+        [.. Tables.Values.Where(selects).Select(table => table.Names).OfType<JournalTable>()];
+
+    /// <summary>A table that is not known is new, and the journal has it from its first row.</summary>
+    public bool TakesChangesOf(string table) => Tables.GetValueOrDefault(table)?.TakesChanges != false;
+
+    public TargetState With(string table, TableProgress progress) =>
+        this with { Tables = Tables.SetItem(table, progress) };
+
+    /// <summary>Notes a table that the target has whole, unless it is known.</summary>
+    public TargetState Meet(JournalTable table) => Tables.ContainsKey(table.FullName) ? this
+        : With(table.FullName, new(TablePhase.Following) { Names = table, IsOwned = true, WasComplete = true });
+
+    /// <summary>Orders a copy of tables, apart from those that are set aside.</summary>
+    /// <param name="tables">Null for all.</param>
+    public TargetState Order(IEnumerable<string>? tables, string reason)
+    {
+        var state = this with { Revision = Revision + 1, CopiesAll = CopiesAll ?? (tables is null ? reason : null) };
+        return state.Change(tables ?? Selected, table => table.Phase switch
+        {
+            TablePhase.Following => table with { Phase = TablePhase.Stale, Reason = reason },
+            TablePhase.Deselected => table with { Phase = TablePhase.Waiting, Reason = reason },
+            _ => table,
+        });
+    }
+
+    /// <param name="isOwn">Whether the request names this target's pipeline, and so speaks for its rows.</param>
+    public TargetState Take(RepairRequest request, bool isOwn)
+    {
+        const string Reason = "a user has requested it";
+        var tables = request.OverwritesTarget ? null : request.Tables;
+        var ordered = Order(tables, Reason);
+        return ordered.Change(tables ?? Selected, table => table with
+        {
+            Phase = table.Phase == TablePhase.SetAside ? TablePhase.Waiting : table.Phase,
+            Reason = Reason,
+            IsOwned = table.IsOwned || isOwn,
+        }) with
+        {
+            RepairId = request.Id,
+            OwnsAll = OwnsAll || (isOwn && tables is null),
+            MayRewind = MayRewind || (isOwn && request.OverwritesTarget),
+        };
+    }
+
+    public TargetState SetAside(IEnumerable<string> tables, string problem, bool awaitsRemedy) =>
+        Change(tables, table => table with { Phase = TablePhase.SetAside, Reason = problem, AwaitsRemedy = awaitsRemedy });
+
+    /// <summary>Tries the tables again whose cause the user may have removed.</summary>
+    public TargetState Resume() => Change(
+        Tables.Where(it => it.Value is { Phase: TablePhase.SetAside, AwaitsRemedy: true }).Select(it => it.Key),
+        table => table with { Phase = TablePhase.Waiting, Reason = "it was set aside" });
+
+    public TargetState Deselect(IEnumerable<string> tables) => (this with { Revision = Revision + 1 })
+        .Change(tables, table => table with { Phase = TablePhase.Deselected, Reason = null });
+
+    /// <summary>Whether the target gets a migration. A new table may take the name of a deselected one.</summary>
+    public bool Takes(Migration migration) => migration.Before is { } before
+        ? TakesChangesOf(before.FullName)
+        : Tables.GetValueOrDefault(migration.Table.FullName)?.Phase is not (TablePhase.Waiting or TablePhase.SetAside);
+
+    /// <summary>The state after the target has applied a migration.</summary>
+    /// <param name="names">The table's names after it.</param>
+    public TargetState Apply(Migration migration, JournalTable names) => migration switch
+    {
+        { After: null } => this with { Tables = Tables.Remove(names.FullName) },
+        { Before: null } when !TakesChangesOf(names.FullName) && Takes(migration) =>
+            (this with { Tables = Tables.Remove(names.FullName) }).Meet(names),
+        _ => Rename(migration, names).Meet(names),
+    };
+
+    /// <summary>The state after a migration that is left to a copy.</summary>
+    /// <param name="names">The table's names after it.</param>
+    public TargetState PassOver(Migration migration, JournalTable names) => migration.IsDeparture ? this
+        : Rename(migration, names).Order([names.FullName], "a migration has come before its copy")
+            with { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };
+
+    /// <summary>An unknown table counts as deselected: the target has nothing of it from the pipeline.</summary>
+    public TargetState Change(IEnumerable<string> tables, Func<TableProgress, TableProgress> change) => this with
+    {
+        Tables = Tables.SetItems(tables.Select(name =>
+            KeyValuePair.Create(name, change(Tables.GetValueOrDefault(name) ?? new(TablePhase.Deselected))))),
+    };
+
+    private IEnumerable<string> Selected =>
+        Tables.Where(table => table.Value.Phase != TablePhase.Deselected).Select(table => table.Key);
+
+    private TargetState Rename(Migration migration, JournalTable names)
+    {
+        if (migration is not { RenamesTable: true, Before.FullName: var old } || !Tables.TryGetValue(old, out var moved))
+            return this;
+
+        // A copy that has followed the rename already may have been refused under the new name.
+        if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
+            moved = moved with { Phase = refused.Phase, Reason = refused.Reason };
+        return this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved with { Names = names }) };
+    }
+}

@@ -1,0 +1,205 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// One attempt to copy the tables that are due, from one view of the source. Single use. Invariants:
+/// 1. No change is written to those tables between the view's comparison with them and the switch.
+/// 2. The transaction of the switch leaves them and all followed tables at one position.
+/// </summary>
+/// <param name="mayFollow">Whether other tables may advance meanwhile, which a migration can then thwart.</param>
+internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDisposable
+{
+    private readonly RunParts _parts = cursor.Parts;
+    private readonly RunProgress _progress = cursor.Progress;
+    private readonly JournalSearch _search = new(cursor.Parts, cursor.Progress);
+    private ICopyView? _view;
+
+    /// <summary>Whether the round has come as far as loading rows.</summary>
+    public bool HasStaged { get; private set; }
+
+    /// <summary>Returns why a later view is needed; null if the tables are copied.</summary>
+    public async Task<string?> RunAsync(CancellationToken cancellation)
+    {
+        var before = await _search.AwaitCaptureAsync(cancellation);
+        _progress.Await("the source to open a snapshot");
+        var view = _view = await _parts.Source.OpenViewAsync(cursor.Policy.Jobs, cancellation);
+        if (await _search.FindAsync(view.Position, before, cancellation) is not { } at)
+            return "the capture has not reached the source's present log";
+        cursor.RequireSameEra(at);
+        if (await _parts.Source.FindRewindAsync(_parts.Source.Parse(at.Source), cancellation) is { } rewind)
+            return rewind;
+
+        // Entries before the view may come from a newer definition, with other tables or masks than the view has.
+        if (await _parts.IsOutdated(cancellation))
+            return "the pipeline's definition has changed";
+
+        await ApproachAsync(at, cancellation);
+        var plan = await PlanAsync(view, at, cancellation);
+        var count = view.Tables.Count;
+        List<string>? covered = plan.AtView.CopiesAll is null ? [.. plan.Names, .. plan.Gone] : null;
+        if (!await view.AgreesAsync(await _parts.Journal.StateAtAsync(at, cancellation), covered, cancellation))
+            return "the capture has not yet seen the latest migration";
+        if (view.Tables.Count != count)
+            plan = await PlanAsync(view, at, cancellation);
+
+        await using var copy = await BeginAsync(view, plan, cancellation);
+        var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
+            && cursor.Position.Offset == at.Offset && !_parts.Target.KeepsHistory;
+        HasStaged = true;
+        _progress.BeginStaging(plan.Tables, at);
+        if (!follows)
+            await copy.StageAsync(cancellation);
+        else if (!await StageBesideAsync(copy, cancellation))
+            return "a migration or a request has come during the copy";
+        var end = await view.EndAsync(cancellation);
+        _progress.EndStaging();
+        await CloseViewAsync();
+
+        await SwitchAsync(copy, plan, at, follows, cancellation);
+        await FinishAsync(copy, plan, view.Position.Covers(end) ? null : end, cancellation);
+        return null;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _progress.EndCopy();
+        return CloseViewAsync();
+    }
+
+    /// <summary>An open view holds back the source's vacuum and its migrations.</summary>
+    private ValueTask CloseViewAsync() => Interlocked.Exchange(ref _view, null)?.DisposeAsync() ?? default;
+
+    /// <summary>Follows the journal towards the view, as far as readers then see whole transactions.</summary>
+    private Task ApproachAsync(JournalPosition at, CancellationToken cancellation)
+    {
+        var takesAll = _parts.Target.KeepsHistory && cursor.State.HasCopied;
+        return !takesAll && cursor.State.MustStandStill ? Task.CompletedTask : new Follower(cursor)
+        {
+            EndsAt = position => position.Offset >= at.Offset,
+            EndsIn = state => !takesAll && state.MustStandStill,
+        }.RunAsync(cancellation);
+    }
+
+    private async Task<CopyPlan> PlanAsync(ICopyView view, JournalPosition at, CancellationToken cancellation)
+    {
+        var plan = new CopyPlan(cursor.State) { Selects = _parts.Selects };
+        await foreach (var entries in _search.ReadAsync(cursor.Position, at, JournalContent.Definitions, cancellation))
+            plan = entries.Aggregate(plan, (sofar, entry) => sofar.After(entry));
+        _progress.Await("the databases to describe their tables");
+        var known = cursor.State.NamesOf(_ => true).Union(view.Tables.Select(table => table.Names));
+        return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cancellation));
+    }
+
+    private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, CancellationToken cancellation)
+    {
+        var state = plan.AtView;
+        foreach (var same in plan.Names.GroupBy(name => state.Tables[name].Reason))
+            _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");
+        if (state.CopiesAll is not null)
+            _progress.Forget(_ => true);
+        var order = new CopyOrder(view, await view.DescribeAsync(plan.Tables, cancellation), _progress)
+        {
+            Jobs = cursor.Policy.Jobs,
+            Foreign = plan.NamesWhere(table => !table.IsOwned && !state.OwnsAll && !cursor.Policy.Adopts),
+            Incomplete = plan.NamesWhere(table => !table.WasComplete),
+            Current = state.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key)
+                .Concat(plan.Names).ToHashSet(),
+            Missed = plan.Missed,
+            Dropped = [.. plan.Dropped],
+        };
+
+        // The tables are due before the copy alters them, and owned only once it has found no foreign rows.
+        cursor.State = plan.Ordered;
+        await cursor.CommitAsync([], cancellation);
+        _progress.Await("the target to create and alter its tables");
+        var copy = await _parts.Target.BeginCopyAsync(order, cancellation);
+        try
+        {
+            cursor.State = plan.Begun;
+            await cursor.CommitAsync([], cancellation);
+            return copy;
+        }
+        catch
+        {
+            await copy.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Returns false if the other tables' run has met something that the copy does not cover.</summary>
+    private async Task<bool> StageBesideAsync(ITableCopy copy, CancellationToken cancellation)
+    {
+        var revision = cursor.State.Revision;
+        using var thwarted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var staging = copy.StageAsync(thwarted.Token);
+        try
+        {
+            await new Follower(cursor) { EndsAt = _ => staging.IsCompleted, EndsIn = it => it.Revision != revision }
+                .RunAsync(cancellation);
+            if (cursor.State.Revision == revision)
+                await staging;
+            return cursor.State.Revision == revision;
+        }
+        finally
+        {
+            await thwarted.CancelAsync();
+            await staging.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Whichever is behind, the copied tables or the others, gets the changes in between.</summary>
+    private async Task SwitchAsync(
+        ITableCopy copy, CopyPlan plan, JournalPosition at, bool hasFollowed, CancellationToken cancellation)
+    {
+        if (!hasFollowed && plan.AtView.CopiesAll is null)
+            await ReplayAsync(cursor.Position, at, plan.Replays, cancellation);
+        _progress.Await("the target to put the copied rows in place");
+        await copy.SwitchAsync(cancellation);
+        cursor.State = plan.Switched(hasFollowed ? cursor.State : plan.AtView);
+        if (hasFollowed)
+            await ReplayAsync(at, cursor.Position, plan.Names.ToHashSet().Contains, cancellation);
+        else
+            await cursor.MoveAsync(at, hasNewState: true, cancellation);
+    }
+
+    private async Task ReplayAsync(
+        JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation)
+    {
+        await foreach (var entries in _search.ReadAsync(from, to, JournalContent.Rows, cancellation))
+        {
+            await cursor.WriteAsync(
+                [.. entries.OfType<ChangeEntry>().Where(it => it.Table is { } table && includes(table.FullName))],
+                cancellation);
+        }
+    }
+
+    /// <param name="end">For a view that has seen later changes, the position at which its rows are consistent.</param>
+    private async Task FinishAsync(ITableCopy copy, CopyPlan plan, LogPosition? end, CancellationToken cancellation)
+    {
+        var revision = cursor.State.Revision;
+        if (end is not null)
+        {
+            await new Follower(cursor) { EndsAt = at => _parts.Source.Parse(at.Source).Covers(end), IsAtomic = true }
+                .RunAsync(cancellation);
+        }
+
+        await cursor.CommitAsync([], cancellation);
+        _progress.Await("the target to create indexes and constraints");
+        foreach (var table in plan.Names)
+            _progress.Index(table);
+        await copy.FinishAsync(cancellation);
+        if (cursor.State.Revision != revision)
+            return;
+        cursor.State = plan.Finished(cursor.State);
+        _progress.Note("copied", plan.Start.HasCopied ? $"copied {NameList.Of(plan.Names.Concat(plan.Gone))}"
+            : "the initial copy is finished");
+        _progress.Update(report => report with { EvidenceAtMs = _progress.NowMs });
+        await cursor.CommitAsync([], cancellation);
+    }
+}

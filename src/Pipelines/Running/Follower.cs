@@ -1,0 +1,174 @@
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// Applies a journal to a target, several source transactions in each commit. Single use. Invariants:
+/// 1. It commits and returns only between source transactions.
+/// 2. A source transaction with anything but rows has a commit of its own.
+/// </summary>
+internal sealed class Follower(TargetCursor cursor)
+{
+    private static readonly TimeSpan RepairsInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LostInterval = TimeSpan.FromSeconds(5);
+
+    private readonly ITarget _target = cursor.Parts.Target;
+    private readonly TimeProvider _time = cursor.Progress.Time;
+    private List<ChangeEntry> _changes = [];
+    private bool _isWithinTransaction;
+    private long _repairsAt;
+    private long _lostAt = cursor.Progress.Time.GetTimestamp();
+
+    /// <summary>Ends the run at a position.</summary>
+    public Func<JournalPosition, bool> EndsAt { get; init; } = _ => false;
+
+    /// <summary>Ends the run in a state. It is asked only when that has changed.</summary>
+    public Func<TargetState, bool> EndsIn { get; init; } = _ => false;
+
+    /// <summary>Whether all goes into the target's open transaction, which the caller commits.</summary>
+    public bool IsAtomic { get; init; }
+
+    /// <summary>Orders a copy of the tables that the target has lost, and returns them.</summary>
+    public static async Task<IReadOnlyList<string>> FindLostAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        cursor.Progress.Await("the target to list its tables");
+        var lost = await cursor.Parts.Target.LostAsync(
+            cursor.State.NamesOf(table => table.Phase == TablePhase.Following), cancellation);
+        if (lost.Count > 0)
+            cursor.State = cursor.State.Order(lost, "the target has lost it");
+        return lost;
+    }
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        if (EndsAt(cursor.Position))
+            return;
+        using var reader = cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var reading = reader.ReadAsync(ended.Token);
+        try
+        {
+            for (var isEnded = false; !isEnded;)
+            {
+                cursor.Progress.Await("the journal");
+                var entries = await reading;
+                var applying = ApplyAsync(entries, cancellation);
+                reading = reader.ReadAsync(ended.Token); // The next entries are decoded while the target works.
+                isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
+                    || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
+            }
+        }
+        catch (TableRefusedException refused) when (IsAboutToBeCopied(refused))
+        {
+            throw new TableRefusedException(refused.Table, refused.Message, refused) { IsExpected = true };
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Whether the entries from an index on are a whole transaction that has only rows.</summary>
+    private static bool IsPlainTransaction(IReadOnlyList<JournalEntry> entries, int index)
+    {
+        while (index < entries.Count && entries[index] is ChangeEntry { Migration: null })
+            index++;
+        return index < entries.Count && entries[index] is CommitEntry;
+    }
+
+    /// <summary>The rest of a transaction that has ordered a table's copy may need rows that the target lacks.</summary>
+    private bool IsAboutToBeCopied(TableRefusedException refused) => refused.Remedy is null && !IsAtomic
+        && cursor.State.Tables.GetValueOrDefault(refused.Table)?.IsDue == true
+        && cursor.Stored?.Tables.GetValueOrDefault(refused.Table)?.IsDue != true;
+
+    /// <summary>Returns whether the run has ended.</summary>
+    private async Task<bool> ApplyAsync(IReadOnlyList<JournalEntry> entries, CancellationToken cancellation)
+    {
+        for (var i = 0; i < entries.Count; i++)
+        {
+            _isWithinTransaction = entries[i] is not CommitEntry;
+            if (entries[i] is not CommitEntry commit)
+            {
+                Take(entries[i]);
+                continue;
+            }
+
+            cursor.RequireSameEra(commit.Position);
+            await cursor.MoveAsync(commit.Position, commit.HasNewState, cancellation);
+            var (isEnd, isChanged) = (EndsAt(commit.Position), !ReferenceEquals(cursor.State, cursor.Stored));
+            if (!isEnd && !isChanged && IsPlainTransaction(entries, i + 1))
+                continue;
+            await (IsAtomic ? cursor.WriteAsync(TakeChanges(), cancellation) : CommitAsync(cancellation));
+            if (isEnd || (isChanged && EndsIn(cursor.State)) || await LookAroundAsync(cancellation))
+                return true;
+        }
+
+        await cursor.WriteAsync(TakeChanges(), cancellation);
+        return false;
+    }
+
+    private void Take(JournalEntry entry)
+    {
+        var state = cursor.State;
+        switch (entry)
+        {
+            case ChangeEntry { Migration: { } migration, Table: { } names } change
+                when _target.KeepsHistory || state.Takes(migration):
+                _changes.Add(change);
+                cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
+                if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
+                    cursor.State = cursor.State.Order([names.FullName], "a migration has changed its rows");
+                break;
+            case ChangeEntry { Migration: { } migration, Table: { } names }:
+                cursor.State = state.PassOver(migration, names);
+                break;
+            case ChangeEntry change:
+                if (change.Table is null || _target.KeepsHistory || state.TakesChangesOf(change.Table.FullName))
+                    _changes.Add(change);
+                cursor.State = change.Table is null ? state : state.Meet(change.Table);
+                break;
+            case CopyEntry copy:
+                cursor.State = state.Order(copy.Tables, copy.Reason);
+                break;
+            case DeselectEntry left:
+                cursor.State = state.Deselect(left.Tables);
+                break;
+        }
+    }
+
+    private List<ChangeEntry> TakeChanges()
+    {
+        (var taken, _changes) = (_changes, []);
+        return taken;
+    }
+
+    private async Task CommitAsync(CancellationToken cancellation)
+    {
+        await cursor.CommitAsync(TakeChanges(), cancellation);
+        if (cursor.Progress.Summary.Phase is RunPhase.Starting or RunPhase.Retrying)
+            cursor.Progress.Enter(cursor.State.NeedsCopy ? RunPhase.Copying : RunPhase.Following);
+    }
+
+    /// <summary>Between commits: looks for requests and lost tables. Returns whether that ends the run.</summary>
+    private async ValueTask<bool> LookAroundAsync(CancellationToken cancellation)
+    {
+        if (IsAtomic || _time.GetElapsedTime(_repairsAt) < RepairsInterval)
+            return false;
+        _repairsAt = _time.GetTimestamp();
+        cursor.TakeRepairs();
+        if (_time.GetElapsedTime(_lostAt) >= LostInterval)
+        {
+            await FindLostAsync(cursor, cancellation);
+            _lostAt = _time.GetTimestamp();
+        }
+
+        if (ReferenceEquals(cursor.State, cursor.Stored))
+            return false;
+        await cursor.CommitAsync([], cancellation);
+        return EndsIn(cursor.State);
+    }
+}

@@ -1,0 +1,80 @@
+using System.Runtime.CompilerServices;
+using Millrace.Base;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>Finds places in a journal, and reads between them.</summary>
+internal sealed class JournalSearch(RunParts parts, RunProgress progress)
+{
+    private const string Capture = "the capture to read the source's log";
+    private const long RecentMs = 3000;
+    private static readonly ExponentialBackoff Pauses = new(FirstMs: 20, MaxMs: 250);
+
+    /// <summary>Waits until the capture is seen to work, and returns the journal's end.</summary>
+    public async Task<JournalPosition> AwaitCaptureAsync(CancellationToken cancellation)
+    {
+        progress.Await(Capture);
+        JournalPosition? first = null;
+        for (var attempt = 0; ; await Task.Delay(Pauses.Delay(attempt++), progress.Time, cancellation))
+        {
+            var end = await parts.Journal.EndAsync(cancellation);
+            first = attempt == 0 ? end : first;
+            if (end is not null && (end != first || Math.Abs(progress.NowMs - end.CurrentAtMs) < RecentMs))
+                return end;
+        }
+    }
+
+    /// <summary>Returns the last commit that a view has; null if a gap hides the view's place.</summary>
+    /// <param name="before">The journal's end before the view was opened.</param>
+    public async Task<JournalPosition?> FindAsync(
+        LogPosition view, JournalPosition before, CancellationToken cancellation)
+    {
+        var known = parts.Source.Parse(before.Source);
+        if (!view.Covers(known))
+            return null;
+        if (known.Covers(view))
+            return before;
+        using var reader = parts.Journal.ReadAfter(before, JournalContent.Definitions);
+        progress.Await(Capture);
+        for (var last = before; ;)
+        {
+            foreach (var entry in await reader.ReadAsync(cancellation))
+            {
+                if (entry is CopyEntry { Tables: null })
+                    return null;
+                if (entry is not CommitEntry { Position: var commit } || commit.Source == last.Source)
+                {
+                    last = (entry as CommitEntry)?.Position ?? last;
+                    continue;
+                }
+
+                var at = parts.Source.Parse(commit.Source);
+                if (!view.Covers(at))
+                    return last;
+                if (at.Covers(view))
+                    return commit;
+                progress.Await(Capture);
+                last = commit;
+            }
+        }
+    }
+
+    /// <summary>Reads the entries after one commit, up to and with another.</summary>
+    public async IAsyncEnumerable<List<JournalEntry>> ReadAsync(JournalPosition from, JournalPosition to,
+        JournalContent content, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        Invariant.That(from.Journal == to.Journal && from.Offset <= to.Offset);
+        if (from.Offset == to.Offset)
+            yield break;
+        using var reader = parts.Journal.ReadAfter(from, content);
+        for (var end = -1; end < 0;)
+        {
+            progress.Await("the journal");
+            List<JournalEntry> entries = [.. await reader.ReadAsync(cancellation)];
+            end = entries.FindIndex(entry => entry is CommitEntry commit && commit.Position.Offset >= to.Offset);
+            yield return end < 0 ? entries : entries[..(end + 1)];
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>What one session works with. It owns the journal and the target.</summary>
+internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Target) : IAsyncDisposable
+{
+    /// <summary>Whether the capture selects a table of this full name, so that one that is gone was dropped.</summary>
+    public Func<string, bool> Selects { get; init; } = _ => true;
+
+    /// <summary>Whether the capture's definition has changed since the source was made from it.</summary>
+    public Func<CancellationToken, Task<bool>> IsOutdated { get; init; } = _ => Task.FromResult(false);
+
+    /// <summary>Brings a target that was written without a journal to the journal; null for any other.</summary>
+    public Func<CancellationToken, Task<Takeover?>> TakeOver { get; init; } = _ => Task.FromResult<Takeover?>(null);
+
+    public ValueTask DisposeAsync()
+    {
+        Journal.Dispose();
+        return Target.DisposeAsync();
+    }
+}
+
+/// <summary>What the user wants of a run.</summary>
+/// <param name="Pipeline">The name in the commands that messages print.</param>
+/// <param name="Repairs">Returns the capture's present requests.</param>
+internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairRequest>> Repairs)
+{
+    public int Jobs { get; init; } = 1;
+
+    public bool SetsAside { get; init; }
+
+    /// <inheritdoc cref="PipelineSettings.Adopts"/>
+    public bool Adopts { get; init; }
+
+    /// <summary>Whether the target is a part of the capture, and so needs no consent of its own to a rewind.</summary>
+    public bool IsOfCapture { get; init; }
+}

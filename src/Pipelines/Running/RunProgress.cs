@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using Millrace.Base;
+using Millrace.Connect;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>Collects what a run reports, and when it last got on. Thread-safe.</summary>
+internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopyProgress
+{
+    private const int MaxEvents = 100, MaxFindings = 100, MaxEventLength = 2000;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, long> _written = [];
+    private readonly Dictionary<string, TableCopy> _copies = [];
+    private ImmutableDictionary<string, TableProgress>? _tables;
+    private RunReport _report = new();
+    private RunReport? _withTables;
+    private (string What, long Since) _step;
+    private bool _isStaging;
+
+    public TimeProvider Time => time;
+
+    public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The report with tables that may be out of date, which is cheap.</summary>
+    public RunReport Summary => Volatile.Read(ref _report);
+
+    /// <summary>The same instance until something changes.</summary>
+    public RunReport Report
+    {
+        get
+        {
+            lock (_lock)
+                return _withTables ??= _tables is null ? _report : _report with { Tables = [.. Describe(_tables)] };
+        }
+    }
+
+    /// <summary>What the run is doing, and for how long that has shown no progress.</summary>
+    public (string What, TimeSpan Silence) Step
+    {
+        get
+        {
+            lock (_lock)
+                return (_step.What, time.GetElapsedTime(_step.Since));
+        }
+    }
+
+    public void Update(Func<RunReport, RunReport> change)
+    {
+        lock (_lock)
+            (_report, _withTables) = (change(_report), null);
+    }
+
+    /// <summary>Writes beside a copy are no step, so that they cannot hide a copy that stands still.</summary>
+    /// <param name="what">What the run waits for from now on, such as "the target to commit".</param>
+    public void Await(string what)
+    {
+        lock (_lock)
+        {
+            if (!_isStaging)
+                _step = (what, time.GetTimestamp());
+        }
+    }
+
+    /// <summary>Adds an event to the history and the log, unless it repeats the last one.</summary>
+    public void Note(string kind, string text, NoticeLevel level = NoticeLevel.Info)
+    {
+        var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)]);
+        if (Summary.History is [.., var last] && last == happened with { Time = last.Time })
+            return;
+        Update(report => report with { History = [.. report.History.TakeLast(MaxEvents - 1), happened] });
+        log(level switch { NoticeLevel.Error => Notice.Error(text), NoticeLevel.Info => Notice.Info(text), _ => text });
+    }
+
+    public void Find(Finding finding)
+    {
+        if (Summary.Findings.Contains(finding))
+            return;
+        Update(report => report with { Findings = [.. report.Findings.TakeLast(MaxFindings - 1), finding] });
+        log($"{finding.Name.As("finding")}: {finding.Problem.As("problem")}. To fix it: {finding.Cure.As("cure")}");
+    }
+
+    public void Forget(Func<Finding, bool> isOutdated) =>
+        Update(report => report with { Findings = [.. report.Findings.Where(it => !isOutdated(it))] });
+
+    /// <summary>Shows a state. A request counts as taken in the same step in which its copy counts as due.</summary>
+    public void Show(TargetState state) => Update(report =>
+    {
+        _tables = state.Tables;
+        var wasCopying = report.Phase is RunPhase.Copying or RunPhase.Indexing;
+        return report with
+        {
+            RepairId = state.RepairId,
+            HasCopied = state.HasCopied,
+            Phase = report.Phase == RunPhase.Retrying || wasCopying == state.NeedsCopy ? report.Phase
+                : state.NeedsCopy ? RunPhase.Copying : RunPhase.Following,
+        };
+    });
+
+    public void Enter(RunPhase phase, string? problem = null) =>
+        Update(report => report with { Phase = phase, Problem = problem, Waiting = null });
+
+    public void Count(IReadOnlyList<ChangeEntry> changes) => Update(report =>
+    {
+        foreach (var change in changes)
+        {
+            if (change is { Table.FullName: var table, Migration: null })
+                _written[table] = _written.GetValueOrDefault(table) + 1;
+        }
+
+        return changes.Count == 0 ? report
+            : report with { Written = report.Written + changes.Count, EvidenceAtMs = NowMs };
+    });
+
+    public void BeginStaging(IEnumerable<ViewTable> tables, JournalPosition position) => Update(report =>
+    {
+        foreach (var table in tables)
+            _copies[table.Names.FullName] = new TableCopy(table.EstimatedRows);
+        Await("rows to pass from the source to the target");
+        _isStaging = true;
+        return report with { CopyBeganAtMs = NowMs, CopyPosition = position };
+    });
+
+    public void EndStaging()
+    {
+        lock (_lock)
+            _isStaging = false;
+    }
+
+    public void EndCopy() => Update(report =>
+    {
+        _copies.Clear();
+        _isStaging = false;
+        return report with { CopyPosition = null };
+    });
+
+    public void Advance(string table, long rows) => ChangeCopy(table, rows, copy =>
+        copy with { Rows = copy.Rows + rows, BeganAtMs = copy.BeganAtMs ?? NowMs });
+
+    public void Index(string table) => ChangeCopy(table, 0, copy => copy with { IsIndexing = true });
+
+    private void ChangeCopy(string table, long rows, Func<TableCopy, TableCopy> change) => Update(report =>
+    {
+        _step.Since = time.GetTimestamp();
+        if (!_copies.TryGetValue(table, out var copy))
+            return report;
+        _copies[table] = change(copy);
+        _written[table] = _written.GetValueOrDefault(table) + rows;
+        var phase = _copies.Values.All(it => it.IsIndexing) ? RunPhase.Indexing : RunPhase.Copying;
+        return report with { Phase = phase, Problem = null, Written = report.Written + rows };
+    });
+
+    private IEnumerable<PipelineTable> Describe(ImmutableDictionary<string, TableProgress> tables) =>
+        from table in tables.OrderBy(it => it.Key, StringComparer.Ordinal)
+        where table.Value.Phase != TablePhase.Deselected
+        let copy = table.Value.IsDue ? _copies.GetValueOrDefault(table.Key) : null
+        select new PipelineTable(table.Key, table.Value.Names?.Topic)
+        {
+            State = (table.Value.Phase, copy) switch
+            {
+                (TablePhase.Following, _) => PipelineStatus.Following,
+                (TablePhase.SetAside, _) => PipelineTable.SetAside,
+                (_, { IsIndexing: true }) => PipelineStatus.Indexing,
+                (_, { BeganAtMs: not null }) => PipelineStatus.Copying,
+                _ => PipelineTable.Waiting,
+            },
+            Reason = table.Value.Reason,
+            CopiedRows = copy?.Rows,
+            EstimatedRows = copy?.EstimatedRows,
+            EstimatedEnd = copy is { BeganAtMs: { } began, IsIndexing: false }
+                ? PipelineReports.EndOf(began, NowMs, copy.Rows, copy.EstimatedRows)
+                : null,
+            WrittenRows = _written.GetValueOrDefault(table.Key),
+        };
+
+    private sealed record TableCopy(long EstimatedRows, long Rows = 0, long? BeganAtMs = null, bool IsIndexing = false);
+}

@@ -1,0 +1,112 @@
+using System.Text.RegularExpressions;
+using Millrace.Base;
+using Millrace.Connect;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// Finds where a target continues. Invariant: a stored position is used only if the journal has that very commit, or
+/// begins at it. Otherwise all tables are copied, and without consent only from a source that has that position.
+/// </summary>
+internal sealed partial class SessionStart(RunParts parts, RunPolicy policy, RunProgress progress)
+{
+    private readonly JournalSearch _search = new(parts, progress);
+
+    /// <summary>Whether the pipeline was just started, resumed or altered.</summary>
+    public bool IsFirst { get; init; }
+
+    /// <param name="refused">What has ended the previous session.</param>
+    public async Task<TargetCursor> RunAsync(TableRefusedException? refused, CancellationToken cancellation)
+    {
+        progress.Await("the target to hand over its position");
+        var cursor = await parts.Target.ClaimAsync(cancellation) is { } stored
+            ? new TargetCursor(parts, policy, progress, stored.Position, TargetState.Parse(stored.State))
+            : await BeginAsync(cancellation);
+        if (IsFirst)
+            cursor.State = cursor.State.Resume();
+        var isRequested = cursor.TakeRepairs();
+        progress.Await("the journal");
+        if (!await parts.Journal.ContainsAsync(cursor.Position, cancellation))
+            await RelocateAsync(cursor, cancellation);
+        var lost = await Follower.FindLostAsync(cursor, cancellation);
+        if (refused is not null && !isRequested && !lost.Contains(refused.Table))
+            cursor.State = await HandleAsync(cursor.State, refused, cancellation);
+        await cursor.CommitAsync([], cancellation);
+        return cursor;
+    }
+
+    /// <summary>A name that a shell or the list would split has * in the place of such characters.</summary>
+    private static string ArgumentOf(string table) =>
+        NeedsQuotes().IsMatch(table) ? $"\"{NeedsQuotes().Replace(table, "*")}\"" : table;
+
+    [GeneratedRegex(@"[^\w.-]+")]
+    private static partial Regex NeedsQuotes();
+
+    private async Task<TargetCursor> BeginAsync(CancellationToken cancellation)
+    {
+        var end = await _search.AwaitCaptureAsync(cancellation);
+        var repairs = policy.Repairs();
+        if (progress.Summary is { Position: not null } earlier)
+        {
+            // The address may now lead to another database, whose rows are not the pipeline's.
+            var emptied = new TargetState { RepairId = earlier.RepairId, HasCopied = earlier.HasCopied };
+            return new(parts, policy, progress, end, emptied.Order(null, "the target has lost its position"));
+        }
+
+        progress.Await(TargetRun.TakeoverStep);
+        var isReplaced = repairs.Any(it => it.Tables is null && it.Pipeline == policy.Pipeline);
+        if (!isReplaced && await parts.TakeOver(cancellation) is { } taken)
+        {
+            var known = taken.Tables.Aggregate(new TargetState(), (state, table) => state.Meet(table))
+                .Order(taken.Unfinished, "it was not complete before the upgrade") with { HasCopied = true };
+            var cursor = new TargetCursor(parts, policy, progress, taken.Position, known);
+            await cursor.MoveAsync(taken.Position, hasNewState: true, cancellation);
+            return cursor;
+        }
+
+        // The checks of a new pipeline have found the target's tables empty, or the user has adopted them.
+        var first = new TargetState { RepairId = repairs is [.., var last] ? last.Id : 0, OwnsAll = true };
+        return new(parts, policy, progress, end, first.Order(null, "the initial copy"));
+    }
+
+    private async Task RelocateAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        var end = await _search.AwaitCaptureAsync(cancellation);
+        var own = parts.Source.Parse(cursor.Position.Source);
+        if (end.Journal == cursor.Position.Journal)
+            cursor.RequireSameEra(end);
+        progress.Await("the source to show its history");
+        if (!cursor.MayRewind && await parts.Source.FindRewindAsync(own, cancellation) is { } reason)
+            throw cursor.Rewound(reason);
+        var origin = await parts.Journal.OriginAsync(cancellation);
+        if (origin is not null && parts.Source.Parse(origin.Source) is var at && at.Covers(own) && own.Covers(at))
+        {
+            await cursor.MoveAsync(origin, hasNewState: true, cancellation);
+            return;
+        }
+
+        cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position");
+        await cursor.MoveAsync(end, hasNewState: true, cancellation);
+    }
+
+    private async Task<TargetState> HandleAsync(
+        TargetState state, TableRefusedException refused, CancellationToken cancellation)
+    {
+        var table = refused.Table;
+        if (refused.IsExpected)
+            return state.Order([table], "a migration has changed its rows");
+
+        var resync = $"run 'millrace pipeline resync {policy.Pipeline} --tables {ArgumentOf(table)}'";
+        if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
+            throw new ConnectorException(refused.Message, refused.Remedy ?? resync, refused);
+
+        // Cascades of a table that stands still would no longer reach the others of its group.
+        var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), cancellation);
+        var problem = $"table {table} is set aside: {refused.Message}\n  Fix: {refused.Remedy ?? resync}";
+        progress.Note("set_aside", problem, NoticeLevel.Warning);
+        return state.SetAside(groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem,
+            awaitsRemedy: refused.Remedy is not null);
+    }
+}

@@ -1,0 +1,95 @@
+using Millrace.Connect;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// A session's place in its journal, and the one way to write its target. Owned by one task.
+/// Invariant: a commit stores the position, the state and all changes before that position together.
+/// </summary>
+internal sealed class TargetCursor(
+    RunParts parts, RunPolicy policy, RunProgress progress, JournalPosition position, TargetState state)
+{
+    private readonly long _beganAtMs = progress.NowMs;
+
+    public RunParts Parts => parts;
+
+    public RunPolicy Policy => policy;
+
+    public RunProgress Progress => progress;
+
+    public JournalPosition Position { get; private set; } = position;
+
+    public TargetState State { get; set; } = state;
+
+    /// <summary>The state of the last commit; null before the first.</summary>
+    public TargetState? Stored { get; private set; }
+
+    public bool MayRewind => policy.IsOfCapture || State.MayRewind;
+
+    public ConnectorException Rewound(string reason) => new(
+        $"the source has gone back in time ({reason}), so the target may have the only copy of some transactions",
+        $"save what you need from the target, and run 'millrace pipeline resync {policy.Pipeline} --overwrite-target'");
+
+    /// <exception cref="ConnectorException">The position is of a source that has gone back in time.</exception>
+    public void RequireSameEra(JournalPosition later)
+    {
+        if (later.Era != Position.Era && !MayRewind)
+            throw Rewound("its capture has continued with the consent of another pipeline");
+    }
+
+    /// <summary>Moves on without a commit.</summary>
+    /// <param name="hasNewState">Whether the capture's state may have changed on the way.</param>
+    public async ValueTask MoveAsync(JournalPosition to, bool hasNewState, CancellationToken cancellation)
+    {
+        Position = to;
+        if (!hasNewState || policy.IsOfCapture)
+            return;
+        var json = await parts.Journal.StateAtAsync(to, cancellation);
+        State = State with { SourceState = json is null ? null : StoredJson.Pack(json) };
+    }
+
+    /// <summary>Takes the user's new requests, and returns whether there were any.</summary>
+    public bool TakeRepairs()
+    {
+        var before = State;
+        foreach (var request in policy.Repairs().Where(request => request.Id > before.RepairId))
+        {
+            // A target from the past takes old requests again, but a consent holds only once.
+            var isNew = request.Id > progress.Summary.RepairId;
+            State = State.Take(request, isOwn: isNew && request.Pipeline == policy.Pipeline);
+        }
+
+        return !ReferenceEquals(before, State);
+    }
+
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        if (changes.Count == 0)
+            return;
+        progress.Await("the target to take changes");
+        await parts.Target.WriteAsync(changes, cancellation);
+        progress.Count(changes);
+    }
+
+    public async Task CommitAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        var isNew = !ReferenceEquals(State, Stored);
+        progress.Await("the target to commit");
+        await parts.Target.CommitAsync(changes, Position, isNew ? StoredJson.Write(State) : null, cancellation);
+        Stored = State;
+        if (isNew)
+            progress.Show(State);
+        progress.Count(changes);
+
+        var isWhole = !isNew || !State.MustStandStill;
+        var durable = parts.Target.Durable;
+        progress.Update(report => report with
+        {
+            Position = durable ?? report.Position,
+            CurrentAtMs = isWhole && durable is { CurrentAtMs: > 0 } ? durable.CurrentAtMs : report.CurrentAtMs,
+            EvidenceAtMs = Math.Max(report.EvidenceAtMs, Position.CurrentAtMs >= _beganAtMs ? Position.CurrentAtMs : 0),
+        });
+    }
+}

@@ -1,0 +1,121 @@
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Targets;
+using static Millrace.Pipelines.Status.PipelineStatus;
+
+namespace Millrace.Pipelines.Status;
+
+/// <summary>The reports of one pipeline's connectors, and the status that follows from them. Pure.</summary>
+internal sealed class PipelineReports(ConnectorReport source, ConnectorReport sink, long nowMs)
+{
+    /// <summary>The finding of a comparison in the background.</summary>
+    public const string Differs = "target_differs";
+
+    private const long MaxEvidenceAgeMs = 8000;
+
+    public required IReadOnlyDictionary<string, string> SourceProperties { get; init; }
+
+    public required IReadOnlyDictionary<string, string> SinkProperties { get; init; }
+
+    public RunReport Run { get; } = RunReport.Of(sink);
+
+    public CaptureReport Capture { get; } = CaptureReport.Of(source);
+
+    public PipelineStatus Status
+    {
+        get
+        {
+            var (state, problem) = Judge();
+            problem ??= Run.Tables.FirstOrDefault(table => table.State == PipelineTable.SetAside)?.Reason
+                ?? Run.Findings.Where(it => it.Name == Differs).Select(it => $"{it.Problem}\n  Fix: {it.Cure}")
+                    .FirstOrDefault();
+            var copied = Run.Tables.Where(table => table.CopiedRows is not null).ToList();
+            var (rows, estimate) = (copied.Sum(it => it.CopiedRows), copied.Sum(it => it.EstimatedRows));
+            var isCopying = state == Copying || (state != Indexing && !Run.HasCopied);
+            return new PipelineStatus(sink.Name, state, UrlOf(PipelineSettings.FromProperty),
+                UrlOf(PipelineSettings.ToProperty), source.Name)
+            {
+                IsHealthy = problem is null && state is not (Retrying or Failed),
+                Problem = problem,
+                Waiting = Run.Waiting ?? (state == Copying && Run.Phase == RunPhase.Following ? TopicsWait : null),
+                LagSeconds = Run.LagSecondsAt(nowMs),
+                CopiedRows = isCopying ? rows : null,
+                EstimatedRows = isCopying ? estimate : null,
+                EstimatedEnd = state == Copying ? EndOf(Run.CopyBeganAtMs, nowMs, rows, estimate) : null,
+                RetainedWalBytes = source.Source is { Slot.Length: > 0 } slot ? slot.RetainedWalBytes : null,
+                VerifiedAt = Run.VerifiedAtMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Run.VerifiedAtMs) : null,
+                Snapshot = !Run.HasCopied ? null
+                    : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,
+                Tables = [.. Tables()],
+                Warnings = [.. source.Findings.Concat(sink.Findings).Union(Run.Findings).Where(it => !IsHarmless(it))
+                    .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
+                History = Run.History,
+            };
+        }
+    }
+
+    private long RequestedRepair => RepairRequest.AllOf(SourceProperties).LastOrDefault()?.Id ?? 0;
+
+    private string TopicsWait => Capture.Topics?.Waiting ?? "the tables' topics get their rows";
+
+    /// <summary>When a copy ends at its average rate so far; null if that is not known.</summary>
+    public static DateTimeOffset? EndOf(long beganAtMs, long nowMs, long? rows, long? estimate)
+    {
+        const double YearMs = 365.0 * TimeSpan.MillisecondsPerDay;
+        return rows > 0 && estimate > rows && (nowMs - beganAtMs) * (double)estimate / rows is < YearMs and var totalMs
+            ? DateTimeOffset.FromUnixTimeMilliseconds(beganAtMs + (long)totalMs)
+            : null;
+    }
+
+    private string UrlOf(string property) => SinkProperties.GetValueOrDefault(property, "");
+
+    private (string State, string? Problem) Judge()
+    {
+        ConnectorReport[] both = [source, sink];
+        if (Array.Find(both, it => it.State == "FAILED") is { } failed)
+            return (Failed, failed.Trace);
+        if (Array.Exists(both, it => it.State is "PAUSED" or "STOPPED"))
+            return (Paused, null);
+        if (Array.Find(both, it => it.State == "RESTARTING") is { } retrying)
+            return (Retrying, retrying.Trace);
+        if (Capture.Topics is { Phase: RunPhase.Failed or RunPhase.Retrying } topics)
+            return (topics.Phase == RunPhase.Failed ? Failed : Retrying, $"in the tables' topics: {topics.Problem}");
+        if (Run.Phase == RunPhase.Indexing)
+            return (Indexing, null);
+        if (IsCopying(Run) || (Capture.Topics is { } written && IsCopying(written)))
+            return (Copying, null);
+        if (Run.Phase != RunPhase.Following || Run.EvidenceAtMs == 0 || !Capture.IsStreaming)
+            return (Retrying, Run.Waiting ?? "the pipeline is connecting to its databases");
+
+        // The journal has no mark within a large transaction, which the capture may take long to read.
+        var evidenceAtMs = Math.Max(Run.EvidenceAtMs, Run.Waiting is null ? Capture.ActiveAtMs : 0);
+        return nowMs - evidenceAtMs < MaxEvidenceAgeMs ? (Following, null) : (Retrying, Run.Waiting
+            ?? "no progress mark arrives: the source does not answer, or the journal cannot be written, as on a "
+            + "full disk ('millrace doctor' checks the server)");
+    }
+
+    private bool IsCopying(RunReport run) =>
+        !run.HasCopied || run.Phase is RunPhase.Copying or RunPhase.Indexing || run.RepairId < RequestedRepair;
+
+    private IEnumerable<PipelineTable> Tables()
+    {
+        var lags = sink.Topics.Where(topic => topic.Table is not null).ToLookup(topic => topic.Table);
+        var hasTopics = SourceProperties.GetValueOrDefault(JournalProperties.WritesTopics.Name) != "false";
+        return Run.Tables.Select(table => table with
+        {
+            Topic = hasTopics ? table.Topic : null,
+            PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
+            LagSeconds = Run.LagSecondsAt(nowMs),
+        });
+    }
+
+    /// <summary>Every other finding is shown, also one that is added to a connector later.</summary>
+    private bool IsHarmless(Finding finding) => finding.Name switch
+    {
+        "key_changed" or "rows_left_behind" => SinkProperties.ContainsKey("migrations.enabled"),
+        "foreign_key_cascade" => SinkProperties.ContainsKey("cascades.enabled"),
+        _ => false,
+    };
+}

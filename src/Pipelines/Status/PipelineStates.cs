@@ -1,0 +1,33 @@
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Status;
+
+/// <summary>Derives the status of pipelines from that of their connectors, as it is when this is created.</summary>
+public sealed class PipelineStates(IConnectors connectors)
+{
+    private readonly IReadOnlyList<ConnectorReport> _reports = connectors.States;
+
+    public List<PipelineStatus> All() => [.. _reports.Select(Find).OfType<PipelineReports>().Select(it => it.Status)];
+
+    /// <exception cref="PipelineException">There is no such pipeline.</exception>
+    public PipelineStatus Of(string name) => ReportsOf(name).Status;
+
+    internal PipelineReports ReportsOf(string name) =>
+        _reports.Where(it => it.Name == name).Select(Find).FirstOrDefault()
+        ?? throw new PipelineException(new ConnectorRefusal(RefusalKind.NotFound, $"Pipeline {name} not found"));
+
+    private PipelineReports? Find(ConnectorReport sink)
+    {
+        if (sink.Type != ConnectorType.Sink || connectors.Properties(sink.Name) is not { } properties
+            || new PipelineSettings(properties).Capture is not { } capture)
+            return null;
+        var source = _reports.FirstOrDefault(report => report.Name == capture)
+            ?? new ConnectorReport(capture, "FAILED", $"its source connector {capture} has been deleted");
+        return new PipelineReports(source, sink, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+        {
+            SinkProperties = properties,
+            SourceProperties = connectors.Properties(capture) ?? new Dictionary<string, string>(),
+        };
+    }
+}

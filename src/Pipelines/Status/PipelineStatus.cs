@@ -1,0 +1,82 @@
+namespace Millrace.Pipelines.Status;
+
+/// <param name="Name">The pipeline's name, which is its sink's.</param>
+/// <param name="State">copying, indexing, following, paused, retrying or failed.</param>
+/// <param name="Source">The source's URL, without its login.</param>
+/// <param name="Target">The target's.</param>
+/// <param name="Capture">The source connector.</param>
+public sealed record PipelineStatus(string Name, string State, string Source, string Target, string Capture)
+{
+    public const string Copying = "copying", Indexing = "indexing", Following = "following";
+    public const string Paused = "paused", Retrying = "retrying", Failed = "failed";
+
+    /// <summary>False if it retries or has failed, a table is set aside, or a comparison has found differences.</summary>
+    public bool IsHealthy { get; init; }
+
+    /// <summary>The time since the target was last known to be current.</summary>
+    public double LagSeconds { get; init; }
+
+    /// <summary>During a copy, about the rows that are loaded or were found equal.</summary>
+    public long? CopiedRows { get; init; }
+
+    /// <summary>During a copy, the source's estimate of its rows.</summary>
+    public long? EstimatedRows { get; init; }
+
+    public DateTimeOffset? EstimatedEnd { get; init; }
+
+    /// <summary>The WAL that the source retains for the pipeline; null if it retains none, or is not reached.</summary>
+    public long? RetainedWalBytes { get; init; }
+
+    /// <summary>The end of the last comparison in the background.</summary>
+    public DateTimeOffset? VerifiedAt { get; init; }
+
+    public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
+
+    /// <summary>After the first copy, the tables that are being read, whose rows the target may lack.</summary>
+    public string? Snapshot { get; init; }
+
+    /// <summary>Why it is not healthy.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>What it has been waiting for, for some seconds.</summary>
+    public string? Waiting { get; init; }
+
+    /// <summary>What the connectors have noticed, each with its fix.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>The latest events, the oldest first.</summary>
+    public IReadOnlyList<PipelineEvent> History { get; init; } = [];
+}
+
+/// <summary>How far a pipeline is with one table.</summary>
+/// <param name="Name">The table's full name in the source.</param>
+/// <param name="Topic">Null while the table has none.</param>
+public sealed record PipelineTable(string Name, string? Topic)
+{
+    public const string Waiting = "waiting", SetAside = "set_aside";
+
+    /// <summary>waiting, copying, indexing, following or set_aside.</summary>
+    public string State { get; init; } = PipelineStatus.Following;
+
+    /// <summary>Why it is copied or set aside.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>During its copy, about the rows that are loaded or were found equal.</summary>
+    public long? CopiedRows { get; init; }
+
+    /// <summary>During its copy, the source's estimate.</summary>
+    public long? EstimatedRows { get; init; }
+
+    public DateTimeOffset? EstimatedEnd { get; init; }
+
+    /// <summary>The rows that were copied or changed since the pipeline last started.</summary>
+    public long WrittenRows { get; init; }
+
+    /// <summary>While the target stands still, the changes in the journal that it lacks.</summary>
+    public long PendingRecords { get; init; }
+
+    public double LagSeconds { get; init; }
+}
+
+/// <param name="Kind">copy, copied, ddl, repair, set_aside, retry, failure or verification.</param>
+public sealed record PipelineEvent(DateTimeOffset Time, string Kind, string Text);

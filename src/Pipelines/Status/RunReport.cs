@@ -1,0 +1,89 @@
+using Millrace.Connect;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Core;
+
+namespace Millrace.Pipelines.Status;
+
+internal enum RunPhase
+{
+    Starting,
+    Copying,
+    Indexing,
+    Following,
+    Retrying,
+    Failed,
+}
+
+/// <summary>
+/// What the run of one target says about itself. It travels in its connector's report, and the state topic keeps it
+/// for the times when nothing runs. Times are in milliseconds since the Unix epoch, and 0 for never.
+/// </summary>
+internal sealed record RunReport
+{
+    /// <summary>Its name among a target's notes.</summary>
+    public const string Note = "report";
+
+    public RunPhase Phase { get; init; }
+
+    public string? Problem { get; init; }
+
+    /// <summary>What the run has been waiting for, for some seconds.</summary>
+    public string? Waiting { get; init; }
+
+    /// <summary>The target's durable position; null before its first checkpoint.</summary>
+    public JournalPosition? Position { get; init; }
+
+    /// <summary>The position of a running copy, from which the journal is read again.</summary>
+    public JournalPosition? CopyPosition { get; init; }
+
+    /// <summary>When the target was last known to be current; before its first copy, when the run began.</summary>
+    public long CurrentAtMs { get; init; }
+
+    /// <summary>The time of the latest sign that changes pass from the source to the target in this session.</summary>
+    public long EvidenceAtMs { get; init; }
+
+    public long CopyBeganAtMs { get; init; }
+
+    public bool HasCopied { get; init; }
+
+    /// <inheritdoc cref="TargetState.RepairId"/>
+    public long RepairId { get; init; }
+
+    public long Written { get; init; }
+
+    public long Retries { get; init; }
+
+    public long VerifiedAtMs { get; init; }
+
+    public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
+
+    public IReadOnlyList<Finding> Findings { get; init; } = [];
+
+    public IReadOnlyList<PipelineEvent> History { get; init; } = [];
+
+    /// <summary>The report of a pipeline's running task, or else the stored one.</summary>
+    public static RunReport Of(ConnectorReport sink) =>
+        (sink.Tasks is [{ Detail: { } live }] ? live : sink.Detail) is { } packed ? Unpack(packed) : new();
+
+    public static RunReport Unpack(string packed) => StoredJson.Read<RunReport>(StoredJson.Unpack(packed));
+
+    public string Pack() => StoredJson.Pack(StoredJson.Write(this));
+
+    /// <summary>A mark comes about once a second, so a shorter time shows no lag.</summary>
+    public double LagSecondsAt(long nowMs)
+    {
+        const long ResolutionMs = 3000;
+        var isCurrent = CurrentAtMs == 0 || (Phase == RunPhase.Following && nowMs - CurrentAtMs < ResolutionMs);
+        return isCurrent ? 0 : Math.Round(Math.Max(0, nowMs - CurrentAtMs) / 1000.0, 1);
+    }
+}
+
+/// <summary>What a capture adds to its connector's report.</summary>
+/// <param name="ActiveAtMs">When it last read a change, which may be of a transaction that has not ended.</param>
+/// <param name="Topics">The run of the tables' topics, without its tables; null if there are no topics.</param>
+internal sealed record CaptureReport(bool IsStreaming, long ActiveAtMs, RunReport? Topics)
+{
+    public static CaptureReport Of(ConnectorReport source) =>
+        source.Detail is { } json ? StoredJson.Read<CaptureReport>(json) : new(IsStreaming: false, 0, null);
+}

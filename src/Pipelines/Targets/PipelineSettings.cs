@@ -1,0 +1,43 @@
+using System.Globalization;
+using Millrace.Connect.Config;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>The properties of a pipeline's sink that steer its run.</summary>
+internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
+{
+    public const string CaptureProperty = "pipeline.source";
+    public const string JobsProperty = "pipeline.jobs";
+    public const string OnErrorProperty = "pipeline.on.error";
+    public const string AdoptProperty = "pipeline.adopt";
+    public const string VerifyEveryProperty = "pipeline.verify.every.ms";
+
+    /// <summary>The URLs of the two databases, without their logins.</summary>
+    public const string FromProperty = "pipeline.from", ToProperty = "pipeline.to";
+
+    public const int DefaultJobs = 4;
+    public const int MaxJobs = 64;
+
+    /// <summary>The source connector; null if the sink is no pipeline's.</summary>
+    public string? Capture => sink.GetValueOrDefault(CaptureProperty);
+
+    public int Jobs => (int)(Number(JobsProperty, 1, MaxJobs) ?? DefaultJobs);
+
+    public bool SetsAside => IsChosen(OnErrorProperty, standard: "stop", other: "set-aside");
+
+    /// <summary>Whether the pipeline replaces rows that it has not written.</summary>
+    public bool Adopts => IsChosen(AdoptProperty, standard: "false", other: "true");
+
+    public TimeSpan? VerifyEvery =>
+        Number(VerifyEveryProperty, 0, 1L << 40) is > 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
+
+    private bool IsChosen(string name, string standard, string other) => sink.GetValueOrDefault(name, standard) switch
+    {
+        var text when text == standard || text == other => text == other,
+        var text => throw new ConfigException(name, text, $"must be {standard} or {other}"),
+    };
+
+    private long? Number(string name, long least, long most) => !sink.TryGetValue(name, out var text) ? null
+        : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most ? number
+        : throw new ConfigException(name, text, $"must be a number from {least} to {most}");
+}
