@@ -20,6 +20,14 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
     private TableSchemas? _schemas;
     private ReadSession? _reads;
 
+    /// <summary>MariaDB's server_id is unique only among the servers that replicate each other.</summary>
+    public async Task<string> IdentityAsync(CancellationToken cancellation)
+    {
+        var place =
+            server.IsMariaDb ? await server.ScalarAsync("SELECT CONCAT(@@hostname, @@datadir)", cancellation) : "";
+        return $"{server.Identity}{place}/{server.Context.Config.All[server.Context.Tables.ListProperties[0]]}";
+    }
+
     public async Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation)
     {
         var tables = await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_ROWS, DATA_LENGTH FROM "

@@ -7,7 +7,9 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Copying;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
@@ -63,6 +65,9 @@ internal sealed class PostgresKind : SourceKind
 
     public override SourceRun NewRun(ConnectorConfig config, SourceProgress progress, Action<Notice> log) =>
         new PostgresRun(config, progress, log);
+
+    public override ICopySource NewCopySource(ConnectorConfig config, Action<Notice> log) =>
+        new PostgresCopySource(this, config, log);
 
     public override CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers) =>
         new PostgresVerification(config, bootstrapServers);

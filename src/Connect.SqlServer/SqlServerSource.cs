@@ -1,9 +1,11 @@
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Sources;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Connect.SqlServer.Reading;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.SqlServer;
 
@@ -26,6 +28,10 @@ internal sealed class SqlServerSource(
     /// How long the capture job may take for a commit. By default it scans the log every five seconds.
     /// </summary>
     public TimeSpan CaptureDelay { get; init; }
+
+    public Task<string> IdentityAsync(CancellationToken cancellation) => Task.FromResult(
+        $"{context.Config[SqlServerProperties.Hostname]}:{context.Config[SqlServerProperties.Port]}/"
+        + $"{context.Config[SqlServerProperties.Instance]}/{context.Config.TextOf(SqlServerProperties.Databases)}");
 
     public async Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation)
     {
@@ -120,10 +126,10 @@ internal sealed class SqlServerSource(
         public ISourceOffset State { get; } = Coverage.Empty.With(Coverage.Starts(instances));
 
         public async Task<IReadOnlyList<IReadOnlyList<string>>> SplitAsync(
-            SourceTable table, int ranges, CancellationToken cancellation) =>
+            int reader, SourceTable table, int ranges, CancellationToken cancellation) =>
             !_newest.TryGetValue(table.FullName, out var instance) ? [] :
             [
-                .. (await (await SessionAsync(0, cancellation)).QueryAsync(table.Database!,
+                .. (await (await SessionAsync(reader, cancellation)).QueryAsync(table.Database!,
                     TableReader.BoundsSql(instance, (table.Rows ?? 0) / ranges + 1), cancellation))
                     .Select(key => key.OfType<string>().ToList()),
             ];
@@ -132,11 +138,27 @@ internal sealed class SqlServerSource(
             await TableReader.OpenAsync(await SessionAsync(reader, cancellation),
                 _newest.GetValueOrDefault(query.Table.FullName), source._schemas, query, cancellation);
 
+        public Task<(TableSchema Schema, Migration? Creation)> DefineAsync(
+            SourceTable table, CancellationToken cancellation) =>
+            Task.FromResult<(TableSchema, Migration?)>((source._schemas.Of(InstanceOf(table)), null));
+
+        public Task<string> ConditionAsync(TableQuery range, CancellationToken cancellation) =>
+            Task.FromResult(TableReader.Condition(InstanceOf(range.Table), range));
+
+        public async Task<LogPosition> EndAsync(CancellationToken cancellation)
+        {
+            await source.AwaitLogAsync(cancellation);
+            return await source.EndAsync(cancellation);
+        }
+
         public async ValueTask DisposeAsync()
         {
             foreach (var session in _sessions.OfType<Session>())
                 await session.DisposeAsync();
         }
+
+        private CaptureInstance InstanceOf(SourceTable table) => _newest.GetValueOrDefault(table.FullName)
+            ?? throw new ConnectorException($"{table.FullName} has no capture instance", "enable CDC for it");
 
         private async Task<Session> SessionAsync(int reader, CancellationToken cancellation) =>
             _sessions[reader] ??= await source.NewReaderAsync(cancellation);

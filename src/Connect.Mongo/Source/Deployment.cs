@@ -1,6 +1,9 @@
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Mongo.Events;
+using Millrace.Schemas.Tables;
 using MongoDB.Bson;
+using MongoDB.Bson.IO;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo.Source;
@@ -9,6 +12,9 @@ namespace Millrace.Connect.Mongo.Source;
 internal sealed class Deployment(MongoServer server, SourceContext context) : ISourceDatabase
 {
     private readonly CaptureScope _scope = CaptureScope.Of(context.Config);
+
+    public Task<string> IdentityAsync(CancellationToken cancellation) =>
+        Task.FromResult($"{server.Deployment ?? string.Join(',', server.Client.Settings.Servers)}/{_scope.Name}");
 
     public async Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation)
     {
@@ -90,7 +96,7 @@ internal sealed class Deployment(MongoServer server, SourceContext context) : IS
         public LogPosition Position => position;
 
         public async Task<IReadOnlyList<IReadOnlyList<string>>> SplitAsync(
-            SourceTable table, int ranges, CancellationToken cancellation)
+            int reader, SourceTable table, int ranges, CancellationToken cancellation)
         {
             var samples = await server.ReadAllAsync(table.Schema, new BsonDocument
             {
@@ -107,10 +113,23 @@ internal sealed class Deployment(MongoServer server, SourceContext context) : IS
                 .Select(range => new[] { DocumentReader.KeyOf(range[0]) })];
         }
 
-        public Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation) =>
-            DocumentReader.OpenAsync(server, context, query,
-                new() { ["level"] = "snapshot", ["atClusterTime"] = MongoServer.Timestamp(position.Next - 1) },
-                cancellation);
+        public Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation)
+        {
+            var concern = query.IsCopy ? MongoServer.After(position.Next - 1)
+                : new() { ["level"] = "snapshot", ["atClusterTime"] = MongoServer.Timestamp(position.Next - 1) };
+            return DocumentReader.OpenAsync(server, context, query, concern, cancellation);
+        }
+
+        public Task<(TableSchema Schema, Migration? Creation)> DefineAsync(
+            SourceTable table, CancellationToken cancellation) =>
+            Task.FromResult<(TableSchema, Migration?)>((Collections.SchemaOf(context, table), null));
+
+        public Task<string> ConditionAsync(TableQuery range, CancellationToken cancellation) =>
+            Task.FromResult(DocumentReader.FilterOf(range)
+                .ToJson(new JsonWriterSettings { OutputMode = JsonOutputMode.CanonicalExtendedJson }));
+
+        public async Task<LogPosition> EndAsync(CancellationToken cancellation) =>
+            (await server.EndAsync(cancellation)).End;
 
         public ValueTask DisposeAsync() => default;
     }

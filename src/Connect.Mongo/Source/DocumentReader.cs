@@ -74,7 +74,7 @@ internal sealed class DocumentReader : ITableReader
 
     public ValueTask DisposeAsync() => _cursor.DisposeAsync();
 
-    private static BsonDocument FilterOf(TableQuery query)
+    public static BsonDocument FilterOf(TableQuery query)
     {
         var all = new BsonArray();
         if (query.After is [var after])

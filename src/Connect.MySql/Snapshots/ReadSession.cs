@@ -10,9 +10,11 @@ namespace Millrace.Connect.MySql.Snapshots;
 /// </summary>
 internal sealed class ReadSession : IAsyncDisposable
 {
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(15);
+
     private readonly SemaphoreSlim _turn = new(1);
     private bool _isSnapshot;
-    private bool _isClient;
+    private bool _hasOtherSettings;
 
     private ReadSession(ServerConnection connection) => Connection = connection;
 
@@ -66,25 +68,27 @@ internal sealed class ReadSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the session the settings for a user's SQL, until it is released.</summary>
-    public async Task ActAsClientAsync(ClientSettings client, CancellationToken cancellation)
+    /// <summary>Gives the session other settings, such as those for a user's SQL, until it is released.</summary>
+    public async Task SetAsync(string statement, CancellationToken cancellation)
     {
-        _isClient = true;
-        await Connection.QueryAsync(client.Statement, cancellation);
+        _hasOtherSettings = true;
+        await Connection.QueryAsync(statement, cancellation);
     }
 
     /// <param name="isUsable">False if a result is unread or the connection has failed.</param>
     public async ValueTask ReleaseAsync(bool isUsable)
     {
+        using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {
-            if (isUsable && _isClient)
-                await Connection.QueryAsync(RowLayout.SessionSetup, CancellationToken.None);
-            _isClient = false;
+            if (isUsable && _hasOtherSettings)
+                await Connection.QueryAsync(RowLayout.SessionSetup, timeout.Token);
+            _hasOtherSettings = false;
             if (isUsable)
-                await Connection.QueryAsync(_isSnapshot ? "ROLLBACK TO unlocked" : "ROLLBACK", CancellationToken.None);
+                await Connection.QueryAsync(_isSnapshot ? "ROLLBACK TO unlocked" : "ROLLBACK", timeout.Token);
         }
-        catch (Exception e) when (e is IOException or MySqlServerException or System.Net.Sockets.SocketException)
+        catch (Exception e) when (e is IOException or MySqlServerException or System.Net.Sockets.SocketException
+            or OperationCanceledException)
         {
             isUsable = false;
         }

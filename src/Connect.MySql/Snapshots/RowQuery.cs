@@ -28,6 +28,8 @@ internal sealed class RowQuery
     /// <summary>The positions of the columns that order the rows.</summary>
     public int[] Order { get; }
 
+    public static bool HasUserFilter(TableQuery query) => query is { Filter: not null, IsCopy: false };
+
     public static string Derived(string select) => $"({select.TrimEnd().TrimEnd(';')}\n) AS chosen";
 
     public string Select(string columns)
@@ -37,6 +39,20 @@ internal sealed class RowQuery
             && _table.Columns.Any(column => column.Type == "timestamp");
         var sql = new StringBuilder($"SELECT {(isMaterialized ? "/*+ NO_MERGE(chosen) */ " : "")}{columns} FROM ")
             .Append(_query.Select is { } select ? Derived(select) : _table.Name.Quoted());
+        if (Condition() is { Length: > 0 } condition)
+            sql.Append(" WHERE ").Append(condition);
+        if (Order.Length > 0)
+        {
+            sql.Append(" ORDER BY ").AppendJoin(", ", Order.Select(column =>
+                $"{(_query.Select is null ? _table.Name.Quoted() : "chosen")}.{NameOf(column)}"
+                + (_query.IsDescending ? " DESC" : "")));
+        }
+        return _query.Limit is { } limit ? $"{sql} LIMIT {limit}" : sql.ToString();
+    }
+
+    /// <summary>The bounds and the filter; empty for all rows.</summary>
+    public string Condition()
+    {
         string?[] conditions =
         [
             _query.After is null ? null : Compare(_query.After, ">", ">"),
@@ -45,15 +61,7 @@ internal sealed class RowQuery
             _query.UpTo is null ? null : Compare(_query.UpTo, "<", "<="),
             _query.Filter is null ? null : _query.Filter + "\n",
         ];
-        if (conditions.Any(condition => condition is not null))
-            sql.Append(" WHERE ").AppendJoin(" AND ", conditions.OfType<string>().Select(it => $"({it})"));
-        if (Order.Length > 0)
-        {
-            sql.Append(" ORDER BY ").AppendJoin(", ", Order.Select(column =>
-                $"{(_query.Select is null ? _table.Name.Quoted() : "chosen")}.{NameOf(column)}"
-                + (_query.IsDescending ? " DESC" : "")));
-        }
-        return _query.Limit is { } limit ? $"{sql} LIMIT {limit}" : sql.ToString();
+        return string.Join(" AND ", conditions.OfType<string>().Select(it => $"({it})"));
     }
 
     /// <summary>A key as text: hexadecimal for binary columns.</summary>
@@ -72,7 +80,7 @@ internal sealed class RowQuery
     private static bool IsZero(string date) => date.StartsWith("0000", StringComparison.Ordinal);
 
     /// <summary>Whether a key is in UTC while the session, which runs a user's condition, has another zone.</summary>
-    private bool IsLocal(int column) => _query.Filter is not null && _table.Columns[column].Type == "timestamp"
+    private bool IsLocal(int column) => HasUserFilter(_query) && _table.Columns[column].Type == "timestamp"
         && _server.Client.TimeZone != ClientSettings.Utc;
 
     private string Literal(int column, string key) =>

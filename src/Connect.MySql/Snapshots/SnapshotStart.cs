@@ -16,6 +16,9 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     private const int LockTimeout = 1205;
     private const string AllowLock = "grant RELOAD, and use snapshot.locking.mode=minimal";
 
+    /// <summary>A position after all that the sessions see, if they may see more than their position.</summary>
+    public BinlogPosition? OverlapEnd { get; private set; }
+
     /// <summary>Returns the position, and how many of the sessions are at it.</summary>
     public async Task<(BinlogPosition Position, int Sessions)> StartAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
@@ -83,8 +86,9 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
         if (isLocked)
             return position;
+        OverlapEnd = await server.EndAsync(cancellation);
         var overlap = new Finding("snapshot_overlap", "the snapshot began without a lock, so the changes from "
-            + $"{position} to {await server.EndAsync(cancellation)} may be both in its rows and in the stream",
+            + $"{position} to {OverlapEnd} may be both in its rows and in the stream",
             AllowLock);
         server.Context.Findings.Add(overlap with { Severity = Severity.Hint }, server.Context.Log);
         return position;

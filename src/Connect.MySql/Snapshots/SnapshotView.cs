@@ -5,7 +5,9 @@ using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
+using Millrace.Connect.MySql.Sessions.Io;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.MySql.Snapshots;
 
@@ -18,6 +20,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
     private readonly LockWatch _locks = new(schemas.Server);
     private Catalog _catalog = null!;
     private BinlogPosition _position = null!;
+    private BinlogPosition? _overlapEnd;
     private RenamedTables? _renamed;
     private int _usable;
     private bool _hasRows;
@@ -35,8 +38,10 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
             _sessions.Add(await ReadSession.OpenAsync(_server, cancellation));
         for (var attempt = 1; attempt <= Attempts; attempt++)
         {
+            var start = new SnapshotStart(_server, captured);
             (_position, _usable) = _sessions.Count == 0 ? (await _server.EndAsync(cancellation), 0)
-                : await new SnapshotStart(_server, captured).StartAsync(_sessions, cancellation);
+                : await start.StartAsync(_sessions, cancellation);
+            _overlapEnd = start.OverlapEnd;
             _catalog = _definitions.NewCatalog();
             await _definitions.CompleteAsync(_catalog, _position, cancellation);
             if (!_catalog.Tables.Any(table => _definitions.IsCaptured(table.Name)
@@ -69,7 +74,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
 
     /// <summary>An integer key that is dense is divided evenly; any other by walking its index.</summary>
     public async Task<IReadOnlyList<IReadOnlyList<string>>> SplitAsync(
-        SourceTable table, int ranges, CancellationToken cancellation)
+        int reader, SourceTable table, int ranges, CancellationToken cancellation)
     {
         if (ranges < 2 || table.Key.Count == 0 || table.Rows is not (> 0 and var rows))
             return [];
@@ -79,15 +84,15 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         {
             if (Definition(table) is var definition && definition.Key() is [var key]
                 && definition.Columns[key].Type.EndsWith("int", StringComparison.Ordinal)
-                && await KeyAsync(query, "", cancellation) is [var first]
-                && await KeyAsync(query with { IsDescending = true }, "", cancellation) is [var last]
+                && await KeyAsync(reader, query, "", cancellation) is [var first]
+                && await KeyAsync(reader, query with { IsDescending = true }, "", cancellation) is [var last]
                 && Int128.Parse(first, CultureInfo.InvariantCulture) is var low
                 && Int128.Parse(last, CultureInfo.InvariantCulture) - low is var span && span <= 4 * (Int128)rows)
             {
                 return [.. Enumerable.Range(1, ranges - 1).Select(i => low + (span * i / ranges)).Distinct()
                     .Select(bound => new[] { bound.ToString(CultureInfo.InvariantCulture) })];
             }
-            while (bounds.Count < ranges - 1 && await KeyAsync(query with { After = bounds.LastOrDefault() },
+            while (bounds.Count < ranges - 1 && await KeyAsync(reader, query with { After = bounds.LastOrDefault() },
                 $" OFFSET {rows / ranges}", cancellation) is { } bound)
                 bounds.Add(bound);
         }
@@ -100,6 +105,57 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
 
     public async Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation) =>
         await OpenReaderAsync(reader, query, "", cancellation);
+
+    public async Task<(TableSchema Schema, Migration? Creation)> DefineAsync(
+        SourceTable table, CancellationToken cancellation)
+    {
+        var definition = Definition(table);
+        return ((await schemas.BuildAsync(definition, cancellation)).Schema,
+            TableCreations.Of(_server, definition.Name, _definitions.Statements[definition.Name]));
+    }
+
+    public async Task<string> ConditionAsync(TableQuery range, CancellationToken cancellation)
+    {
+        var definition = Definition(range.Table);
+        var (_, layout) = await schemas.BuildAsync(definition, cancellation);
+        return new RowQuery(definition, layout, range, _server).Condition();
+    }
+
+    /// <summary>The server refuses a table that was rebuilt since the snapshot, but not one that was renamed.</summary>
+    public async Task<List<string?[]>> QueryAsync(
+        int reader, string settings, string sql, CancellationToken cancellation)
+    {
+        var named = _definitions.Statements.Keys
+            .Where(name => sql.Contains(name.Quoted(), StringComparison.Ordinal)).ToList();
+        var session = await _sessions[reader % _usable].AcquireAsync(cancellation);
+        var isUsable = false;
+        try
+        {
+            named.ForEach(name => _locks.Reading(session, name));
+            await session.SetAsync("SET character_set_results = utf8mb4", cancellation);
+            if (settings.Length > 0)
+                await session.SetAsync(settings, cancellation);
+            var rows = await session.Connection.QueryAsync(sql, cancellation);
+            isUsable = true;
+            foreach (var name in named)
+            {
+                if (await _renamed!.ContainsAsync(name, cancellation))
+                    throw new IOException($"{name} was replaced in the source after its copy began");
+            }
+            return rows;
+        }
+        catch (MySqlServerException e)
+        {
+            isUsable = true;
+            throw new IOException($"cannot read the source: {e.Message}", e);
+        }
+        finally
+        {
+            await session.ReleaseAsync(isUsable);
+        }
+    }
+
+    public Task<LogPosition> EndAsync(CancellationToken cancellation) => Task.FromResult(_overlapEnd ?? Position);
 
     public async ValueTask DisposeAsync()
     {
@@ -132,9 +188,10 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
             && (query.Limit is not null || !await _renamed!.ContainsAsync(definition.Name, cancellation));
     }
 
-    private async Task<IReadOnlyList<string>?> KeyAsync(TableQuery query, string suffix, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>?> KeyAsync(
+        int number, TableQuery query, string suffix, CancellationToken cancellation)
     {
-        await using var reader = await OpenReaderAsync(0, query, suffix, cancellation);
+        await using var reader = await OpenReaderAsync(number, query, suffix, cancellation);
         var row = new Row();
         return await reader.ReadAsync(row, cancellation) ? reader.KeyOf(row) : null;
     }

@@ -45,14 +45,14 @@ internal sealed class TableReader : ITableReader
             if (table.Unknown is not null || (isUnchanged is not null && !await isUnchanged(table)))
                 throw new FormatException(table.Unknown ?? "DDL has changed it since the snapshot began");
             var (schema, layout) = await schemas.BuildAsync(table, cancellation);
-            if (query.Select is not null || query.Filter is not null)
-                await session.ActAsClientAsync(schemas.Server.Client, cancellation);
+            if (query.Select is not null || RowQuery.HasUserFilter(query))
+                await session.SetAsync(schemas.Server.Client.Statement, cancellation);
             if (query.Select is not null)
                 (query, layout) =
                     await new UserQuery(schemas.Server, sql, schema).PrepareAsync(query, layout, cancellation);
             var rows = new RowQuery(table, layout, query, schemas.Server);
             if (query.Select is null)
-                layout = Narrowed(layout, schema, table, rows.Order, hasFilter: query.Filter is not null);
+                layout = Narrowed(layout, schema, table, rows.Order, RowQuery.HasUserFilter(query));
             await sql.StartQueryAsync(rows.Select(layout.SelectList) + suffix, cancellation);
             return new TableReader(session, name, schema, layout, rows);
         }

@@ -16,6 +16,9 @@ internal sealed record Gap(string Name, string Missing)
 
     public GapRisk Risk { get; init; }
 
+    /// <summary>Whether the database lacks transactions that were read from it.</summary>
+    public bool IsRewind => Name is "history_changed" or "other_system" or "server_behind" or "timeline_changed";
+
     public bool Concerns(TableDescription table) => Tables?.Contains(table.Oid) ?? true;
 
     /// <summary>

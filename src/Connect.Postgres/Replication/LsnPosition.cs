@@ -24,6 +24,12 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
 
     public int Timeline { get; init; }
 
+    /// <summary>A database that is created again has another; 0 if it is not known.</summary>
+    public uint DatabaseOid { get; init; }
+
+    /// <summary>When the server started that had this position; 0 if it is not known.</summary>
+    public long ServerStartMs { get; init; }
+
     /// <summary>Null in a position of Debezium, of an operator, or of a release before 0.4.0.</summary>
     public HistoryMark? Mark { get; init; }
 
@@ -44,6 +50,8 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
     {
         SystemId = server.SystemId,
         Timeline = server.Timeline,
+        DatabaseOid = server.DatabaseOid,
+        ServerStartMs = server.StartMs,
         End = server.SwitchPoint(Timeline) is { } left && left < End ? left : End,
     };
 
@@ -77,6 +85,11 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
             ["system_id"] = SystemId,
             ["timeline"] = Timeline,
         };
+        if (DatabaseOid != 0)
+        {
+            value["database_oid"] = (long)DatabaseOid;
+            value["server_start_ms"] = ServerStartMs;
+        }
         if (Mark is not null)
         {
             value["mark_lsn"] = (long)Mark.Lsn.Value;
@@ -99,6 +112,8 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
         {
             SystemId = value["system_id"]?.ToString() ?? "",
             Timeline = (int)(Number(value, "timeline") ?? 0),
+            DatabaseOid = (uint)(Number(value, "database_oid") ?? 0),
+            ServerStartMs = Number(value, "server_start_ms") ?? 0,
             Mark = MarkOf(value, end),
             SnapshotCompleted = value["snapshot_completed"]?.GetValue<bool>()
                 ?? value["snapshot"] is null || value["last_snapshot_record"]?.GetValue<bool>() == true,

@@ -33,6 +33,11 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     /// <summary>False for a connection of our own that only runs SQL.</summary>
     public bool Replicates { get; init; } = true;
 
+    /// <summary>For a short query. It changes no settings, which a pooler would pass on to its other clients.</summary>
+    public PostgresEndpoint Probe => this with { Replicates = false, IsProbe = true };
+
+    public bool IsProbe { get; private init; }
+
     public bool IsList => Host.Contains(',', StringComparison.Ordinal);
 
     public bool IsUnixSocket => !IsList && HostList.IsSocketDirectory(Host);

@@ -5,6 +5,11 @@ namespace Millrace.Connect.Postgres.Sessions;
 /// <summary>The cluster's system ID, timeline and end of WAL, from IDENTIFY_SYSTEM.</summary>
 internal sealed record ServerIdentity(string SystemId, int Timeline, Lsn WalEnd)
 {
+    public uint DatabaseOid { get; init; }
+
+    /// <summary>When the server started, in milliseconds since the Unix epoch.</summary>
+    public long StartMs { get; init; }
+
     /// <summary>The timeline history file, which has the switch points; empty on the first timeline.</summary>
     public string TimelineHistory { get; init; } = "";
 

@@ -87,7 +87,8 @@ internal sealed class TableReader : ITableReader
             ? index : throw new UnreadableTableException("NO_PRIMARY_KEY",
                 $"capture instance {instance.Name} lacks the key column {column}", "create one that has it");
 
-    private static string Sql(CaptureInstance instance, TableQuery query)
+    /// <summary>The bounds and the filter of a query; empty for all rows.</summary>
+    public static string Condition(CaptureInstance instance, TableQuery query)
     {
         var key = query.OrderBy.Select(name => instance.Columns[IndexOf(instance, name)]).ToList();
         var names = key.ConvertAll(column => TSql.Name(column.SourceName!));
@@ -95,17 +96,22 @@ internal sealed class TableReader : ITableReader
         [
             Bound(query.After, ">"), Bound(query.UpTo, "<="), query.Filter is null ? null : $"({query.Filter}\n)",
         ];
-        return $"SELECT {(query.Limit is { } limit ? $"TOP ({limit}) " : "")}"
-            + string.Join(", ", instance.Columns.Select(c => c.SourceName is null ? "NULL" : c.Selected(c.SourceName)))
-            + $" FROM {TSql.Name(instance.Table.Schema, instance.Table.Name)}"
-            + Clause(" WHERE ", " AND ", conditions.OfType<string>())
-            + Clause(" ORDER BY ", ", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name))
-            + " OPTION (RECOMPILE)"; // A plan for one chunk's literals would only fill the server's cache.
+        return string.Join(" AND ", conditions.OfType<string>());
 
         string? Bound(IReadOnlyList<string>? values, string comparison) => values is null ? null
             : TSql.Compare(names, [.. key.Zip(values, (column, value) => column.Literal(value))], comparison);
+    }
 
-        static string Clause(string keyword, string separator, IEnumerable<string> parts) =>
-            string.Join(separator, parts) is { Length: > 0 } joined ? keyword + joined : "";
+    private static string Sql(CaptureInstance instance, TableQuery query)
+    {
+        var names = query.OrderBy.Select(name => TSql.Name(instance.Columns[IndexOf(instance, name)].SourceName!));
+        return $"SELECT {(query.Limit is { } limit ? $"TOP ({limit}) " : "")}"
+            + string.Join(", ", instance.Columns.Select(c => c.SourceName is null ? "NULL" : c.Selected(c.SourceName)))
+            + $" FROM {TSql.Name(instance.Table.Schema, instance.Table.Name)}"
+            + Clause(" WHERE ", Condition(instance, query))
+            + Clause(" ORDER BY ", string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name)))
+            + " OPTION (RECOMPILE)"; // A plan for one chunk's literals would only fill the server's cache.
+
+        static string Clause(string keyword, string text) => text.Length > 0 ? keyword + text : "";
     }
 }

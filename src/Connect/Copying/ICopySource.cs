@@ -17,8 +17,23 @@ internal interface ICopySource
     /// <summary>Says why the database may lack transactions before a position; null if it has them all.</summary>
     Task<string?> FindRewindAsync(LogPosition position, CancellationToken cancellation);
 
-    /// <param name="readers">How many reads and queries run at once. Further ones wait.</param>
-    Task<ICopyView> OpenViewAsync(int readers, CancellationToken cancellation);
+    /// <param name="readers">How many reads and queries run at once. Further ones wait. With 0, the view only
+    /// lists and describes the tables that the capture's properties choose, and has no exact position.</param>
+    /// <param name="captured">The journal's last <see cref="JournalPosition.Source"/>, which has the tables that
+    /// signals have added; null if there is none.</param>
+    Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation);
+
+    /// <summary>Opens a view without the tables that signals have added.</summary>
+    Task<ICopyView> OpenViewAsync(int readers, CancellationToken cancellation) =>
+        OpenViewAsync(readers, null, cancellation);
+
+    /// <summary>Describes the tables that the capture's properties choose, without waiting for any transaction.
+    /// </summary>
+    async Task<IReadOnlyList<DescribedTable>> DescribeAsync(CancellationToken cancellation)
+    {
+        await using var view = await OpenViewAsync(0, cancellation);
+        return await view.DescribeAsync(view.Tables, cancellation);
+    }
 
     /// <summary>
     /// What the server is doing or waiting for on behalf of this object's views, such as "the source waits for
@@ -36,6 +51,7 @@ internal interface ICopyView : IAsyncDisposable
     /// <summary>The view has each transaction whose end this covers. The journal reaches it without a write.</summary>
     LogPosition Position { get; }
 
+    /// <summary><see cref="AgreesAsync"/> removes those that the capture has postponed.</summary>
     IReadOnlyList<ViewTable> Tables { get; }
 
     /// <summary>

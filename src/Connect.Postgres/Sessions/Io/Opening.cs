@@ -5,6 +5,9 @@ namespace Millrace.Connect.Postgres.Sessions.Io;
 /// <summary>A replication connection together with the identity of the server it reached.</summary>
 internal sealed class Opening(ReplicationConnection connection, ServerIdentity server) : IAsyncDisposable
 {
+    private const string FactsSql = "SELECT oid, (extract(epoch FROM pg_postmaster_start_time()) * 1000)::bigint "
+        + "FROM pg_database WHERE datname = current_database()";
+
     public ReplicationConnection Connection { get; } = connection;
 
     public ServerIdentity Server { get; } = server;
@@ -18,6 +21,12 @@ internal sealed class Opening(ReplicationConnection connection, ServerIdentity s
             var row = (await connection.QueryAsync("IDENTIFY_SYSTEM", cancellation)).Single();
             var server = new ServerIdentity(row[0] ?? "", int.Parse(row[1] ?? "0", CultureInfo.InvariantCulture),
                 Lsn.Parse(row[2] ?? "0/0"));
+            var facts = (await connection.QueryAsync(FactsSql, cancellation)).Single();
+            server = server with
+            {
+                DatabaseOid = uint.Parse(facts[0] ?? "0", CultureInfo.InvariantCulture),
+                StartMs = long.Parse(facts[1] ?? "0", CultureInfo.InvariantCulture),
+            };
             if (server.Timeline > 1)
             {
                 var history = await connection.QueryAsync(

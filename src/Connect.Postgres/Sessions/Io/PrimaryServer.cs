@@ -18,8 +18,7 @@ internal static class PrimaryServer
         {
             try
             {
-                await using var probe = await ReplicationConnection.OpenAsync(
-                    server with { Replicates = false }, "millrace", cancellation);
+                await using var probe = await ReplicationConnection.OpenAsync(server.Probe, "millrace", cancellation);
                 if (await probe.QueryAsync("SELECT pg_is_in_recovery()", cancellation) is [["f"]])
                     return server;
                 states.Add($"{server.Address} is a standby");

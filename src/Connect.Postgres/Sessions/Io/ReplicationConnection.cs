@@ -276,6 +276,8 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         text.CopyTo(frame, 8);
         await _stream.WriteAsync(frame, cancellation);
         var parameters = await AuthenticateAsync(cancellation);
+        if (Endpoint.IsProbe)
+            return;
         var version = int.Parse(
             string.Concat(parameters["server_version"].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
         var encoding = parameters.GetValueOrDefault("server_encoding", "UTF8");

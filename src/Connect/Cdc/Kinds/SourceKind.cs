@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 
@@ -60,6 +61,8 @@ internal abstract class SourceKind : SourceProduct
 
     /// <summary>Creates what a connector keeps from one attempt to the next.</summary>
     public abstract SourceRun NewRun(ConnectorConfig config, SourceProgress progress, Action<Notice> log);
+
+    public abstract ICopySource NewCopySource(ConnectorConfig config, Action<Notice> log);
 
     public abstract CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers);
 

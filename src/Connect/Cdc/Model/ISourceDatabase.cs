@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc.Model;
 
@@ -12,6 +13,9 @@ internal interface ISourceDatabase : IAsyncDisposable
 {
     /// <summary>The name of the finding of <see cref="CheckReplicationAsync"/>.</summary>
     const string ReplicaStopped = "replica_stopped";
+
+    /// <summary>Identifies the captured databases, by their group of servers if that has an ID.</summary>
+    Task<string> IdentityAsync(CancellationToken cancellation);
 
     /// <summary>Every table that the user can see, captured or not, except the system's.</summary>
     Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation);
@@ -85,7 +89,7 @@ internal interface ISnapshotView : IAsyncDisposable
 
     /// <summary>Ascending keys that divide a table into about so many ranges; none to read it in one piece.</summary>
     Task<IReadOnlyList<IReadOnlyList<string>>> SplitAsync(
-        SourceTable table, int ranges, CancellationToken cancellation) =>
+        int reader, SourceTable table, int ranges, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<IReadOnlyList<string>>>([]);
 
     /// <param name="reader">The reader's number, from 0. Each runs on a task of its own.</param>
@@ -94,6 +98,19 @@ internal interface ISnapshotView : IAsyncDisposable
     /// <exception cref="UnreadableTableException">DDL has changed the table, so the view no longer shows it. An
     /// incremental snapshot reads it instead.</exception>
     Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation);
+
+    /// <summary>The schema of a table's events, and its creation if the product has definitions.</summary>
+    Task<(TableSchema Schema, Migration? Creation)> DefineAsync(SourceTable table, CancellationToken cancellation);
+
+    /// <summary>The bounds of a query as a <see cref="TableQuery.Filter"/>.</summary>
+    Task<string> ConditionAsync(TableQuery range, CancellationToken cancellation);
+
+    /// <summary>Runs SQL in the view, after a statement that sets the session up for it.</summary>
+    Task<List<string?[]>> QueryAsync(int reader, string settings, string sql, CancellationToken cancellation) =>
+        throw new NotSupportedException("this source runs no queries");
+
+    /// <summary>A position after all that the reads have seen so far.</summary>
+    Task<LogPosition> EndAsync(CancellationToken cancellation);
 }
 
 /// <summary>

@@ -16,6 +16,12 @@ internal sealed record TableQuery(SourceTable Table)
 
     public int? Limit { get; init; }
 
+    /// <summary>
+    /// Whether a copy reads them. Its filter needs the settings of our own sessions, and it may see later changes where
+    /// a view would expire.
+    /// </summary>
+    public bool IsCopy { get; init; }
+
     /// <summary>A user's condition in the database's language.</summary>
     public string? Filter { get; init; }
 

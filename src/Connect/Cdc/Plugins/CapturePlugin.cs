@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Cdc.Plugins;
@@ -23,6 +24,9 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
 
     public CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers) =>
         _kind.NewVerification(config, config.BootstrapServers ?? bootstrapServers);
+
+    ICopySource ICapturePlugin.CopySourceOf(ConnectorConfig config, Action<Notice> log) =>
+        _kind.NewCopySource(config, log);
 
     public override Task<long> VerifyAsync(
         ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation) =>

@@ -1,5 +1,7 @@
+using Millrace.Base;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Cdc.Plugins;
@@ -10,4 +12,7 @@ public interface ICapturePlugin : IConnectorPlugin
     /// <param name="config">The connector's properties.</param>
     /// <param name="bootstrapServers">The cluster to read from unless the configuration names another.</param>
     CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers);
+
+    /// <summary>The capture's database, for those who copy its tables.</summary>
+    internal ICopySource CopySourceOf(ConnectorConfig config, Action<Notice> log);
 }

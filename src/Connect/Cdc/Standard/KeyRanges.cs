@@ -51,7 +51,7 @@ internal sealed class KeyRanges(CaptureContext context, ISnapshotView view, Capt
                 : whole with { Key = table.Key };
             var parts = (int)Math.Min(_readers == 1 ? 1 : 4 * _readers, (table.Rows ?? 0) / MinRangeRows);
             var bounds = parts > 1 && whole.Key is null && read.Key is not null
-                ? await view.SplitAsync(table, parts, cancellation) : [];
+                ? await view.SplitAsync(0, table, parts, cancellation) : [];
             foreach (var bound in bounds)
             {
                 ranges.Add(new KeyRange(table, read with { Maximum = bound }));

@@ -6,6 +6,7 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
 
@@ -53,6 +54,9 @@ internal abstract class StandardKind : SourceKind
 
     public sealed override SourceRun NewRun(ConnectorConfig config, SourceProgress progress, Action<Notice> log) =>
         new StandardRun(this, config, progress, log);
+
+    public sealed override ICopySource NewCopySource(ConnectorConfig config, Action<Notice> log) =>
+        new StandardCopySource(this, config, log);
 
     public sealed override CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers) =>
         new SourceVerification(this, config, bootstrapServers);

@@ -1,0 +1,120 @@
+using Millrace.Base;
+using Millrace.Connect.Postgres.Replication;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+
+namespace Millrace.Connect.Postgres.Copying;
+
+/// <summary>
+/// The snapshot of a view, in a transaction that locks no table. A migration that waits for one of the view's reads
+/// makes the application wait too, so the view ends after a few seconds of that.
+/// </summary>
+internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<Notice> log) : IAsyncDisposable
+{
+    private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
+    private const int MaxBlockedChecks = 5;
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly PostgresEndpoint _plain = endpoint with { Replicates = false };
+    private readonly CancellationTokenSource _stop = new();
+    private ReplicationConnection? _holder;
+    private Task _watching = Task.CompletedTask;
+    private volatile string? _whyEnded;
+
+    public LsnPosition Position { get; private set; } = new(default(Lsn));
+
+    /// <summary>Starts a transaction that sees the snapshot.</summary>
+    public string BeginSql { get; private set; } = "";
+
+    /// <summary>Why the view has ended its own sessions; null if it has not.</summary>
+    public string? WhyEnded => _whyEnded;
+
+    /// <summary>Must precede the logins of the view's workers, which count as abandoned without it.</summary>
+    public async Task ConnectAsync(CancellationToken cancellation)
+    {
+        _holder = await ReplicationConnection.OpenAsync(_plain, ViewSessions.NameOf(id), cancellation);
+        await _holder.QueryAsync(ViewSessions.IdleLimit, cancellation);
+    }
+
+    /// <param name="hasPosition">Whether to wait for running transactions, which gives an exact position.</param>
+    public async Task TakeAsync(bool hasPosition, CancellationToken cancellation)
+    {
+        var holder = _holder ?? throw new InvalidOperationException("the view is not connected");
+        if (hasPosition)
+            await ImportAsync(holder, cancellation);
+        else
+            await holder.QueryAsync(Begin, cancellation);
+        var taken = (await holder.QueryAsync($"SELECT pg_export_snapshot(), {TransactionSnapshot.Sql}", cancellation))[0];
+        BeginSql = BeginIn(taken[0]);
+        Position = Position with { TransactionId = TransactionSnapshot.Parse(taken[1] ?? "").Next };
+        _watching = WatchAsync(holder, _stop.Token);
+    }
+
+    /// <summary>Ends the view's sessions from a new one, because the server may not notice that theirs are closed.
+    /// </summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stop.Dispose();
+        if (_holder is null)
+            return;
+        using var timeout = new CancellationTokenSource(EndTimeout);
+
+        // Without Terminate, the server logs the end of a connection in a transaction.
+        await _holder.SendAsync('X', default, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _holder.DisposeAsync();
+        await EndSessionsAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static string BeginIn(string? snapshot) =>
+        $"{Begin} SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot ?? "")};";
+
+    /// <summary>Only the creation of a slot gives a snapshot together with its place in the WAL.</summary>
+    private async Task ImportAsync(ReplicationConnection holder, CancellationToken cancellation)
+    {
+        var slot = $"millrace_copy_{id}";
+        try
+        {
+            await using var opening = await Opening.OpenAsync(endpoint, ViewSessions.WorkerNameOf(id), cancellation);
+            var sender = opening.Connection;
+            await sender.QueryAsync(ViewSessions.IdleLimit, cancellation);
+            var created = (await sender.QueryAsync(
+                $"CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", cancellation))[0];
+            Position = new LsnPosition(Lsn.Parse(created[1] ?? "")).On(opening.Server);
+            await holder.QueryAsync(BeginIn(created[2]), cancellation);
+            await sender.QueryAsync($"DROP_REPLICATION_SLOT {slot}", cancellation);
+        }
+        catch (PostgresServerException e) when (e.SqlState is "53400" or "53300")
+        {
+            throw new IOException("a copy needs a second replication slot and WAL sender for a moment, and PostgreSQL at "
+                + $"{endpoint.Address} has none free: {e.Message}. Drop an unused slot, or raise max_replication_slots "
+                + "and max_wal_senders", e);
+        }
+    }
+
+    /// <summary>Its queries also keep the transaction within <see cref="ViewSessions.IdleLimit"/>.</summary>
+    private async Task WatchAsync(ReplicationConnection holder, CancellationToken cancellation)
+    {
+        string?[] before = [];
+        for (var checks = 0; checks < MaxBlockedChecks;)
+        {
+            await Task.Delay(CheckInterval, cancellation);
+            var blocked = await holder.QueryAsync(ViewSessions.BlockedSql(id), cancellation) is [_, var row] ? row : [];
+            checks = blocked.Length > 0 && blocked.SequenceEqual(before) ? checks + 1 : 0;
+            before = blocked;
+        }
+        var why = $"the copy was interrupted, because process {before[0]} of the source waited for its lock on "
+            + before[1];
+        _whyEnded = why;
+        log(why);
+        await EndSessionsAsync(cancellation);
+    }
+
+    private async Task EndSessionsAsync(CancellationToken cancellation)
+    {
+        await using var sql = await ReplicationConnection.OpenAsync(_plain, "millrace", cancellation);
+        await sql.QueryAsync(ViewSessions.EndSql(id), cancellation);
+    }
+}

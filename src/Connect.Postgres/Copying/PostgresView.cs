@@ -1,0 +1,172 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Millrace.Base;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Postgres.Events;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Connect.Postgres.Snapshots;
+using Millrace.Connect.Postgres.Tables;
+
+namespace Millrace.Connect.Postgres.Copying;
+
+/// <summary>The captured tables in one exported snapshot. Thread-safe once it is open.</summary>
+internal sealed class PostgresView : IRawCopyView
+{
+    private readonly SnapshotContext _context;
+    private readonly string _id;
+    private readonly Action<Notice> _log;
+    private readonly HeldSnapshot _snapshot;
+    private readonly ViewCatalog _catalog;
+    private readonly ViewReader[] _readers;
+    private readonly ReaderNumbers _numbers;
+    private bool _isDisposed;
+
+    /// <param name="id">Names the view's sessions and its slot.</param>
+    public PostgresView(SnapshotContext context, string id, int readers, Action<Notice> log)
+    {
+        _context = context;
+        _id = id;
+        _log = log;
+        _snapshot = new HeldSnapshot(context.Endpoint, id, log);
+        _catalog = new ViewCatalog(context, _snapshot, hasRows: readers > 0);
+        _readers = [.. Enumerable.Range(0, readers).Select(_ => new ViewReader(context, id, _snapshot, _catalog))];
+        _numbers = new ReaderNumbers(readers);
+    }
+
+    public LogPosition Position => _snapshot.Position;
+
+    public IReadOnlyList<ViewTable> Tables => _catalog.Tables;
+
+    public async Task OpenAsync(CancellationToken cancellation)
+    {
+        await _snapshot.ConnectAsync(cancellation);
+        await _catalog.OpenAsync(ViewSessions.WorkerNameOf(_id), cancellation);
+    }
+
+    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
+        ExplainedAsync(_catalog.AgreesAsync(state, tables, cancellation));
+
+    public Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+        IReadOnlyList<ViewTable> tables, CancellationToken cancellation) =>
+        ExplainedAsync(_catalog.DescribeAsync(tables, cancellation));
+
+    /// <summary>A range of a partitioned table has the same pages of each partition.</summary>
+    public async Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation)
+    {
+        if (ranges < 2 || await ReadOfAsync(table, cancellation) is not { HasPages: true, Table: var found })
+            return [null];
+        var files = string.Join(',', found.Partitions.Append(found).Select(part => part.Oid));
+        var largest = await QueryAsync("", "SELECT max(pg_relation_size(id)) / current_setting('block_size')::bigint "
+            + $"FROM unnest('{{{files}}}'::oid[]) id", cancellation);
+        var pages = long.Parse(largest[0][0] ?? "0", CultureInfo.InvariantCulture);
+        return pages < 2 ? [null]
+            : [.. PageRange.Cover(pages, (pages + ranges - 1) / ranges).Select(range => range.Condition)];
+    }
+
+    public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var read = await ReadOfAsync(table, cancellation);
+        var at = _snapshot.Position.OfRows() with { TransactionId = _snapshot.Position.TransactionId };
+        var events = new SnapshotEvents(
+            _context.Config, table.Names, read.Schema, WalSourceBlock.Of(_context.Config, at), _log);
+        await foreach (var block in BlocksAsync(read, read.Columns, condition, cancellation))
+        {
+            for (var lines = block; !lines.IsEmpty;)
+            {
+                var end = lines.Span.IndexOf((byte)'\n');
+                CopyText.Parse(lines[..end], events.Row);
+                await events.AddAsync(cancellation);
+                lines = lines[(end + 1)..];
+                if (events.IsFull)
+                    yield return events.Take();
+            }
+        }
+        if (!events.IsEmpty)
+            yield return events.Take();
+    }
+
+    public bool CanCopy(ViewTable table) =>
+        _catalog.IsUtf8 && _context.Config[CaptureProperties.Transforms].Count == 0
+        && _catalog.ReadOf(table)?.Table is { } found
+        && !_context.Filter.Columns.Rules.Any(rule => rule is { Hides: true, Kind: not ColumnRuleKind.Exclude }
+            && found.Columns.Any(column => rule.Selects(found, column)));
+
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(ViewTable table, IReadOnlyList<string> columns,
+        string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var read = await ReadOfAsync(table, cancellation);
+        Invariant.That(CanCopy(table) && columns.All(read.Requested.Contains));
+        var selected = string.Join(", ", columns.Select(TableRead.Column));
+        await foreach (var block in BlocksAsync(read, selected, condition, cancellation))
+            yield return block;
+    }
+
+    public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
+    {
+        using var turn = await _numbers.AcquireAsync(cancellation);
+        try
+        {
+            return await ExplainedAsync(_readers[turn.Number].QueryAsync(settings, sql, cancellation));
+        }
+        finally
+        {
+            await _readers[turn.Number].ReleaseAsync();
+        }
+    }
+
+    public Task<LogPosition> EndAsync(CancellationToken cancellation) => Task.FromResult(Position);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, true))
+            return;
+        foreach (var reader in _readers)
+            await reader.DisposeAsync();
+        await _catalog.DisposeAsync();
+        await _snapshot.DisposeAsync();
+    }
+
+    private async Task<TableRead> ReadOfAsync(ViewTable table, CancellationToken cancellation)
+    {
+        if (_catalog.ReadOf(table) is null)
+            await DescribeAsync([table], cancellation);
+        return _catalog.ReadOf(table) ?? throw ViewCatalog.Changed(table.Names.FullName);
+    }
+
+    private async IAsyncEnumerable<Memory<byte>> BlocksAsync(
+        TableRead read, string columns, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var turn = await _numbers.AcquireAsync(cancellation);
+        var reader = _readers[turn.Number];
+        try
+        {
+            var block = await ExplainedAsync(reader.CopyAsync(read, read.Query(columns, condition), cancellation));
+            for (; !block.IsEmpty; block = await ExplainedAsync(reader.NextAsync(cancellation)))
+                yield return block;
+        }
+        finally
+        {
+            await reader.ReleaseAsync();
+        }
+    }
+
+    /// <summary>The target may use the same driver, and must not take the source's errors for its own.</summary>
+    private async Task<T> ExplainedAsync<T>(Task<T> call)
+    {
+        try
+        {
+            return await call;
+        }
+        catch (Exception e) when (e is PostgresServerException or Npgsql.NpgsqlException or IOException)
+        {
+            throw new IOException(
+                _snapshot.WhyEnded ?? $"cannot read the source: {PostgresErrors.Describe(e, _context.Endpoint)}");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+namespace Millrace.Connect.Postgres.Copying;
+
+/// <summary>
+/// Finds the sessions of views by their application names: one holds a view's snapshot, and the others work for it.
+/// A view's id has only digits, lower-case letters and underscores.
+/// </summary>
+internal static class ViewSessions
+{
+    /// <summary>The server ends a session that we leave in a transaction, as behind a frozen proxy.</summary>
+    public const string IdleLimit = "SET idle_in_transaction_session_timeout = '30s'";
+
+    /// <summary>Ends the workers that have lost their holder. No timeout ends one that is blocked in a write.</summary>
+    public const string EndAbandonedSql = $"""
+        SELECT pg_terminate_backend(pid) FROM pg_stat_activity worker
+        WHERE usename = session_user AND application_name LIKE '{Prefix}%{WorkerSuffix}' AND NOT EXISTS (
+            SELECT FROM pg_stat_activity WHERE application_name || '{WorkerSuffix}' = worker.application_name)
+        """;
+
+    private const string Prefix = "millrace copy:";
+    private const string WorkerSuffix = " worker";
+
+    public static string NameOf(string id) => Prefix + id;
+
+    public static string WorkerNameOf(string id) => Prefix + id + WorkerSuffix;
+
+    public static string EndSql(string id) => "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+        + $"WHERE usename = session_user AND application_name IN ('{NameOf(id)}', '{WorkerNameOf(id)}')";
+
+    /// <summary>Selects the workers that do not wait for us, of all views whose ids begin alike.</summary>
+    public static string WorkingSql(string idPrefix) =>
+        $"SELECT pid FROM pg_stat_activity WHERE application_name LIKE '{WorkerNameOf(idPrefix + "%")}' "
+        + "AND state = 'active' AND wait_event_type IS DISTINCT FROM 'Client'";
+
+    /// <summary>Selects the process and the table of a statement that waits for a view. For use in a transaction.
+    /// </summary>
+    public static string BlockedSql(string id) => $"""
+        SELECT pg_stat_clear_snapshot();
+        SELECT pid, relation::regclass FROM pg_locks WHERE NOT granted AND pg_blocking_pids(pid)
+            && ARRAY(SELECT pid FROM pg_stat_activity WHERE application_name = '{WorkerNameOf(id)}')
+        ORDER BY pid LIMIT 1
+        """;
+}

@@ -1,0 +1,139 @@
+using System.Runtime.CompilerServices;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Connect.Cdc.Standard;
+
+/// <summary>A driver's <see cref="ISnapshotView"/>, for copies. Thread-safe once it is open.</summary>
+internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
+{
+    private readonly ReaderNumbers _readers = new(readers);
+    private Dictionary<string, SourceTable> _tables = [];
+    private ISourceDatabase? _database;
+    private ISnapshotView? _view;
+    private bool _isDisposed;
+
+    public ViewActivity Activity { get; } = new();
+
+    public required Action<ViewActivity> Closed { get; init; }
+
+    public LogPosition Position => View.Position;
+
+    public IReadOnlyList<ViewTable> Tables { get; private set; } = [];
+
+    private ISnapshotView View => _view ?? throw new InvalidOperationException("the view is not open");
+
+    public async Task OpenAsync(CancellationToken cancellation)
+    {
+        if (readers > 0)
+            Activity.Start(source);
+        _database = await source.OpenAsync(cancellation);
+        var tables = await Activity.DuringAsync("the source begins a snapshot", BeginAsync(_database, cancellation));
+        _tables = tables.ToDictionary(table => table.FullName);
+        Tables = tables.ConvertAll(table => new ViewTable(
+            new JournalTable(table.FullName, table.Qualifier, table.Name, source.Tables.TopicOf(table)),
+            table.Rows ?? 0));
+    }
+
+    /// <summary>These logs have every table's changes, and any DDL at its place among them.</summary>
+    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
+        Task.FromResult(true);
+
+    public async Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+        IReadOnlyList<ViewTable> tables, CancellationToken cancellation)
+    {
+        var described = new List<DescribedTable>();
+        foreach (var table in tables)
+        {
+            var (schema, creation) =
+                await Activity.DuringAsync(Reading(table), View.DefineAsync(Find(table), cancellation));
+            described.Add(SnapshotEvents.Describe(table, schema, creation));
+        }
+        return described;
+    }
+
+    public async Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation)
+    {
+        var whole = QueryOf(table);
+        if (ranges < 2 || whole.OrderBy.Count == 0)
+            return [null];
+        using var turn = await _readers.AcquireAsync(cancellation);
+        var bounds = await Activity.DuringAsync(
+            Reading(table), View.SplitAsync(turn.Number, whole.Table, ranges, cancellation));
+        if (bounds.Count == 0)
+            return [null];
+        var conditions = new List<string?>();
+        for (var i = 0; i <= bounds.Count; i++)
+        {
+            var range = whole with { After = bounds.ElementAtOrDefault(i - 1), UpTo = bounds.ElementAtOrDefault(i) };
+            conditions.Add(await View.ConditionAsync(range, cancellation));
+        }
+        return conditions;
+    }
+
+    public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var turn = await _readers.AcquireAsync(cancellation);
+        await using var reader = await Activity.DuringAsync(
+            Reading(table), View.ReadAsync(turn.Number, QueryOf(table) with { Filter = condition }, cancellation));
+        var config = source.Context.Config;
+        var events = new SnapshotEvents(
+            config, table.Names, reader.Schema, source.Kind.NewSourceBlock(config, Position), source.Context.Log);
+        while (await Activity.DuringAsync(Reading(table), FillAsync(reader, events, cancellation)))
+            yield return events.Take();
+        if (!events.IsEmpty)
+            yield return events.Take();
+    }
+
+    public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
+    {
+        using var turn = await _readers.AcquireAsync(cancellation);
+        return await Activity.DuringAsync(
+            "the source computes checksums", View.QueryAsync(turn.Number, settings, sql, cancellation));
+    }
+
+    public async Task<LogPosition> EndAsync(CancellationToken cancellation) =>
+        await Activity.DuringAsync("the source's log catches up with the copy", View.EndAsync(cancellation));
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, true))
+            return;
+        Closed(Activity);
+        await Activity.DisposeAsync();
+        if (_view is not null)
+            await _view.DisposeAsync();
+        if (_database is not null)
+            await _database.DisposeAsync();
+    }
+
+    private static string Reading(ViewTable table) => $"the source reads {table.Names.FullName}";
+
+    /// <summary>Returns false after the last row.</summary>
+    private static async Task<bool> FillAsync(
+        ITableReader reader, SnapshotEvents events, CancellationToken cancellation)
+    {
+        while (!events.IsFull && await reader.ReadAsync(events.Row, cancellation))
+            await events.AddAsync(cancellation);
+        return events.IsFull;
+    }
+
+    /// <summary>The list of tables is no part of a snapshot, so it must be the same before and after its start.
+    /// </summary>
+    private async Task<List<SourceTable>> BeginAsync(ISourceDatabase database, CancellationToken cancellation)
+    {
+        var before = await source.CapturedAsync(database, cancellation);
+        _view = await database.OpenViewAsync(readers, null, cancellation);
+        var after = await source.CapturedAsync(database, cancellation);
+        return before.Select(table => table.FullName).ToHashSet().SetEquals(after.Select(table => table.FullName))
+            ? after
+            : throw new IOException("a table of the source was created, renamed or dropped as its copy began");
+    }
+
+    private SourceTable Find(ViewTable table) => _tables[table.Names.FullName];
+
+    /// <summary>In the order of its key, even a table that changes meanwhile has no key twice.</summary>
+    private TableQuery QueryOf(ViewTable table) => new(Find(table)) { OrderBy = Find(table).Key, IsCopy = true };
+}

@@ -1,0 +1,98 @@
+using Millrace.Base;
+using Millrace.Client.Consuming;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Copying;
+
+/// <summary>Turns the rows of one table into batches of the events that a snapshot writes. Owned by one task.</summary>
+internal sealed class SnapshotEvents(
+    ConnectorConfig config, JournalTable table, TableSchema schema, ISourceBlock source, Action<Notice> log)
+    : IRecordWriter, ICaptureProgress
+{
+    private const int MaxBatchBytes = 2 << 20;
+
+    /// <summary>Small events share arrays of this size, which stay out of the large object heap.</summary>
+    private const int BlockBytes = 64 * 1024;
+
+    private readonly string _runId = Guid.CreateVersion7().ToString();
+    private readonly RowChange _change = new() { Operation = Operation.Read };
+    private readonly long _readMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private ChangePublisher? _publisher;
+    private List<ChangeEntry> _batch = [];
+    private Memory<byte> _free;
+    private long _bytes;
+
+    /// <summary>The row that <see cref="AddAsync"/> takes.</summary>
+    public Row Row => _change.After;
+
+    public bool IsFull => _bytes >= MaxBatchBytes;
+
+    public bool IsEmpty => _batch.Count == 0;
+
+    ConnectorFindings ICaptureProgress.Findings { get; } = new();
+
+    /// <summary>Describes a table by the schema of its events.</summary>
+    public static DescribedTable Describe(ViewTable table, TableSchema schema, Migration? creation) => new(table,
+        schema.HasOwnEnvelope ? null : schema.ValueSchema.Fields!.First(field => field.Name == "after").Schema,
+        [.. schema.Keys.Select(key => key.FieldName)], creation);
+
+    public ValueTask AddAsync(CancellationToken cancellation)
+    {
+        _publisher ??= new ChangePublisher(config, _runId, source, this, this, log);
+        var position = new SourcePosition { CommitMicros = _readMs * 1000, Snapshot = "true" };
+        return _publisher.PublishUncountedAsync(schema, _change, position, cancellation);
+    }
+
+    public IReadOnlyList<ChangeEntry> Take()
+    {
+        var taken = _batch;
+        _batch = new List<ChangeEntry>(taken.Count);
+        _bytes = 0;
+        return taken;
+    }
+
+    ValueTask IRecordWriter.WriteAsync(in SourceRecord record, CancellationToken cancellation)
+    {
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(record.Timestamp ?? _readMs);
+        var read = new ReadRecord(0, 0, time, null, null, record.Headers ?? [])
+        {
+            KeyBytes = Keep(record.Key, schema.KeyPrefix),
+            ValueBytes = Keep(record.Value, schema.ValuePrefix),
+        };
+        _batch.Add(new ChangeEntry(table, record.Topic, read));
+        _bytes += read.OwnLength;
+        return default;
+    }
+
+    void ICaptureProgress.Captured(int changes)
+    {
+        // The rows of a copy are no changes of the capture.
+    }
+
+    private RecordBytes Keep(ArraySegment<byte> bytes, byte[] prefix)
+    {
+        if (bytes.Array is null)
+            return default;
+        var sharesPrefix = prefix.Length > 0 && bytes.AsSpan().StartsWith(prefix);
+        return sharesPrefix ? new(Keep(bytes[prefix.Length..]), prefix) : new(Keep(bytes));
+    }
+
+    private ReadOnlyMemory<byte> Keep(ArraySegment<byte> bytes)
+    {
+        if (bytes.Count >= MaxBatchBytes)
+        {
+            _publisher = null; // The event keeps the publisher's buffer, and the next row gets another.
+            return bytes;
+        }
+        if (bytes.Count >= _free.Length)
+            _free = GC.AllocateUninitializedArray<byte>(Math.Max(BlockBytes, bytes.Count));
+        var kept = _free[..bytes.Count];
+        bytes.AsMemory().CopyTo(kept);
+        _free = _free[bytes.Count..];
+        return kept;
+    }
+}
