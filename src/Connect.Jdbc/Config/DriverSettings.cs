@@ -13,7 +13,8 @@ internal sealed partial class DriverSettings
 
     /// <summary>Takes the parameters that it knows out of the URL. The others have no effect.</summary>
     /// <exception cref="ConfigException">A value is wrong, or a parameter about security is not supported.</exception>
-    public DriverSettings(JdbcUrl url, string user, string password)
+    /// <param name="triesEachServer">Whether the caller chooses among MySQL servers, in place of the driver.</param>
+    public DriverSettings(JdbcUrl url, string user, string password, bool triesEachServer = false)
     {
         _url = url;
         Set("User ID", _url.Take("user") ?? _url.Take("UID") ?? user);
@@ -21,7 +22,7 @@ internal sealed partial class DriverSettings
         Set("Database", url.Database);
         Set("Pooling", "false");
         if (url.Product == Product.MySql)
-            MySql();
+            MySql(triesEachServer);
         else if (url.Product == Product.SqlServer)
             SqlServer();
         else
@@ -118,9 +119,9 @@ internal sealed partial class DriverSettings
             ? setting with { Value = path is ['/', '/', .. var absolute] ? absolute : path } : setting;
     }
 
-    private void MySql()
+    private void MySql(bool triesEachServer)
     {
-        if (_url.Servers.DistinctBy(server => server.Port).Count() > 1)
+        if (!triesEachServer && _url.Servers.DistinctBy(server => server.Port).Count() > 1)
             throw new ConfigException(JdbcProperties.ConnectionUrl, null, "must give all MySQL servers the same port");
         Set("Server", string.Join(',', _url.Servers.Select(server => server.Host)));
         Set("Port", $"{_url.Servers[0].Port}");

@@ -43,7 +43,7 @@ internal sealed class JdbcSettings
         Driver = new DriverSettings(Url,
             config[byUrl ? Named(JdbcProperties.ConnectionUsername, JdbcProperties.ConnectionUser)
                 : JdbcProperties.RedshiftUser],
-            config[byUrl ? JdbcProperties.ConnectionPassword : JdbcProperties.RedshiftPassword]);
+            config[byUrl ? JdbcProperties.ConnectionPassword : JdbcProperties.RedshiftPassword], triesEachServer: true);
         Mode = Enum.Parse<InsertMode>(config[JdbcProperties.InsertMode], ignoreCase: true);
         Keys = Enum.Parse<KeyMode>(
             config[KeyModeProperty].Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
@@ -66,12 +66,18 @@ internal sealed class JdbcSettings
 
     public string Connector => _config.Name;
 
-    public bool FollowsTransactions => _config[SinkProperties.Transactions].Length > 0;
+    /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
+    public bool IsPipeline => _config.Given.ContainsKey(PipelineProperties.Capture);
+
+    public bool FollowsTransactions => IsPipeline || _config[SinkProperties.Transactions].Length > 0;
 
     public bool HasOneTask => _config[SinkProperties.TasksMax] == 1;
 
     public bool TransformsKeys => _config.Given.Any(it => it.Key.StartsWith("transforms.", StringComparison.Ordinal)
         && it.Value.EndsWith("$Key", StringComparison.Ordinal));
+
+    /// <summary>Whether each field reaches the column of its name with its own value.</summary>
+    public bool KeepsFields => _config[SinkProperties.Transforms].All(IsRouter) && Included.Count + Excluded.Count == 0;
 
     public bool AppliesCascades => _config[JdbcProperties.CascadesEnabled];
 
@@ -159,6 +165,14 @@ internal sealed class JdbcSettings
 
     private IReadOnlyList<string> Excluded { get; }
 
+    /// <summary>The sink's transforms that name a topic by its name alone; null if it has none.</summary>
+    public Transforms.TransformChain? NewRouters() => Transforms.TransformChain.Of(
+        new Dictionary<string, string>(_config.All)
+        {
+            [SinkProperties.Transforms] = string.Join(',', _config[SinkProperties.Transforms].Where(IsRouter)),
+        },
+        _ => { });
+
     public bool Includes(string topic, string field) => !Excluded.Contains(field)
         && !Excluded.Contains($"{topic}:{field}")
         && (Included.Count == 0 || Included.Contains(field) || Included.Contains($"{topic}:{field}"));
@@ -216,6 +230,9 @@ internal sealed class JdbcSettings
 
         static bool IsColumnNaming(string name) => name.StartsWith("column.naming.", StringComparison.Ordinal);
     }
+
+    private bool IsRouter(string transform) => _config.All.GetValueOrDefault($"transforms.{transform}.type", "").Trim()
+        .EndsWith(".RegexRouter", StringComparison.Ordinal);
 
     private T Named<T>(T debezium, T confluent) => _isDebezium ? debezium : confluent;
 }

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 
 namespace Millrace.Connect.Jdbc.Copies;
@@ -35,7 +34,7 @@ internal sealed class CheckedTable
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
 
-    private readonly Database _database;
+    private readonly CheckedDatabase _database;
     private readonly ChecksumSql _sql;
     private readonly IReadOnlyList<(Column Column, ValueForm Form)> _columns;
     private readonly Column[] _key;
@@ -45,9 +44,9 @@ internal sealed class CheckedTable
     private readonly string _order;
 
     /// <param name="columns">The compared columns, of which the first <paramref name="keys"/> are the key.</param>
-    public CheckedTable(Database database, TableName name, IReadOnlyList<(Column, ValueForm)> columns, int keys)
+    public CheckedTable(CheckedDatabase database, TableName name, IReadOnlyList<(Column, ValueForm)> columns, int keys)
     {
-        (_database, _sql, _columns) = (database, ChecksumSql.Of(database), columns);
+        (_database, _sql, _columns) = (database, ChecksumSql.Of(database.Dialect), columns);
         _table = database.Dialect.Quote(name);
         _key = [.. _columns.Take(keys).Select(it => it.Column)];
 
@@ -62,7 +61,7 @@ internal sealed class CheckedTable
     /// <summary>The key that ends a range of so many rows; null if there are fewer.</summary>
     public async Task<string[]?> BoundAsync(string[]? after, int rows, CancellationToken cancellation)
     {
-        var found = await _database.ReadValuesAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} "
+        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} "
             + $"FROM {_table} WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}",
             cancellation);
         return found is [var row] ? Array.ConvertAll(row, text => text!) : null;
@@ -70,7 +69,7 @@ internal sealed class CheckedTable
 
     public async Task<(long Rows, string? Sum)> ChecksumAsync(KeyRange range, CancellationToken cancellation)
     {
-        var found = await _database.ReadValuesAsync(
+        var found = await _database.QueryAsync(
             $"SELECT COUNT(*), CONCAT(SUM({_sql.Checksum(_texts)})) FROM {_table} WHERE {Within(range)}", cancellation);
         var rows = long.Parse(found[0][0]!, CultureInfo.InvariantCulture);
         return (rows, rows == 0 ? null : found[0][1]);
@@ -87,8 +86,13 @@ internal sealed class CheckedTable
 
     /// <summary>Deletes rows, unless they have changed since they were read.</summary>
     public Task DeleteAsync(IReadOnlyList<CheckedRow> rows, CancellationToken cancellation) =>
-        _database.ReadValuesAsync($"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} "
+        _database.QueryAsync($"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} "
             + $"AND {_sql.Checksum(_texts)} IN ({string.Join(", ", rows.Select(row => row.Checksum))})", cancellation);
+
+    /// <summary>The condition for the rows of a range.</summary>
+    public string Within(KeyRange range) =>
+        (range.After is null ? "TRUE" : _sql.Compare(_keyNames, Constants(range.After), isAfter: true))
+        + (range.UpTo is null ? "" : " AND " + _sql.Compare(_keyNames, Constants(range.UpTo), isAfter: false));
 
     /// <summary>The condition for the rows of some keys.</summary>
     public string Among(IEnumerable<string[]> keys) => $"({string.Join(", ", _keyNames)}) IN "
@@ -124,13 +128,9 @@ internal sealed class CheckedTable
 
     private string[] Constants(string[] key) => [.. _key.Zip(key, _sql.Constant)];
 
-    private string Within(KeyRange range) =>
-        (range.After is null ? "TRUE" : _sql.Compare(_keyNames, Constants(range.After), isAfter: true))
-        + (range.UpTo is null ? "" : " AND " + _sql.Compare(_keyNames, Constants(range.UpTo), isAfter: false));
-
     private async Task<List<CheckedRow>> ReadAsync(string condition, CancellationToken cancellation)
     {
-        var found = await _database.ReadValuesAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
+        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
             + $"FROM {_table} WHERE {condition}", cancellation);
         return found.ConvertAll(row =>
         {

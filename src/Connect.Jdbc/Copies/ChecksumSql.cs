@@ -1,4 +1,4 @@
-using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Types;
@@ -11,13 +11,15 @@ namespace Millrace.Connect.Jdbc.Copies;
 /// </summary>
 internal abstract class ChecksumSql(SqlDialect dialect)
 {
-    /// <summary>Prepares the session for a comparison.</summary>
+    /// <summary>Precedes the queries of a comparison. In PostgreSQL it lasts only for the request.</summary>
     public abstract string Settings { get; }
 
     protected SqlDialect Dialect => dialect;
 
-    public static ChecksumSql Of(Database database) => database.Settings.Url.Product == Product.Postgres
-        ? new PostgresChecksums(database.Dialect) : new MySqlChecksums(database.Dialect);
+    public static ChecksumSql Of(Database database) => Of(database.Dialect);
+
+    public static ChecksumSql Of(SqlDialect dialect) =>
+        dialect is PostgresDialect ? new PostgresChecksums(dialect) : new MySqlChecksums(dialect);
 
     /// <summary>A column's text. Bytes are in hexadecimal, and an instant is in UTC.</summary>
     /// <param name="asJson">Whether an array is wanted as JSON.</param>
@@ -45,7 +47,8 @@ internal sealed class PostgresChecksums(SqlDialect dialect) : ChecksumSql(dialec
     private const int MaxArguments = 90;
 
     /// <summary>Without row security, a policy is an error instead of hiding rows.</summary>
-    public override string Settings => "SET jit = off; SET row_security = off";
+    public override string Settings =>
+        $"{TextSettings.ForReading}; {TextSettings.Local(("jit", "off"), ("row_security", "off"))}";
 
     public override string Text(Column column, bool asJson)
     {
@@ -89,8 +92,8 @@ internal sealed class PostgresChecksums(SqlDialect dialect) : ChecksumSql(dialec
 
 internal sealed class MySqlChecksums(SqlDialect dialect) : ChecksumSql(dialect)
 {
-    /// <summary>The sink's session is in UTC already. Without strict mode, invalid dates can name their rows.</summary>
-    public override string Settings => "SET SESSION sql_mode = 'ALLOW_INVALID_DATES'";
+    /// <summary>Without strict mode, invalid dates can name their rows.</summary>
+    public override string Settings => "SET SESSION sql_mode = 'ALLOW_INVALID_DATES', time_zone = '+00:00'";
 
     public override string Text(Column column, bool asJson)
     {

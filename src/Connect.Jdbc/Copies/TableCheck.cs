@@ -15,8 +15,10 @@ internal sealed class TableCheck
         var columns = key.Select(column => (column, Form: FormOf(column, isKey: true)))
             .Concat(others.Select(column => (column, Form: FormOf(column, isKey: false)))).ToList();
         Name = table.Source.FullName;
-        Source = new(source, table.Source.Name, columns.ConvertAll(it => (it.column.Source, it.Form)), key.Count);
-        Target = new(target, table.Name, columns.ConvertAll(it => (InTarget(it.column), it.Form)), key.Count);
+        Source = new(CheckedDatabase.Of(source), table.Source.Name,
+            columns.ConvertAll(it => (it.column.Source, it.Form)), key.Count);
+        Target = new(CheckedDatabase.Of(target), table.Name,
+            columns.ConvertAll(it => (InTarget(it.column), it.Form)), key.Count);
         SortsAlike = key.TrueForAll(column => column.Mapped is null || column.Source.Logical
             is { IsNumeric: true } or { IsTemporal: true } or { Kind: LogicalKind.Bytes or LogicalKind.Uuid });
 
@@ -46,7 +48,7 @@ internal sealed class TableCheck
         + (Repaired == 0 ? "" : $"; {Repaired} repaired")
         + (Changing == 0 ? "" : $"; {Changing} changed during the comparison");
 
-    private static ValueForm FormOf(CopiedColumn column, bool isKey) => column.Source.Kind switch
+    public static ValueForm FormOf(CopiedColumn column, bool isKey) => column.Source.Kind switch
     {
         LogicalKind.Decimal when column.Mapped is not null || isKey || column.Source.Logical.Scale is not null =>
             ValueForm.Decimal,

@@ -103,6 +103,19 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         + "AND referenced_column_name IS NOT NULL "
         + "AND (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))";
 
+    /// <summary>The message of a duplicate ends with its index, which MySQL qualifies with the table.</summary>
+    public override async Task<List<string>> RefusedColumnsAsync(
+        Row row, Exception? cause, CancellationToken cancellation)
+    {
+        if (cause is not MySqlException { ErrorCode: MySqlErrorCode.DuplicateKeyEntry }
+            || cause.Message.Split('\'') is not [.., var index, _])
+            return [];
+        var columns = await QueryAsync("SELECT column_name FROM information_schema.statistics "
+            + $"WHERE {Matching(row.Layout.Table.Name)} AND index_name = {Dialect.Literal(index.Split('.')[^1])} "
+            + "AND column_name IS NOT NULL ORDER BY seq_in_index", cancellation);
+        return columns.ConvertAll(column => column[0]!);
+    }
+
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     protected override string VersionQuery(TableName name) => "SELECT column_name, column_type, column_key "
@@ -122,12 +135,13 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
-        _connection.ConnectionString = Settings.Driver.ConnectionString;
         _connection.Use(Settings.Driver.Stores);
-        await _connection.OpenAsync(cancellation);
+        await OpenPrimaryAsync(cancellation);
         _dialect = new MySqlDialect(_connection.ServerVersion.Contains("MariaDB", StringComparison.Ordinal));
         if (Settings.Driver.SessionVariables is { } variables)
             await RunAsync($"SET SESSION {variables}", cancellation);
+        if (Settings.IsPipeline)
+            await RunAsync("SET SESSION foreign_key_checks = 0", cancellation);
         var facts = await RunAsync(
             $"SET SESSION sql_mode = '{MySqlDialect.Mode}', time_zone = '+00:00', autocommit = 1; "
             + $"SELECT @@max_allowed_packet, @@binlog_format, @@lower_case_table_names, GET_LOCK('{Owner}', 0)",
@@ -201,6 +215,29 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         ViolatesUniqueKey = e.Number is 1062 or MySqlDialect.OtherKey,
     };
 
+    /// <summary>Connects to the first server that is not read-only, or else to the last.</summary>
+    private async Task OpenPrimaryAsync(CancellationToken cancellation)
+    {
+        var options = new MySqlConnectionStringBuilder(Settings.Driver.ConnectionString);
+        foreach (var (index, (host, port)) in Settings.Url.Servers.Index())
+        {
+            var isLast = index == Settings.Url.Servers.Count - 1;
+            (options.Server, options.Port) = (host, (uint)port);
+            _connection.ConnectionString = options.ConnectionString;
+            try
+            {
+                await _connection.OpenAsync(cancellation);
+                if (isLast || await RunAsync("SELECT @@read_only", cancellation) is [["0" or "OFF"]])
+                    return;
+            }
+            catch (MySqlException e) when (!isLast && Classify(e)?.Kind == FailureKind.Transient)
+            {
+                // The next server may be up.
+            }
+            await _connection.CloseAsync();
+        }
+    }
+
     private string SchemaOf(TableName name) => name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema);
 
     private string Matching(TableName name) =>
@@ -210,6 +247,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     {
         IsComputed = row[3]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
         KeepsType = row[1] == "bigint",
+        Collation = row[5],
         ComparesLoosely = row[1] is "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext"
             && row[5] is not ("utf8mb4_0900_bin" or "utf8mb4_nopad_bin"),
     };

@@ -1,8 +1,11 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Sinks;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 using Npgsql;
+using NpgsqlTypes;
 
 namespace Millrace.Connect.Jdbc.Postgres;
 
@@ -12,8 +15,15 @@ namespace Millrace.Connect.Jdbc.Postgres;
 /// </summary>
 internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
 {
+    private const string AsReplica = "SET LOCAL session_replication_role = replica";
+
     private readonly NewRows _newRows = new();
     private PostgresDialect _dialect = new(new Dictionary<string, string>());
+
+    public static Finding RoleRefused { get; } = new("replication_role",
+        "the target's user may not set session_replication_role, with which the pipeline turns off triggers and "
+        + "foreign keys in its transactions",
+        "as a superuser, run GRANT SET ON PARAMETER session_replication_role TO the target's user;");
 
     public override SqlDialect Dialect => _dialect;
 
@@ -22,7 +32,11 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override bool HasTransactionalDdl => true;
 
-    protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED";
+    protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED"
+        + (Settings.IsPipeline ? $"; {AsReplica}; SET LOCAL application_name = '{Owner}'" : "");
+
+    /// <summary>The session_replication_role of this session's writes, as an expression.</summary>
+    private string Role => Settings.IsPipeline ? "'replica'" : "current_setting('session_replication_role')";
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
@@ -88,8 +102,31 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         "SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = "
         + (name.Schema is null ? "current_schema()" : Dialect.Literal(name.Schema)), cancellation) is [["t"]];
 
-    public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
-        await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
+    public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation)
+    {
+        if (await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]])
+            return [ReadOnly()];
+        if (!Settings.IsPipeline)
+            return [];
+        var refusal = await TryAsync($"BEGIN; {AsReplica}", cancellation);
+        await RollBackAsync();
+        return refusal is null ? [] : [RoleRefused];
+    }
+
+    public override async Task<List<string>> RefusedColumnsAsync(
+        Row row, Exception? cause, CancellationToken cancellation)
+    {
+        if (cause is not PostgresException { ConstraintName: { } constraint, TableName: { } table } error)
+            return await RefusalOfCastAsync(row, cancellation) is { Field: { } field } ? [field] : [];
+        var columns = await QueryAsync($"""
+            SELECT attname FROM pg_attribute WHERE attrelid = {OidOf(new(error.SchemaName, table))} AND attnum IN (
+              SELECT unnest(conkey) FROM pg_constraint
+              WHERE conrelid = attrelid AND conname = {Dialect.Literal(constraint)}
+              UNION SELECT unnest(indkey) FROM pg_index WHERE indexrelid = {OidOf(new(error.SchemaName, constraint))})
+            ORDER BY attnum
+            """, cancellation);
+        return columns.ConvertAll(column => column[0]!);
+    }
 
     public override string CascadeQuery(TableName name, bool inEffect) => $"""
         SELECT nspname, relname, conname, own.attname, parent.attname,
@@ -101,7 +138,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
           JOIN pg_attribute parent ON (parent.attrelid, parent.attnum) = (confrelid, pair.parent)
         WHERE confrelid = {OidOf(name)} AND conparentid = 0
           AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n'))
-          AND current_setting('session_replication_role') {(inEffect ? "<>" : "=")} 'replica'
+          AND {Role} {(inEffect ? "<>" : "=")} 'replica'
         """;
 
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
@@ -123,10 +160,15 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
               coalesce(conrelid, tgrelid)::regclass::text, c.oid IS NULL OR conrelid = confrelid
             FROM pg_trigger LEFT JOIN pg_constraint c ON c.oid = tgconstraint AND contype = 'f'
             WHERE tgrelid IN ({tables}) AND (c.oid IS NOT NULL OR NOT tgisinternal) AND tgenabled::text IN
-              ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)
+              ('A', CASE {Role} WHEN 'replica' THEN 'R' ELSE 'O' END)
             ORDER BY 3, 2
             """;
     }
+
+    /// <summary>The name lasts for the request, so it does not stay in a pooler's session.</summary>
+    protected override string Labeled(string sql) =>
+        !Settings.IsPipeline || IsInTransaction || sql.Split([' ', ';'], 2)[0] is "BEGIN" or "COMMIT" or "ROLLBACK"
+            ? sql : $"{TextSettings.Local(("application_name", Owner))}; {sql}";
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
@@ -170,11 +212,18 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
                 await ReopenIfClosedAsync(cancellation);
             if (refusal is { ColumnName: null }
                 && steps is [{ Rows: [var row] }, ..]
-                && steps.All(step => step.Rows is [var only] && ReferenceEquals(only.Record, row.Record)))
-                await FindRefusedFieldAsync(steps[^1].Rows[0], cancellation);
+                && steps.All(step => step.Rows is [var only] && ReferenceEquals(only.Record, row.Record))
+                && await RefusalOfCastAsync(steps[^1].Rows[0], cancellation) is { } ofField)
+                throw ofField;
             throw;
         }
     }
+
+    /// <summary>Text is sent from the record's own bytes, without a copy.</summary>
+    private static NpgsqlParameter ParameterOf(Row row, int column) =>
+        row.PlainAt(column) is { Kind: DataKind.String } text && !text.Utf8.Span.Contains((byte)0)
+            ? new NpgsqlParameter<ReadOnlyMemory<byte>> { TypedValue = text.Utf8, NpgsqlDbType = NpgsqlDbType.Text }
+            : new NpgsqlParameter<string?> { TypedValue = row.TextAt(column), NpgsqlDbType = NpgsqlDbType.Text };
 
     private string OidOf(TableName name) => $"to_regclass({Dialect.Literal(Dialect.Quote(name))})";
 
@@ -201,9 +250,15 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(_dialect.Statement(step), Connection);
+        var isLarge = step.Rows is [{ Record.Raw.OwnLength: > Row.LargeBytes }];
+        await using var command = new NpgsqlCommand(_dialect.Statement(step, takesArrays: !isLarge), Connection);
         for (var column = 0; column < step.Columns.Count; column++)
         {
+            if (isLarge)
+            {
+                command.Parameters.Add(ParameterOf(step.Rows[0], column));
+                continue;
+            }
             var texts = new string?[step.Rows.Count];
             for (var i = 0; i < texts.Length; i++)
                 texts[i] = step.Rows[i].TextAt(column);
@@ -243,7 +298,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         Connection.State == System.Data.ConnectionState.Open ? Task.CompletedTask : Connection.OpenAsync(cancellation);
 
     /// <summary>The error of a cast does not name its column, so each value of the row is cast alone.</summary>
-    private async Task FindRefusedFieldAsync(Row row, CancellationToken cancellation)
+    private async Task<SinkRecordException?> RefusalOfCastAsync(Row row, CancellationToken cancellation)
     {
         foreach (var (index, column) in row.Layout.Columns.Index())
         {
@@ -254,8 +309,9 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             catch (PostgresException e) when (KindOf(e) == FailureKind.Poison)
             {
                 await ReopenIfClosedAsync(cancellation);
-                throw row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})");
+                return row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})");
             }
         }
+        return null;
     }
 }

@@ -78,7 +78,8 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         + (column.ComparesLoosely ? $" AND {stored}::text COLLATE \"C\" = {given}::text" : "");
 
     /// <summary>The statement for a step whose columns are the parameters, each an array of text.</summary>
-    public string Statement(Step step)
+    /// <param name="takesArrays">False if each parameter is the text of the only row.</param>
+    public string Statement(Step step, bool takesArrays)
     {
         var (table, columns) = (Quote(step.Table.Name), step.Columns);
         var indexes = Enumerable.Range(0, columns.Count).ToList();
@@ -86,7 +87,7 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         // A cast to a type with a length would cut the value, whereas the assignment refuses it.
         string Given(int i) => $"s.c{i}::{columns[i].Type}";
         string Name(int i) => Quote(columns[i].Name);
-        var rows = $"unnest({string.Join(", ", indexes.Select(i => $"${i + 1}"))}) "
+        var rows = (takesArrays ? "unnest(" : "(SELECT ") + $"{string.Join(", ", indexes.Select(i => $"${i + 1}"))}) "
             + $"AS s({string.Join(", ", indexes.Select(i => $"c{i}"))})";
         var matches = string.Join(" AND ", step.Keys.Select(i => SameKey(columns[i], $"t.{Name(i)}", Given(i))));
         var insert = $"INSERT INTO {table} ({Quote(columns)}) OVERRIDING SYSTEM VALUE "

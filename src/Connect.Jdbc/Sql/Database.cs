@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
@@ -49,10 +50,18 @@ internal sealed record Failure(FailureKind Kind, string Message, string? Column 
 /// </summary>
 internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 {
+    private long _calledAt;
+
     public JdbcSettings Settings => settings;
 
     /// <summary>Identifies this session in the offsets table, and to a successor that has to end it.</summary>
     public string Owner { get; } = "millrace-" + Guid.NewGuid().ToString("N");
+
+    /// <summary>Receives the DDL that records have made necessary.</summary>
+    public Action<string>? Altered { get; set; }
+
+    /// <summary>How long the current call has taken; null between calls. Any thread may read it.</summary>
+    public TimeSpan? BusyFor => Volatile.Read(ref _calledAt) is > 0 and var at ? Stopwatch.GetElapsedTime(at) : null;
 
     /// <summary>Valid once the session is open.</summary>
     public abstract SqlDialect Dialect { get; }
@@ -81,7 +90,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     /// <summary>Runs a statement, and returns its rows as text.</summary>
     public Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
-        GuardAsync(() => InSavepointAsync(() => RunAsync(sql, cancellation), cancellation));
+        GuardAsync(() => InSavepointAsync(() => RunAsync(Labeled(sql), cancellation), cancellation));
 
     /// <summary>Runs a statement that prints stored values, which the server's settings must not change.</summary>
     public virtual Task<List<string?[]>> ReadValuesAsync(string sql, CancellationToken cancellation) =>
@@ -132,7 +141,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         var point = IsInTransaction ? SavepointOf("ddl") : null;
         try
         {
-            await RunAsync(point is null ? sql : $"{point.Set}; {sql}; {point.Release}", cancellation);
+            await RunAsync(point is null ? Labeled(sql) : $"{point.Set}; {sql}; {point.Release}", cancellation);
             return null;
         }
         catch (DbException e) when (e.SqlState is ['4', '2', ..] || Classify(e)?.Kind != FailureKind.Transient)
@@ -213,7 +222,9 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public Task CommitAsync(IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation) =>
         GuardAsync(async () => await InSavepointAsync(() => TransactAsync(steps, offsets, cancellation), cancellation)
             ? 0
-            : throw new SinkUnavailableException($"another task has taken over the partitions in {Place}"), steps);
+            : throw new SinkUnavailableException(settings.IsPipeline
+                ? $"the pipeline's position in {Place} has changed: another session writes, or commits were lost"
+                : $"another task has taken over the partitions in {Place}"), steps);
 
     /// <summary>
     /// Ends the sessions of earlier owners, whose locks would block this one for as long as their process is frozen.
@@ -237,7 +248,17 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public bool ViolatesNotNull(SinkRecordException refusal) =>
         refusal.InnerException is { } cause && Classify(cause)?.ViolatesNotNull == true;
 
+    /// <summary>The database's error behind an exception of this class; null if there is none.</summary>
+    public Failure? FailureOf(Exception error) => error.InnerException is { } cause ? Classify(cause) : null;
+
+    /// <summary>The columns that a refusal is about, if its error names none. No transaction may be open.</summary>
+    public virtual Task<List<string>> RefusedColumnsAsync(Row row, Exception? cause, CancellationToken cancellation) =>
+        Task.FromResult<List<string>>([]);
+
     public abstract ValueTask DisposeAsync();
+
+    /// <summary>Makes a statement recognizable as the <see cref="Owner"/>'s while it runs.</summary>
+    protected virtual string Labeled(string sql) => sql;
 
     /// <summary>A query whose result changes with the names and types of a table's columns.</summary>
     protected abstract string VersionQuery(TableName name);
@@ -330,6 +351,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     private async Task<T> GuardAsync<T>(Func<Task<T>> action, IReadOnlyList<Step>? steps = null)
     {
+        Volatile.Write(ref _calledAt, Stopwatch.GetTimestamp());
         try
         {
             return await action();
@@ -353,6 +375,10 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
                 _ => new ConnectorException($"{Place} reported an error: {message}",
                     "remove the cause and restart the connector", e),
             };
+        }
+        finally
+        {
+            Volatile.Write(ref _calledAt, 0);
         }
     }
 

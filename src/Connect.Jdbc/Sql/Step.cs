@@ -75,6 +75,9 @@ internal sealed class Layout(Table table, RecordField[] fields, Column[] columns
 /// <summary>A record as a row of a table.</summary>
 internal readonly record struct Row(SinkRecord Record, Layout Layout)
 {
+    /// <summary>A record of more bytes is best written alone, which avoids copies of its values.</summary>
+    public const int LargeBytes = 1 << 20;
+
     /// <summary>The texts of the columns that the row had under its former key, for unchanged TOAST values.</summary>
     public IReadOnlyDictionary<string, string?>? Kept { get; init; }
 

@@ -26,6 +26,9 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     /// <summary>The tables as the last plan has seen them, even if it was not completed.</summary>
     public HashSet<Table> Used { get; } = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>Whether upserts are planned as inserts.</summary>
+    public bool HasOnlyNewRows { get; set; }
+
     /// <summary>What a record does in the target; null if the settings leave it out.</summary>
     public static Operation? OperationOf(JdbcSettings settings, SinkRecord record) => record.Kind switch
     {
@@ -63,7 +66,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             // A delete that is skipped still says which row has the values of a changed key.
             if (applied is null && !BeginsKeyChange(record))
                 continue;
-            var operation = applied ?? Operation.Delete;
+            var operation = HasOnlyNewRows && applied == Operation.Upsert ? Operation.Insert
+                : applied ?? Operation.Delete;
             if (await tables.BindAsync(record, operation, cancellation) is not { } layout)
                 continue;
             if (_settings.Keys == KeyMode.RecordValue && record.IsOfDeletedRow

@@ -3,7 +3,9 @@ using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Transforms;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;
@@ -23,11 +25,22 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
     private readonly DocumentColumns _documents = new(database, log, isWriter: mayChange);
+    private readonly Lazy<TransformChain?> _routers = new(database.Settings.NewRouters);
     private DocumentWidening? _widening;
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
 
+    /// <summary>Whether a table is created by others, so that its absence is an error.</summary>
+    public Func<TableName, bool> MustExist { get; init; } = _ => false;
+
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
+
+    /// <summary>The table that the events of a pipeline's table are written to.</summary>
+    public TableName NameOf(JournalTable table)
+    {
+        var topic = _routers.Value?.Apply(new ConnectRecord(table.Topic))?.Topic ?? table.Topic;
+        return NameOf(topic, Tombstones.SourceOf(table.Schema, table.Name));
+    }
 
     public TableName NameOf(string topic, Struct? source)
     {
@@ -89,6 +102,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         {
             await database.ChangeSchemaAsync(sql, cancellation);
             log.Info($"Changed the target's schema: {sql.As("sql")}");
+            database.Altered?.Invoke(sql);
         }
         catch (ConnectorException)
         {
@@ -157,6 +171,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         var typed = named.FindAll(n => n.Field.IsKey || !n.Field.Schema.IsInferred || !n.Field.Read(record).IsNull);
         if (!_tables.TryGetValue(name, out var table) || typed.Exists(n => Find(table, n.Name) is null))
             table = await DescribeAsync(name, cancellation);
+        if (table is null && MustExist(name))
+            throw new SinkRecordException($"table {name} does not exist", record: record,
+                cause: new TargetDriftException("the target lacks the table"));
         if (table is null
             && (!mayChange || (shape.Operation is Operation.Delete or Operation.Truncate && _settings.CreatesTables)))
             return null;
@@ -200,7 +217,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                 continue;
             if (_settings.FollowsMigrations)
                 throw new SinkRecordException($"table {name} has no such column, and no migration has added it. The "
-                    + "target was altered, or the source before its capture began", field.Name, record)
+                    + "target was altered, or the source before its capture began", field.Name, record,
+                    new TargetDriftException("the target's table has no such column"))
                 { Remedy = "give the target's table the source's columns" };
             var sql = database.Dialect.AddColumn(name, column, field, Text);
             table = _settings.AddsColumns ? await ChangeAsync(name, sql, t => Find(t, column) is not null, cancellation)

@@ -22,6 +22,10 @@ internal sealed class Tombstones(Action<Notice> log, bool topicsNameTables)
     private Previous? _previous;
     private bool _hasReported;
 
+    /// <summary>The fields of an event's source that name its table.</summary>
+    public static Struct SourceOf(string schema, string table) =>
+        new(Parts, [Value.Of(table), Value.Of(schema), Value.Of(schema)]);
+
     /// <summary>Returns a tombstone that is alone with its topic's source, and any other record as it is.</summary>
     public SinkRecord Located(SinkRecord record)
     {
@@ -34,7 +38,7 @@ internal sealed class Tombstones(Action<Notice> log, bool topicsNameTables)
         if (_sources.GetValueOrDefault(record.Topic) is { } known)
             return record with { Source = known.Source };
         if (topicsNameTables && record.Partition.Topic.Split('.') is [_, var schema, var table])
-            return record with { Source = new Struct(Parts, [Value.Of(table), Value.Of(schema), Value.Of(schema)]) };
+            return record with { Source = SourceOf(schema, table) };
         if (previous?.Offset < record.Offset && !_hasReported)
         {
             _hasReported = true;

@@ -79,7 +79,8 @@ internal sealed class UnchangedValues(Database database)
 
     public static SinkRecordException Refusal(Row row) => row.Refused(row.FirstUnknown,
         "the record stands for an unchanged TOAST value, but the table has no row to keep it from. Set REPLICA "
-        + "IDENTITY FULL on the source table, and have the source send the row again with an incremental snapshot");
+        + "IDENTITY FULL on the source table, and have the source send the row again with an incremental snapshot",
+        new TargetDriftException("the change leaves this large value as it is, but the target lacks the row"));
 
     /// <summary>Whether a column may have a large value, whose text the database reads back as it was.</summary>
     private bool MayBeKept(Column column) => column.Kind switch

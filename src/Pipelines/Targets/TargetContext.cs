@@ -10,6 +10,13 @@ internal interface ITargetFactory
 {
     /// <summary>Connects; null if this configuration is to be written through the sink's tasks.</summary>
     Task<ITarget?> OpenTargetAsync(TargetContext context, CancellationToken cancellation);
+
+    /// <summary>Reads a pipeline's checkpoint and changes nothing; null if the target has none.</summary>
+    Task<Checkpoint?> ReadCheckpointAsync(ConnectorConfig config, CancellationToken cancellation) =>
+        Task.FromResult<Checkpoint?>(null);
+
+    /// <summary>Fences a pipeline's sessions, and removes its checkpoint and what its copies have staged.</summary>
+    Task ForgetAsync(ConnectorConfig config, CancellationToken cancellation) => Task.CompletedTask;
 }
 
 /// <summary>What a session with a target runs with. The secrets are read anew for each session.</summary>
