@@ -104,7 +104,8 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             table[property.Name] = property;
         IEnumerable<ConfigDefinition> relational = Relational ? CaptureProperties.Relational : [];
         IEnumerable<ConfigDefinition> migrations = HasMigrations ? MigrationProperties.All : [];
-        foreach (var property in Shared([.. relational, .. CaptureProperties.Common, .. migrations]))
+        var common = Shared([.. relational, .. CaptureProperties.Common, .. migrations, .. JournalProperties.All]);
+        foreach (var property in common)
             table.TryAdd(property.Name, property);
         return table;
 
