@@ -11,6 +11,13 @@ public sealed class PlainProducer(RequestRouter router, TimeProvider time)
 {
     private const int TimeoutMs = 30_000;
 
+    private volatile BrokerLink? _leader;
+
+    /// <summary>
+    /// For a writer of one partition: saves the lookup before each append. An append fails if the leader has moved.
+    /// </summary>
+    public bool KeepsLeader { get; init; }
+
     /// <summary>Whether a batch whose response is lost is sent again, and so may be stored twice.</summary>
     public bool MayRepeat { get; init; }
 
@@ -41,8 +48,17 @@ public sealed class PlainProducer(RequestRouter router, TimeProvider time)
                 },
             ],
         }, 12, _ => ErrorCode.None);
+        if (_leader is { } known)
+        {
+            var response = await router.Brokers.WatchAsync(known, known.CallAsync(request, cancellation));
+            var result = response.Responses[0].PartitionResponses[0];
+            ClusterException.Check(result.ErrorCode, $"{partition}", result.ErrorMessage);
+            return result.BaseOffset;
+        }
+
         var appended = await router.LeadersAsync<long>([partition], async (leader, _) =>
         {
+            _leader = KeepsLeader ? leader : null;
             var result = (await leader.CallAsync(request, cancellation)).Responses[0].PartitionResponses[0];
             return result.ErrorMessage is { Length: > 0 } message && !Retriable.AtLeader(result.ErrorCode)
                 ? throw ClusterException.Of(result.ErrorCode, $"{partition}", message)

@@ -16,9 +16,12 @@ internal sealed class PositionRequests(PostgresEndpoint endpoint)
     private readonly SemaphoreSlim _wanted = new(0);
     private ulong _awaited;
     private ulong _reached;
+    private ulong _marked;
 
     /// <summary>Whether a snapshot waits for the stream to reach a position, so every keepalive counts.</summary>
     public bool IsWaiting => Volatile.Read(ref _reached) < Volatile.Read(ref _awaited);
+
+    public bool IsMarkAhead => Volatile.Read(ref _reached) < Volatile.Read(ref _marked);
 
     /// <summary>Requests keepalives until the stream has reached this position.</summary>
     public void Await(Lsn position)
@@ -29,6 +32,13 @@ internal sealed class PositionRequests(PostgresEndpoint endpoint)
 
     /// <summary>Notes the stream's position.</summary>
     public void Reach(Lsn position) => Volatile.Write(ref _reached, position.Value);
+
+    /// <summary>Makes keepalives count until the stream is at a journal's next mark. False if it is there.</summary>
+    public bool TryMark(Lsn position)
+    {
+        Volatile.Write(ref _marked, position.Value);
+        return IsMarkAhead;
+    }
 
     public async Task RunAsync(ReplicationStream stream, CancellationToken cancellation)
     {

@@ -7,7 +7,8 @@ namespace Millrace.Connect.Postgres.Publications;
 /// <summary>
 /// Decides what the connector changes in its publication, which other connectors and subscriptions may read. Pure.
 /// 1. Missing tables are added in mode filtered, which is the default.
-/// 2. Members are dropped only if the configuration itself says filtered and no other slot may need them.
+/// 2. Members are dropped only if the configuration itself says filtered and no other slot may need them,
+///    or from the publication that a pipeline has created for itself.
 /// 3. Options change only under 2, or in a publication that the connector created and that no other slot may read.
 /// 4. Otherwise the connector takes the publication as it is, also in how it names partitions.
 /// </summary>
@@ -95,7 +96,9 @@ internal sealed class PublicationPlanner
         var refiltered = !MayChange || !IsExplicit ? [] : Now.Members.Except(Surplus)
             .Where(m => m.Filter.Length > 0 && former[m.Relation].Any(was => was.Filter != m.Filter))
             .ToDictionary(m => m.Relation);
-        return Plan(options, MayChange && IsExplicit ? [.. Surplus, .. refiltered.Values] : [],
+        var isPipelines = JournalProperties.HasJournal(_config.All) && Mode == "filtered"
+            && Use is { IsOwner: true, IsCreator: true, IsReadOnly: false, Readers.Count: 0 };
+        return Plan(options, (MayChange && IsExplicit) || isPipelines ? [.. Surplus, .. refiltered.Values] : [],
             Mode == "filtered" ? tables : [], table => refiltered.TryGetValue(table.Oid, out var member)
                 ? member with { Filter = Restored(table).Filter } : Restored(table));
 

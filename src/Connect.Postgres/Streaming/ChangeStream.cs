@@ -66,7 +66,8 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
         if (!transactions.IsOpen && frame.KeepaliveEnd >= transactions.Position.End)
         {
             var now = Environment.TickCount64;
-            var isDue = frame.ReplyRequested || requests.IsWaiting || now - _lastKeepalive >= KeepaliveMs;
+            var isDue = frame.ReplyRequested || requests.IsWaiting || requests.IsMarkAhead
+                || now - _lastKeepalive >= KeepaliveMs;
             var isNew = frame.KeepaliveEnd > transactions.Position.End;
             if ((isDue && isNew) || transactions.IsBehind)
             {

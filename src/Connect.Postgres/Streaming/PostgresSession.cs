@@ -1,6 +1,9 @@
+using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -73,6 +76,8 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         };
         if (await _start.RunAsync(state, cancellation) is not { } start)
             return null;
+        if (context.Journal is { } journal)
+            start = await CommitStartAsync(journal, start, stored, cancellation);
         var known = new TableHistory(_config, _filter, _start.Tables, context.Progress.Findings, context.Log);
         _tables = new TableCatalog(_sql, _filter, _reads.Schemas, _start.Defaults, known, context.Log)
         {
@@ -138,6 +143,20 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
             Rows = Rows,
             IsMigrated = WatchesMigrations ? (rows, token) => _migrations!.IsCurrentAsync(rows, token) : null,
         };
+
+    public override async IAsyncEnumerable<LogSample> SampleAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var sql =
+            await SqlSession.OpenAsync(_reads.Endpoint, $"{ApplicationName} marks", TimeoutSeconds, cancellation);
+        for (var ends = new WalEnds(sql); ;)
+        {
+            var sample = await ends.NextAsync(cancellation);
+            if (_requests.TryMark(((LsnPosition)sample.End).End))
+                await _stream!.SendStatusAsync(cancellation, wantsKeepalive: true);
+            yield return sample;
+        }
+    }
 
     public override async Task HeartbeatActionAsync(CancellationToken cancellation)
     {
@@ -263,6 +282,23 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         _migrated = TrackedTables.Parse(stored) ?? TrackedTables.Of(await catalog.InTransactionAsync(
             () => catalog.TablesAsync([.. tables.Select(table => table.Oid)], cancellation), cancellation));
         context.Output.PositionState = new CaptureState(_migrated, null);
+    }
+
+    private async Task<CaptureOffset> CommitStartAsync(
+        JournalStart journal, CaptureOffset start, StoredOffsets stored, CancellationToken cancellation)
+    {
+        var selection = new Selection(_config, stored.Position is not { } position ? null
+            : CaptureOffset.Of(LsnPosition.Parse, position, stored.State).Stored.Lists);
+        var tables = _start!.Tables;
+        _migrated = await new SelectionChanges(_sql, _filter, selection, journal)
+        {
+            Requested = start.Queue.AddedTables,
+        }.NoteAsync(tables, _migrated, cancellation);
+
+        // In another history the stored OIDs may be those of other tables.
+        if (journal.IsRewound)
+            await TrackAsync(null, tables, cancellation);
+        return await journal.CommitAsync(start with { Stored = new(_migrated, selection.Current) }, cancellation);
     }
 
     private async Task<HashSet<uint>> FindMigratedAsync(CancellationToken cancellation)

@@ -61,7 +61,7 @@ internal sealed class PostgresStart(
     public DefaultDates Defaults => field ??= new(sql, _slot);
 
     /// <summary>Returns the committed position; null if there is to be no stream (snapshot.mode=initial_only).
-    /// </summary>
+    /// A journal's position is left for the caller to commit.</summary>
     public async Task<CaptureOffset?> RunAsync(StoredState stored, CancellationToken cancellation)
     {
         if (context.Lease is not null && stored.Offset is not null)
@@ -77,6 +77,7 @@ internal sealed class PostgresStart(
         {
             Position = stored.Offset,
         };
+        var areGapsFromStream = history.LackedPublication;
         var gaps = await publication.CheckAsync(stored.Offset is null ? null : stored.Publication, cancellation);
         Tables = publication.Tables;
         await TablesChosen(Tables, cancellation);
@@ -86,14 +87,24 @@ internal sealed class PostgresStart(
             gaps.Insert(0, lost);
         _replication = await Opening.OpenAsync(reads.Endpoint, ApplicationName, cancellation);
         var slots = new SlotStart(sql, Connection, _config, context.Progress, context.Log);
+        if (context.Journal is { } journal)
+        {
+            var prepared = await new JournalSlot(context, journal, sql, publication, slots)
+            {
+                Server = _replication.Server,
+                AreGapsFromStream = areGapsFromStream,
+            }.RunAsync(stored, gaps, cancellation);
+            await OpenTablesAsync(publication, gaps, cancellation);
+            await ResumeRowsAsync(prepared.Wal.End, Tables, cancellation);
+            return prepared;
+        }
+
         var plan = await slots.PlanAsync(stored.Offset, _replication.Server, gaps, cancellation);
         // Store the gaps first: repairing the publication may erase the only evidence of them.
         if (plan is { Start: { } known, Resync.Count: > 0 })
             plan = plan with { Start = await ResyncAsync(known, plan.Resync, publication, cancellation) };
         context.Output.Publication = await publication.EnsureAsync(cancellation);
-        context.Progress.Capture(TopicsOf(Tables), context.Writer.Pending);
-        Rows = await OpenRowsAsync(publication, plan.Resync, _replication.Server, cancellation);
-        await Defaults.LookAsync(Tables, cancellation);
+        await OpenTablesAsync(publication, plan.Resync, cancellation);
         var start = plan.Snapshot is { } snapshot
             ? await SnapshotAsync(snapshot, publication, plan.Start, slots, cancellation) : plan.Start;
         if (start is null || _config[PostgresProperties.SnapshotMode] == "initial_only")
@@ -114,6 +125,14 @@ internal sealed class PostgresStart(
         if (_replication is not null)
             await _replication.DisposeAsync();
         Rows?.Dispose();
+    }
+
+    private async Task OpenTablesAsync(
+        PublicationStart publication, IReadOnlyList<Gap> gaps, CancellationToken cancellation)
+    {
+        context.Progress.Capture(TopicsOf(Tables), context.Writer.Pending);
+        Rows = await OpenRowsAsync(publication, gaps, _replication!.Server, cancellation);
+        await Defaults.LookAsync(Tables, cancellation);
     }
 
     /// <summary>Creates the slot and runs the initial snapshot as planned; returns the stream's start.</summary>

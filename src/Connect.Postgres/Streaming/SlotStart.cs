@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
@@ -40,6 +41,8 @@ internal sealed class SlotStart(
     public static Finding? Unknown(ConnectorConfig config)
     {
         var slot = config[PostgresProperties.SlotName];
+        if (config[JournalProperties.StartPosition].Length > 0)
+            return null;
         return config[PostgresProperties.SnapshotMode] is "no_data" or "when_needed" or "initial_only" ? null
             : new Finding(
             "slot_without_position",
@@ -56,7 +59,7 @@ internal sealed class SlotStart(
             : config[SnapshotProperties.GapPolicy] == "resync"
             || config[PostgresProperties.SnapshotMode] == "when_needed"
                 ? "the affected tables are re-read at startup" : null;
-        return action is null ? new Finding(gap.Name, gap.Missing, FixFor([gap]))
+        return action is null ? new Finding(gap.Name, gap.Missing, JournalStart.GapFixOf(config) ?? FixFor([gap]))
             : new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint };
     }
 
@@ -91,9 +94,7 @@ internal sealed class SlotStart(
             gaps.Insert(0, lost);
         if (gaps.Count > 0)
             return await CloseAsync(gaps, stored, slot, server, cancellation);
-        if (slot is { IsFailover: false } && FailsOver())
-            await replication.QueryAsync(
-                $"ALTER_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} (FAILOVER true)", cancellation);
+        await KeepAsync(slot, cancellation);
         return new StartPlan(stored.On(server).With(_queue),
             _mode == "always" ? new SnapshotPlan(ReplacesSlot: false) : null);
     }
@@ -114,14 +115,22 @@ internal sealed class SlotStart(
         var queue = _queue with { Tables = [] };
         if (sweeps.UnionBy(_queue.Tables.Where(t => t.IsRead), t => t.Table).ToList() is { Count: > 0 } due)
             queue = queue.Add(due);
-        var begun = new LsnPosition(server.WalEnd)
-        {
-            SystemId = server.SystemId,
-            Timeline = server.Timeline,
-            SnapshotCompleted = false,
-            Resync = resync,
-        };
+        var begun = new LsnPosition(server.WalEnd) { SnapshotCompleted = false, Resync = resync }.On(server);
         await writer.CommitAsync(begun.With(queue), cancellation);
+        return (await CreateAsync(server, cancellation) with { Resync = resync }).With(queue);
+    }
+
+    /// <summary>Gives a slot that stays the options that the properties want.</summary>
+    public async Task KeepAsync(ReplicationSlot? slot, CancellationToken cancellation)
+    {
+        if (slot is { IsFailover: false } && FailsOver())
+            await replication.QueryAsync(
+                $"ALTER_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} (FAILOVER true)", cancellation);
+    }
+
+    /// <summary>Creates the slot, and returns the position at which its stream begins.</summary>
+    public async Task<LsnPosition> CreateAsync(ServerIdentity server, CancellationToken cancellation)
+    {
         var creating = replication.QueryAsync(
             $"CREATE_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} LOGICAL pgoutput "
                 + (FailsOver() ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"), cancellation);
@@ -130,7 +139,7 @@ internal sealed class SlotStart(
         var row = (await creating).Single();
         ExportedSnapshot = row[2];
         var mark = new HistoryMark(Lsn.Parse(row[1] ?? "0/0"), HistoryMark.NewSlot, HistoryMark.FilterOf(config));
-        return (begun with { End = mark.Lsn, Mark = mark, SnapshotCompleted = true }).With(queue);
+        return new LsnPosition(mark.Lsn) { Mark = mark }.On(server);
     }
 
     private async Task<StartPlan> FirstStartAsync(
@@ -139,11 +148,7 @@ internal sealed class SlotStart(
         if (slot is null)
             return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true) { Rows = _mode != "no_data" });
         if (_mode == "no_data")
-            return new StartPlan(new LsnPosition(slot.ConfirmedFlush)
-            {
-                SystemId = server.SystemId,
-                Timeline = server.Timeline,
-            }.With(_queue), null);
+            return new StartPlan(new LsnPosition(slot.ConfirmedFlush).On(server).With(_queue), null);
         if (_mode == "when_needed" && !slot.Active)
         {
             await DropAsync(slot, cancellation);

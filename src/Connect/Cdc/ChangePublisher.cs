@@ -18,6 +18,7 @@ internal sealed class ChangePublisher
 {
     private static readonly RecordHeader Unchecked = RecordHeader.Text(ChangeReader.UncheckedHeader, "true");
     private readonly IRecordWriter _writer;
+    private readonly TableTagger? _tagger;
     private readonly IRecordWriter _keyedTruncates;
     private readonly IRecordWriter _keyedMigrations;
     private readonly FieldNotes _notes;
@@ -47,6 +48,8 @@ internal sealed class ChangePublisher
     public ChangePublisher(ConnectorConfig config, string runId, ISourceBlock source, IRecordWriter writer,
         ICaptureProgress progress, Action<Notice> log)
     {
+        if (JournalProperties.HasJournal(config.All))
+            writer = _tagger = new TableTagger(writer);
         _writer = writer;
         _keyedTruncates = TableCompaction.Of(config)?.ForTruncates(writer) ?? writer;
         _keyedMigrations = TableCompaction.Of(config)?.ForMigrations(writer) ?? writer;
@@ -93,6 +96,7 @@ internal sealed class ChangePublisher
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
         _output.Clear();
+        _tagger?.Table = table.InJournal;
         if (change.Migration is { } migration)
             return _pipeline.WriteAsync(migration.Table.Key.Count > 0 ? _keyedMigrations : _writer,
                 table.Topic, default, EventOf(table, change, Operation.Migration, position),
@@ -150,20 +154,20 @@ internal sealed class ChangePublisher
     public ValueTask HeartbeatAsync(CancellationToken cancellation)
     {
         var (key, value) = _control.Heartbeat(_server, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        return SendAsync(_topics.Heartbeat, key, value, [], cancellation);
+        return SendOtherAsync(_topics.Heartbeat, key, value, [], cancellation);
     }
 
     public ValueTask BeginAsync(SourcePosition position, CancellationToken cancellation)
     {
         var (key, value) = _control.Begin(position);
-        return SendAsync(_topics.Transaction, key, value, [], cancellation);
+        return SendOtherAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     public ValueTask EndAsync(
         SourcePosition position, IReadOnlyDictionary<string, long> counts, CancellationToken cancellation)
     {
         var (key, value) = _control.End(position, counts);
-        return SendAsync(_topics.Transaction, key, value, [], cancellation);
+        return SendOtherAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     private async ValueTask TombstoneAsync(ValueTask before, string topic, Payload key, CancellationToken cancellation)
@@ -218,10 +222,17 @@ internal sealed class ChangePublisher
 
     /// <summary>Sends a record that describes no row, such as a schema change.</summary>
     public ValueTask SendAsync(string topic, in Payload key, in Payload value, CancellationToken cancellation) =>
-        SendAsync(topic, key, value, _context, cancellation);
+        SendOtherAsync(topic, key, value, _context, cancellation);
 
     public ValueTask MessageAsync(in Payload key, in Payload value, CancellationToken cancellation) =>
-        SendAsync(_topics.Message, key, value, [], cancellation);
+        SendOtherAsync(_topics.Message, key, value, [], cancellation);
+
+    private ValueTask SendOtherAsync(string topic, in Payload key, in Payload value,
+        IReadOnlyList<RecordHeader> headers, CancellationToken cancellation)
+    {
+        _tagger?.Table = null;
+        return SendAsync(topic, key, value, headers, cancellation);
+    }
 
     private ValueTask SendAsync(string topic, in Payload key, in Payload value, IReadOnlyList<RecordHeader> headers,
         CancellationToken cancellation) => _pipeline.WriteAsync(_writer, topic, key, value, headers, cancellation);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 
@@ -59,6 +60,8 @@ internal sealed class TableSchema
     public string Table => Names.Table;
 
     public string Topic => Names.Topic;
+
+    public JournalTable InJournal => field ??= new($"{Schema}.{Table}", Schema, Table, Topic);
 
     public Schema KeySchema { get; }
 

@@ -20,7 +20,8 @@ internal static class JournalProperties
         "Whether the tables' topics are a target of the journal");
 
     public static readonly LongSetting MaxBytes = new(All, "journal.max.bytes", 16L << 30,
-        "The size beyond which unread records of the journal are deleted. Their readers copy the tables again");
+        "The size beyond which unread records of the journal are deleted. Their readers copy the tables again",
+        ConfigRule.AtLeast(1 << 20));
 
     public static readonly LongSetting MaxSourceLogBytes = new(All, "journal.source.wal.max.bytes", 0,
         "The retained WAL at which the capture gives up its slot; 0 for no limit");
@@ -37,4 +38,21 @@ internal static class JournalProperties
     /// <param name="properties">Those of any connector.</param>
     public static bool HasJournal(IReadOnlyDictionary<string, string> properties) =>
         !string.IsNullOrEmpty(properties.GetValueOrDefault(Topic.Name));
+
+    /// <summary>Checks a capture's values. With a journal it always streams, and its targets copy the tables.</summary>
+    public static void Check(Dictionary<string, string> values, ConfigReport report)
+    {
+        if (!HasJournal(values))
+        {
+            foreach (var setting in All.Where(setting => values[setting.Name] != setting.Default))
+                report.Warn(setting.Name, $"{Topic.Name} is not set");
+            return;
+        }
+        if (values[Secret.Name].Length == 0)
+            report.Add(Secret.Name, null, $"is required with {Topic.Name}");
+        if (values[SnapshotProperties.Mode] is "initial" or "when_needed")
+            return;
+        report.Warn(SnapshotProperties.Mode, "a pipeline's targets copy their tables by themselves");
+        values[SnapshotProperties.Mode] = "initial";
+    }
 }

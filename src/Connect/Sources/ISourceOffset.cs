@@ -6,5 +6,8 @@ internal interface ISourceOffset
     /// <summary>The state that must be stored atomically with this position; null if the writer's applies.</summary>
     ISourceOffset? State => null;
 
+    /// <summary>For a journal: the time up to which this position has everything; 0 if it is not known.</summary>
+    long CurrentAtMs => 0;
+
     byte[] ToJson();
 }

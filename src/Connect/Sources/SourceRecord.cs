@@ -1,3 +1,4 @@
+using Millrace.Connect.Journal;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Sources;
@@ -15,6 +16,9 @@ internal readonly record struct SourceRecord(
 
     /// <summary>Milliseconds since the Unix epoch; null for the time of sending.</summary>
     public long? Timestamp { get; init; }
+
+    /// <summary>The table of a change, for a journal.</summary>
+    public JournalTable? Table { get; init; }
 
     public int Size => Key.Count + Value.Count;
 

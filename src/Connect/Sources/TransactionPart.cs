@@ -1,4 +1,5 @@
 using System.Buffers;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Sources;
 
@@ -18,6 +19,7 @@ internal sealed class TransactionPart(RecordSpace? shared = null) : IDisposable
     private SourceRecord[] _records = ArrayPool<SourceRecord>.Shared.Rent(4);
     private List<byte[]>? _buffers;
     private int _bytes;
+    private TaskCompletionSource? _disposed;
 
     /// <summary>Holds the records when there are many for a single topic; otherwise null.</summary>
     public TopicBatch? Batch { get; init; }
@@ -30,6 +32,9 @@ internal sealed class TransactionPart(RecordSpace? shared = null) : IDisposable
     public long Size => EmptySize + Bytes;
 
     public ISourceOffset? End { get; set; }
+
+    /// <summary>The entries that precede the records in a journal; null for none.</summary>
+    public List<JournalEntry>? Notes { get; set; }
 
     /// <summary>The time at which the part was queued for the producer thread.</summary>
     public long WrittenMs { get; set; }
@@ -81,8 +86,19 @@ internal sealed class TransactionPart(RecordSpace? shared = null) : IDisposable
         _bytes += record.Size;
     }
 
+    /// <summary>Adds a last record without copying it. Its bytes must stay until the task completes.</summary>
+    public Task BorrowAsync(in SourceRecord record)
+    {
+        Add(record with { Value = default });
+        _records[Count - 1] = record;
+        _bytes += record.Value.Count;
+        _disposed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return _disposed.Task;
+    }
+
     public void Dispose()
     {
+        _disposed?.TrySetResult();
         Batch?.Dispose();
         if (_ownsSpace)
             _space.Release();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Base;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sources.Io;
 
 namespace Millrace.Connect.Sources;
@@ -15,6 +16,9 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     /// <summary>Parts up to this size are merged, so that one request creates the topics of many tables.</summary>
     private const int SmallPart = 64 * 1024;
 
+    /// <summary>A journal reads a larger record from the caller's buffer, while the caller waits.</summary>
+    private const int MaxCopiedBytes = 4 << 20;
+
     private readonly BlockingCollection<TransactionPart> _parts = [];
     private readonly SemaphoreSlim _spaceFreed = new(0);
 
@@ -26,10 +30,18 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
 
     public PendingRecords Pending { get; } = new();
 
+    /// <summary>Whether the records go to a journal, so that their topics need not exist.</summary>
+    public bool IsForJournal { get; set; }
+
+    /// <summary>Adds an entry for a journal to the open transaction, before all records that follow.</summary>
+    public void Note(JournalEntry entry) => (_part.Notes ??= []).Add(entry);
+
     /// <summary>Adds a record to the open transaction; waits while the queue is full.</summary>
     public ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation)
     {
         Invariant.That(_part.End is null);
+        if (IsForJournal && record.Size > MaxCopiedBytes)
+            return LendAsync(record, cancellation);
         _part.Add(record);
         NoteTopic(record.Topic, record.Key.Array is not null);
         return _part.IsFull ? EnqueueAsync(cancellation) : default;
@@ -51,7 +63,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
                 await CompleteAsync(end, cancellation);
             return;
         }
-        if (_part.Count > 0)
+        if (_part.Count > 0 || _part.Notes is not null)
             await EnqueueAsync(cancellation);
         _part.Dispose();
         _part = records;
@@ -97,9 +109,16 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         _spaceFreed.Dispose();
     }
 
+    private async ValueTask LendAsync(SourceRecord record, CancellationToken cancellation)
+    {
+        var returned = _part.BorrowAsync(record);
+        await EnqueueAsync(cancellation);
+        await returned.WaitAsync(cancellation);
+    }
+
     private void NoteTopic(string topic, bool hasKey)
     {
-        if (!topics.IsKnown(topic))
+        if (!IsForJournal && !topics.IsKnown(topic))
             _newTopics.TryAdd(topic, hasKey);
     }
 

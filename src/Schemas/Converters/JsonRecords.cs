@@ -14,9 +14,9 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     private const int MaxCachedBytes = 16 << 20;
     private readonly Dictionary<byte[], Schema> _schemas = new(new BytesComparer());
 
-    /// <summary>The frames by the content of their prefixes, and by the arrays that were handed out.</summary>
+    /// <summary>The frames by the content of their prefixes, and by the arrays that have brought them.</summary>
     private readonly Dictionary<byte[], Frame> _frames = new(new BytesComparer());
-    private readonly Dictionary<byte[], Frame> _byArray = new(ReferenceEqualityComparer.Instance);
+    private readonly ConditionalWeakTable<byte[], Frame> _byArray = [];
     private readonly InferredSchemas _inferred = new();
     private readonly ConditionalWeakTable<Schema, CompactJson> _ofInferred = [];
     private Frame? _last;
@@ -31,14 +31,14 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     /// <summary>Returns the bytes before the payload if an earlier record had the same; otherwise null.</summary>
     public byte[]? PrefixOf(ReadOnlySpan<byte> json) => FrameOf(json)?.Prefix;
 
-    /// <summary>Reads a key or value that is split after the result of <see cref="PrefixOf"/>.</summary>
+    /// <summary>Reads a key or value that is split before its payload.</summary>
     /// <exception cref="FormatException">The bytes are not JSON, or do not match their schema.</exception>
     public (Schema? Schema, Value Value) Read(byte[]? prefix, ReadOnlyMemory<byte> rest)
     {
         if (prefix is null)
             return ReadWhole(rest);
         if (_last?.Prefix != prefix)
-            _last = _byArray.GetValueOrDefault(prefix);
+            _last = _byArray.TryGetValue(prefix, out var known) ? known : Learn(prefix);
         return _last?.Read(rest) is { } read ? (read.Schema, Value.Of(read)) : Read([.. prefix, .. rest.Span]);
     }
 
@@ -70,6 +70,16 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
                     + "value.converter to avro, protobuf or json-schema"
                 : $"it is not valid JSON: {e.Message}", e);
         }
+    }
+
+    /// <summary>Parses a prefix without its payload, which may be too large to copy.</summary>
+    private Frame? Learn(byte[] prefix)
+    {
+        if (withSchemas && !_frames.ContainsKey(prefix))
+            ReadWhole((byte[])[.. prefix, .. "null}"u8]);
+        if (_frames.TryGetValue(prefix, out var frame))
+            _byArray.Add(prefix, frame);
+        return frame;
     }
 
     private Frame? FrameOf(ReadOnlySpan<byte> json)
@@ -126,7 +136,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
             return known;
         Reserve(prefix.Length);
         var reader = schema.Fields is null ? null : new CompactJson(schema, replaceNull);
-        return _byArray[prefix] = _frames[prefix] = new Frame(prefix, schema, reader);
+        return _frames[prefix] = new Frame(prefix, schema, reader);
     }
 
     private void Reserve(int bytes)

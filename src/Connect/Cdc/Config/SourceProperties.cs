@@ -89,6 +89,8 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             CommonChecks.Check(values, report);
         CommonChecks.CheckRuntime(values, report);
         Derive(values, report);
+        if (HasChangeEvents)
+            JournalProperties.Check(values, report);
         CheckParts(new ConnectorConfig(values, given), report);
         report.ThrowIfWrong();
         return new ConnectorConfig(values, new Dictionary<string, string>(given))

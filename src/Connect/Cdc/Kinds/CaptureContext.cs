@@ -35,6 +35,9 @@ internal sealed class CaptureContext(
     /// <summary>The signals that wait for a turn at the stream's head.</summary>
     public required SignalQueue Signals { get; init; }
 
+    /// <summary>Null unless the connector writes a journal. Set before the session is created.</summary>
+    public JournalStart? Journal { get; set; }
+
     public Notifications Notifications { get; } = new(config, output.Writer, log);
 
     public SnapshotNotices Notices => field ??= new(Notifications, Writer, progress, log);

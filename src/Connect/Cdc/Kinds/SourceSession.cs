@@ -1,4 +1,5 @@
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Sources.Io;
 
@@ -34,6 +35,9 @@ internal abstract class SourceSession : IAsyncDisposable
 
     /// <summary>Runs heartbeat.action.query, on a connection that nothing else uses.</summary>
     public abstract Task HeartbeatActionAsync(CancellationToken cancellation);
+
+    /// <summary>Asks for the end of the log at each step, on a connection of its own. The stream reaches it.</summary>
+    public abstract IAsyncEnumerable<LogSample> SampleAsync(CancellationToken cancellation);
 
     /// <summary>Called on the producer's thread when a position is on stable storage.</summary>
     public virtual void Committed(CaptureOffset offset)

@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 
 namespace Millrace.Connect.Cdc.Kinds;
@@ -35,11 +36,16 @@ internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : 
     /// <summary>The tables that were dropped while they waited for a resync. Used only during a turn.</summary>
     public HashSet<string> Dropped { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Dates the positions of a journal; null without one.</summary>
+    public LogClock? Clock { get; } = context.Journal is null ? null : new();
+
     public SnapshotQueue Queue
     {
         get => Offset.Queue;
         set
         {
+            if (context.Journal is not null)
+                value = JournalStart.WithoutRequired(value, context.Writer.Note);
             Offset = Offset with { Queue = value };
             context.Notices.Show(value);
         }
@@ -91,6 +97,8 @@ internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : 
     private CaptureOffset TakeOffset()
     {
         Invariant.That(IsInTurn);
+        if (Clock?.TimeAt(Offset.Log) is { } time && time != Offset.CurrentAtMs)
+            Offset = Offset with { CurrentAtMs = time };
         return Written = Offset;
     }
 }

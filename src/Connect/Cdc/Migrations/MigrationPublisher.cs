@@ -36,7 +36,8 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
             output.KeyChanged(migration.Table.FullName);
 
         // A table without a key cannot be read in chunks, and a target has none of its rows.
-        var isRead = isBackfilled && migration.Table.Key.Count > 0;
+        // Each reader of a journal decides by itself whether it needs the rows.
+        var isRead = isBackfilled && migration.Table.Key.Count > 0 && !JournalProperties.HasJournal(config.All);
         if (isRead && (migration.RemovedRows is not null || migration.MayRemoveKeys))
             output.Resync(migration.Table.FullName);
         else if (isRead)

@@ -16,6 +16,8 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     /// <summary>The commit time of the last transaction; 0 before the first of this run.</summary>
     public long CommitMicros { get; init; }
 
+    public long CurrentAtMs { get; init; }
+
     public ISourceOffset? State => Stored == CaptureState.None ? null : Stored;
 
     public StreamStart Start =>

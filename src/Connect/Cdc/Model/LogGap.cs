@@ -20,8 +20,8 @@ internal sealed record LogGap(string Name, string Missing)
     public bool IsCertain { get; init; } = true;
 
     /// <summary>Whether the database may lack transactions that were read from it.</summary>
-    public bool IsRewind => Name is "history_changed" or "server_changed" or "binlog_reset" or "transactions_lost"
-        or "other_deployment" or "position_ahead" or "log_rewound";
+    public bool IsRewind { get; init; } = Name is "history_changed" or "server_changed" or "binlog_reset"
+        or "transactions_lost" or "other_deployment" or "position_ahead" or "log_rewound";
 
     public override string ToString() => $"{Name}: {Missing}";
 }

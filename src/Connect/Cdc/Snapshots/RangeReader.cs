@@ -116,7 +116,7 @@ internal sealed class RangeReader : IRecordWriter, IDisposable
     }
 
     /// <summary>Without transforms, the records of a large table are encoded as batches of its topic here.</summary>
-    private TransactionPart NewLargePart() => _config[CaptureProperties.Transforms].Count > 0
-        ? new TransactionPart()
-        : new TransactionPart { Batch = new TopicBatch(_config.Compression()) };
+    private TransactionPart NewLargePart() =>
+        _config[CaptureProperties.Transforms].Count > 0 || JournalProperties.HasJournal(_config.All)
+            ? new TransactionPart() : new TransactionPart { Batch = new TopicBatch(_config.Compression()) };
 }

@@ -2,8 +2,10 @@ using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 
@@ -110,8 +112,16 @@ internal sealed class SignalHandler(CaptureContext context, SourceSession sessio
         }
 
         List<string> tables = [.. added.Reads.Select(read => read.Table)];
-        await _notices.StartedAsync(signal.Id, tables, cancellation);
-        head.Queue = head.Queue.Add(added.Reads) with { AddedTables = [.. head.Queue.AddedTables.Union(added.Names)] };
+        if (context.Journal is null)
+        {
+            await _notices.StartedAsync(signal.Id, tables, cancellation);
+            head.Queue = head.Queue.Add(added.Reads);
+        }
+        else
+        {
+            context.Writer.Note(new CopyEntry(tables, Selection.AddedReason));
+        }
+        head.Queue = head.Queue with { AddedTables = [.. head.Queue.AddedTables.Union(added.Names)] };
         await session.CaptureAsync(head, tables, cancellation);
     }
 

@@ -39,7 +39,8 @@ internal sealed class SourceStart(
                 ? "the affected tables are re-read at startup" : null;
         return action is not null
             ? new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint }
-            : new Finding(gap.Name, gap.Missing, gap.IsCertain ? GapFix
+            : new Finding(gap.Name, gap.Missing, JournalStart.GapFixOf(config) is { } fix ? fix
+                : gap.IsCertain ? GapFix
                 : $"if nothing was written in between, start with gap.policy=warn to continue; otherwise {GapFix}");
     }
 
@@ -62,7 +63,7 @@ internal sealed class SourceStart(
         return start;
     }
 
-    private static bool IsWarning(ConnectorConfig config, LogGap gap) =>
+    public static bool IsWarning(ConnectorConfig config, LogGap gap) =>
         !gap.IsCertain && config[SnapshotProperties.GapPolicy] == "warn";
 
     private async Task<CaptureOffset> FirstAsync(CancellationToken cancellation)

@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources.Io;
@@ -37,11 +39,17 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
         context.Progress.Findings.Start(_found, context.Log);
         var topics = captured.DistinctBy(rules.TopicOf).ToDictionary(rules.TopicOf, t => t.FullName);
         context.Progress.Capture(topics, context.Writer.Pending);
-        var start = await new SourceStart(context, _source, _database, captured)
-        {
-            KnownGap = run.KnownGap,
-            IsRetry = run.HasStarted,
-        }.RunAsync(offset, cancellation);
+        var start = context.Journal is { } journal
+            ? await new StandardJournalStart(context, journal, _source, _database)
+            {
+                Tables = all,
+                KnownGap = run.KnownGap,
+            }.RunAsync(offset, cancellation)
+            : await new SourceStart(context, _source, _database, captured)
+            {
+                KnownGap = run.KnownGap,
+                IsRetry = run.HasStarted,
+            }.RunAsync(offset, cancellation);
         run.KnownGap = null;
         run.HasStarted = true;
         _streamedTables = rules.Version;
@@ -55,6 +63,21 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
         [new RepeatedChecks(_source, head, _found).RunAsync];
 
     public override IChunkSource NewChunkSource(StreamHead head) => new KeyChunks(context, _source, head);
+
+    /// <summary>Where the log trails the commits, its end stands for a time for which it has been awaited.</summary>
+    public override async IAsyncEnumerable<LogSample> SampleAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var database = await _source.OpenAsync(cancellation);
+        var awaited = new Queue<(long SinceMs, Task Logged)>();
+        for (var loggedMs = 0L; ;)
+        {
+            awaited.Enqueue((LogSample.NowMs, database.AwaitLogAsync(cancellation)));
+            while (awaited.TryPeek(out var first) && first.Logged.IsCompletedSuccessfully)
+                loggedMs = awaited.Dequeue().SinceMs;
+            yield return new LogSample(await database.EndAsync(cancellation), loggedMs);
+        }
+    }
 
     public override async Task HeartbeatActionAsync(CancellationToken cancellation)
     {

@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 
@@ -81,6 +82,8 @@ internal sealed class ChangeOutput : IChangeOutput
             _head.Queue = _head.Queue with { HasMigrated = true };
         // Readers take a reported table to be complete once the snapshots have ended, so its own must be queued first.
         var awaitsSnapshot = change.Migration is { Before: null } && !StreamsNewTables;
+        if (awaitsSnapshot && _context.Journal is not null)
+            _context.Writer.Note(new CopyEntry([table.InJournal.FullName], "the source has a new table"));
         if (!ReferenceEquals(table, _lastTable) && !awaitsSnapshot)
             _context.Progress.Capture((_lastTable = table).Topic, table.Names);
         // The counter is shared between threads, so a large transaction updates it in steps.

@@ -20,6 +20,7 @@ internal sealed class SourceConnector : CaptureConnector
     private readonly SourceProgress _progress;
     private readonly SourceRun _run;
     private volatile SourceSession? _session;
+    private Finding? _foreignRecord;
 
     public SourceConnector(SourceKind kind, ConnectorConfig config, string bootstrapServers, Action<Notice> log)
         : base(config, bootstrapServers, new SourceProgress(), log)
@@ -77,22 +78,38 @@ internal sealed class SourceConnector : CaptureConnector
         _session?.Committed(offset);
     }
 
+    private async Task<StoredOffsets> OpenJournalAsync(
+        CaptureContext context, Action<Exception> failed, CancellationToken cancellation)
+    {
+        var journal = await context.Output.OpenJournalAsync(failed, cancellation);
+        if (journal.Recovery.Foreign is { } offset)
+            _foreignRecord = new Finding("journal_foreign_record", $"the record at offset {offset} of topic "
+                + $"{Config[JournalProperties.Topic]} was not written by this capture, and is ignored",
+                "allow only the connector's principal WRITE on that topic")
+            { Severity = Severity.Hint };
+        context.Journal = new JournalStart(context, journal);
+        return await context.Journal.OpenAsync(cancellation);
+    }
+
     private async Task RunAsync(SourceWriter output, Action<Exception> failed, CancellationToken cancellation)
     {
         Invariant.That(_session is null);
         if (Lease is not null)
             await Lease.ConfirmAsync(cancellation);
-        var stored = await output.OpenAsync(failed, cancellation);
         var context = new CaptureContext(_kind, Config, output, _progress, Log)
         {
             Topics = _kind.Access(Config, BootstrapServers),
             Lease = Lease,
             Signals = Signals,
         };
+        var stored = JournalProperties.HasJournal(Config.All) ? await OpenJournalAsync(context, failed, cancellation)
+            : await output.OpenAsync(failed, cancellation);
         await using var session = _run.NewSession(context);
         _session = session;
         if (await session.StartAsync(stored, cancellation) is not { } start)
             return;
+        if (_foreignRecord is not null)
+            Progress.Findings.Add(_foreignRecord, Log);
         if (stored.Position.AsSpan().IndexOf("\"incremental_snapshot_collections\""u8) >= 0)
             Progress.Findings.Add(new Finding("snapshot_not_continued", "Debezium had not finished an incremental "
                 + "snapshot, and it is not continued", $"request it again: millrace cdc snapshot {Config.Name} TABLE")

@@ -16,6 +16,12 @@ internal sealed class SourceStream : IAsyncDisposable
     /// <summary>How often a position is stored that has moved without records.</summary>
     private const int IdleIntervalMs = 500;
 
+    /// <summary>An idle journal gets a mark for every second sample of the log's end.</summary>
+    private const int MarkIntervalMs = 900;
+
+    /// <summary>A database that takes longer to name the end of its log is taken to be unreachable.</summary>
+    private const int SampleTimeoutMs = 30_000;
+
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly CaptureContext _context;
@@ -45,6 +51,9 @@ internal sealed class SourceStream : IAsyncDisposable
 
     private bool CanFlush => FlushOnStop && !_context.Output.HasFailed;
 
+    private bool IsMarkDue => _head.Clock is { } clock
+        && Math.Abs(clock.TimeAt(_head.Offset.Log) - _head.Written.CurrentAtMs) >= MarkIntervalMs;
+
     public async Task RunAsync(CancellationToken cancellation)
     {
         var (config, log, arrived) = (_context.Config, _context.Log, _context.Signals);
@@ -58,7 +67,7 @@ internal sealed class SourceStream : IAsyncDisposable
         using var file = channels.Contains("file") ? new SignalFile(config, arrived, log) : null;
         using var stop = new CancellationTokenSource();
         Func<CancellationToken, Task>[] beside =
-            [_snapshot.RunAsync, TickAsync, HeartbeatActionAsync, .. _session.TasksBeside(_head)];
+            [_snapshot.RunAsync, TickAsync, SampleAsync, HeartbeatActionAsync, .. _session.TasksBeside(_head)];
         arrived.Arrived += Wake;
         Task[] tasks =
         [
@@ -114,6 +123,32 @@ internal sealed class SourceStream : IAsyncDisposable
         await run(cancellation);
     }
 
+    private async Task SampleAsync(CancellationToken cancellation)
+    {
+        if (_head.Clock is not { } clock)
+        {
+            await Task.Delay(Timeout.Infinite, cancellation);
+            return;
+        }
+
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        try
+        {
+            timeout.CancelAfter(SampleTimeoutMs);
+            await foreach (var sample in _session.SampleAsync(timeout.Token))
+            {
+                clock.Add(sample);
+                Wake();
+                await Task.Delay(IdleIntervalMs, cancellation);
+                timeout.CancelAfter(SampleTimeoutMs);
+            }
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            throw new IOException($"{_context.Kind.Product} has not responded for {SampleTimeoutMs / 1000} seconds", e);
+        }
+    }
+
     private async Task TickAsync(CancellationToken cancellation)
     {
         for (var heartbeatAt = 0L; ;)
@@ -128,7 +163,7 @@ internal sealed class SourceStream : IAsyncDisposable
 
             if (!_context.Signals.IsEmpty)
                 await _signals.ApplyAllAsync(cancellation);
-            else if (isBeat || !ReferenceEquals(_head.Offset, _head.Written))
+            else if (isBeat || IsMarkDue || !ReferenceEquals(_head.Offset, _head.Written))
                 await _head.CompleteAsync(cancellation);
             _head.Leave();
             await _wake.WaitAsync(_heartbeatMs == 0 ? IdleIntervalMs

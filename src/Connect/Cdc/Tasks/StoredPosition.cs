@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Client.Routing;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
@@ -33,6 +34,9 @@ internal sealed class StoredPosition(
     {
         if (offsets is not null && (offsets.Count != 1 || !JsonNode.DeepEquals(offsets[0].Partition, partition)))
             throw new FormatException($"Give one offset, with the partition {partition.ToJsonString()}");
+        if (offsets?[0].Offset is not null && JournalProperties.HasJournal(config.All))
+            throw new FormatException("The position of a pipeline's capture cannot be set, because its targets would "
+                + $"miss changes. To pass a gap, {JournalStart.GapFixOf(config)}");
         return offsets?[0].Offset is { } offset ? Store.WriteAsync(Checked(offset), KeepsState, cancellation)
             : Store.DeleteAsync(cancellation);
     }

@@ -7,6 +7,7 @@ using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Client.Tables;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources.Io;
@@ -43,6 +44,8 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     /// <summary>The topic and key under which positions are stored.</summary>
     public (string Topic, byte[] Key) Place => (_topic, keys.Position);
 
+    private JournalTopic? Journal => JournalProperties.HasJournal(config.All) ? new(router, config) : null;
+
     /// <summary>
     /// Returns the records that store a position. The state is included when it has changed and also
     /// periodically, so that both are found near the topic's end.
@@ -57,14 +60,20 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
             yield break;
         }
         yield return new SourceRecord(_topic, keys.Position, offset.ToJson());
+        if (TakeState(offset, isDue: --_untilState <= 0) is { } state)
+            yield return new SourceRecord(_topic, keys.State, state);
+    }
+
+    /// <summary>The state to store with a position; null if there is none, or it is stored and not due again.</summary>
+    public byte[]? TakeState(ISourceOffset offset, bool isDue)
+    {
         var (ofPosition, own) = (PositionState = offset.State ?? PositionState, State);
         var isWritten = ReferenceEquals(ofPosition, _written.OfPosition) && ReferenceEquals(own, _written.Own);
-        if ((ofPosition ?? own) is not { } state || (isWritten && --_untilState > 0))
-            yield break;
+        if ((ofPosition ?? own) is not { } state || (isWritten && !isDue))
+            return null;
         (_written, _untilState) = ((ofPosition, own), PositionsPerState);
-        byte[] json = ofPosition is null || own is null ? state.ToJson()
+        return ofPosition is null || own is null ? state.ToJson()
             : [.. ofPosition.ToJson().AsSpan(..^1), (byte)',', .. own.ToJson().AsSpan(1)];
-        yield return new SourceRecord(_topic, keys.State, json);
     }
 
     /// <summary>
@@ -80,9 +89,14 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
             ?? throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, _topic), cancellation);
     }
 
-    /// <summary>Reads the stored state without creating the offsets topic.</summary>
-    public async Task<StoredOffsets> PeekAsync(CancellationToken cancellation) =>
-        await ReadNewestAsync(cancellation) ?? new StoredOffsets(null, null);
+    /// <summary>Reads the stored state, from the journal if there is one, without creating a topic.</summary>
+    public async Task<StoredOffsets> PeekAsync(CancellationToken cancellation)
+    {
+        if (Journal is { } journal && await journal.EndAsync(cancellation) is { } last)
+            return StoredOffsets.Of(last);
+        var stored = await ReadNewestAsync(cancellation) ?? new StoredOffsets(null, null);
+        return stored.IsFromJournal ? stored with { State = null } : stored;
+    }
 
     /// <summary>Reads the offsets of all source partitions, after <see cref="ReadAsync"/> has created the topic.
     /// </summary>
@@ -119,6 +133,8 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     /// <summary>Writes tombstones for the connector's position and state. It fences a running instance.</summary>
     public async Task DeleteAsync(CancellationToken cancellation)
     {
+        if (Journal is { } journal)
+            await journal.DeleteBeforeAsync(long.MaxValue, cancellation);
         if (await router.RangesAsync(_topic, cancellation) is not null)
             await CommitAsync([(keys.Position, null), (keys.State, null)], cancellation);
     }
@@ -202,4 +218,12 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
 internal sealed record OffsetKeys(byte[] Position, byte[] State);
 
 /// <summary>The newest values under a connector's <see cref="OffsetKeys"/>, as JSON.</summary>
-internal sealed record StoredOffsets(byte[]? Position, byte[]? State);
+internal sealed record StoredOffsets(byte[]? Position, byte[]? State)
+{
+    /// <summary>Whether the target that writes the tables' topics from a journal has stored them.</summary>
+    public bool IsFromJournal =>
+        Position.AsSpan().IndexOf(Encoding.UTF8.GetBytes($"\"{JournalProperties.PositionMember}\":")) >= 0;
+
+    public static StoredOffsets Of(JournalCommit commit) =>
+        new(Encoding.UTF8.GetBytes(commit.Position.Source), commit.State.Length == 0 ? null : commit.State);
+}

@@ -1,8 +1,10 @@
 using Millrace.Base;
 using Millrace.Client;
+using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Sources.Io;
 
@@ -19,6 +21,9 @@ internal sealed class SourceWriter : IDisposable
     private readonly Topics _topics;
     private readonly OffsetStore _offsets;
     private readonly TransactionLoop _loop;
+    private readonly ConnectorConfig _config;
+    private readonly Action<ISourceOffset, int> _committed;
+    private JournalLoop? _journal;
 
     /// <param name="bootstrapServers">The Kafka cluster's addresses.</param>
     /// <param name="config">The connector's properties.</param>
@@ -31,6 +36,8 @@ internal sealed class SourceWriter : IDisposable
     {
         _router = new RequestRouter(config.ClientSettings(bootstrapServers));
         _log = log;
+        _config = config;
+        _committed = committed;
         var timeout = TimeSpan.FromMilliseconds(config[KafkaProperties.TransactionTimeoutMs]);
         _producer = new TransactionalProducer(_router, new ProducerOptions(config.TransactionalId(), timeout)
         {
@@ -66,14 +73,27 @@ internal sealed class SourceWriter : IDisposable
     public async Task<StoredOffsets> OpenAsync(Action<Exception> failed, CancellationToken cancellation)
     {
         await ReachAsync(cancellation);
-        await Task.Run(() => _producer.Open(cancellation), cancellation);
-        var stored = await _offsets.ReadAsync(_topics, cancellation);
-        _loop.Start(error =>
-        {
-            HasFailed = true;
-            failed(error);
-        });
+        var stored = await FenceAsync(cancellation);
+        _loop.Start(Noting(failed));
         return stored;
+    }
+
+    /// <summary>In place of <see cref="OpenAsync"/>: sends records and positions to the capture's journal.</summary>
+    public async Task<JournalLoop> OpenJournalAsync(Action<Exception> failed, CancellationToken cancellation)
+    {
+        await ReachAsync(cancellation);
+        await _topics.EnsureJournalAsync(new JournalTopic(_router, _config), cancellation);
+        Writer.IsForJournal = true;
+        _journal = new JournalLoop(_router, _config, Writer, _offsets, _committed);
+        await _journal.OpenAsync(Noting(failed), cancellation);
+        return _journal;
+    }
+
+    /// <summary>For an empty journal: fences the connector's plain producer, and reads what it has stored.</summary>
+    public async Task<StoredOffsets> TakeOverAsync(CancellationToken cancellation)
+    {
+        var ranges = await _router.RangesAsync(_offsets.Place.Topic, cancellation) ?? [];
+        return ranges.Values.All(range => range.IsDone) ? new(null, null) : await FenceAsync(cancellation);
     }
 
     /// <inheritdoc cref="OffsetStore.ReadPartitionsAsync"/>
@@ -82,12 +102,25 @@ internal sealed class SourceWriter : IDisposable
 
     public void Dispose()
     {
+        _journal?.Dispose();
         _loop.Dispose();
         Writer.Dispose();
         if (AbortsOnDispose)
             _producer.Abort();
         _producer.Dispose();
         _router.Dispose();
+    }
+
+    private Action<Exception> Noting(Action<Exception> failed) => error =>
+    {
+        HasFailed = true;
+        failed(error);
+    };
+
+    private async Task<StoredOffsets> FenceAsync(CancellationToken cancellation)
+    {
+        await Task.Run(() => _producer.Open(cancellation), cancellation);
+        return await _offsets.ReadAsync(_topics, cancellation);
     }
 
     /// <summary>Waits without a limit for a broker, because services start in any order.</summary>

@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
@@ -58,6 +59,17 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
             var isNew = await CreateMissingAsync([topic], _ => Compacted(), cancellation);
             if (!isNew)
                 await CheckRetentionAsync(topic, cancellation);
+            return isNew;
+        }, cancellation);
+
+    /// <summary>Creates a journal's topic, or gives it the settings that it lacks.</summary>
+    public Task EnsureJournalAsync(JournalTopic journal, CancellationToken cancellation) =>
+        Backoff.RetryAsync(router.Settings, async () =>
+        {
+            var replicas = (short)config[KafkaProperties.DefaultReplicationFactor];
+            var isNew = await CreateMissingAsync([journal.Name], _ => (1, replicas, journal.Settings), cancellation);
+            if (!isNew)
+                await AlterAsync(journal.Name, journal.Settings, cancellation);
             return isNew;
         }, cancellation);
 
@@ -156,26 +168,42 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
             + $"topic.creation.default.max.message.bytes to the highest value that the cluster allows");
     }
 
-    private async Task CheckRetentionAsync(string topic, CancellationToken cancellation)
+    private async Task AlterAsync(string topic, Dictionary<string, string> wanted, CancellationToken cancellation)
+    {
+        var present = await SettingsAsync(topic, [.. wanted.Keys], cancellation);
+        var changes = wanted.Where(it => present.GetValueOrDefault(it.Key, it.Value) != it.Value)
+            .Select(it => new IncrementalAlterConfigsRequest.AlterableConfig { Name = it.Key, Value = it.Value })
+            .ToList();
+        if (changes.Count == 0)
+            return;
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = TopicResource, ResourceName = topic, Configs = changes }],
+        };
+        var response = await router.ControllerAsync(new Request<IncrementalAlterConfigsResponse>(
+            ApiKey.IncrementalAlterConfigs, request, 1, it => it.Responses[0].ErrorCode), cancellation);
+        var settings = string.Join(", ", changes.Select(it => $"{it.Name}={it.Value}"));
+        if (response.Responses[0].ErrorCode is not ErrorCode.None and var error)
+            log($"cannot set {settings.As("settings")} on topic {topic.As("topic")}: {error.As("error")}");
+    }
+
+    /// <summary>Without the right DESCRIBE_CONFIGS there are no values, and nothing is checked.</summary>
+    private async Task<Dictionary<string, string?>> SettingsAsync(
+        string topic, List<string> names, CancellationToken cancellation)
     {
         var request = new DescribeConfigsRequest
         {
-            Resources =
-            [
-                new()
-                {
-                    ResourceType = TopicResource,
-                    ResourceName = topic,
-                    ConfigurationKeys = ["cleanup.policy", "retention.ms", "retention.bytes"],
-                },
-            ],
+            Resources = [new() { ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = names }],
         };
         var response = await router.AnyAsync(
             new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
             cancellation);
+        return response.Results[0].Configs.ToDictionary(setting => setting.Name, setting => setting.Value);
+    }
 
-        // Without the right DESCRIBE_CONFIGS there are no values, and nothing is checked.
-        var values = response.Results[0].Configs.ToDictionary(setting => setting.Name, setting => setting.Value);
+    private async Task CheckRetentionAsync(string topic, CancellationToken cancellation)
+    {
+        var values = await SettingsAsync(topic, ["cleanup.policy", "retention.ms", "retention.bytes"], cancellation);
         if (values.GetValueOrDefault("cleanup.policy") is { } policy
             && policy.Contains("delete", StringComparison.Ordinal)
             && values.Any(value => value.Key != "cleanup.policy" && value.Value != "-1"))

@@ -1,0 +1,57 @@
+using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Postgres.Migrations;
+using Millrace.Connect.Postgres.Migrations.Io;
+using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Tables.Io;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres.Streaming;
+
+/// <summary>
+/// Writes to a journal what other lists and column rules mean for its readers. A table that joins or leaves the
+/// selection is neither created nor dropped, so it joins or leaves the tracked tables without a migration.
+/// </summary>
+internal sealed class SelectionChanges(
+    NpgsqlConnection sql, TableFilter filter, Selection selection, JournalStart journal)
+{
+    /// <summary>The tables that are captured whatever the lists say.</summary>
+    public required IReadOnlyList<string> Requested { get; init; }
+
+    /// <summary>Returns the tables to track from now on.</summary>
+    /// <param name="captured">The tables that are selected now.</param>
+    /// <param name="tracked">The stored tables; null if no migrations are published.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
+    public async Task<TrackedTables?> NoteAsync(
+        IReadOnlyList<TableDescription> captured, TrackedTables? tracked, CancellationToken cancellation)
+    {
+        var changed = captured.Where(table => selection.Changes(table, table.Columns.Select(column => column.Name)));
+        journal.Copy([.. changed.Select(table => table.FullName)], Selection.ChangedReason);
+        if (selection.Former is not { } former)
+            return tracked;
+
+        var before = new TableFilter(former) { ViaRoot = filter.ViaRoot };
+        foreach (var name in Requested)
+            before.Add(name);
+        var all = await new Catalog(sql).NamesAsync(null, cancellation);
+        var (chosenBefore, chosen) = (before.Captured(all), filter.Captured(all).Select(it => it.Oid).ToHashSet());
+        var removed = chosenBefore.ExceptBy(chosen, it => it.Oid).ToDictionary(it => it.Oid, it => it.FullName);
+
+        // Readers know a table by its tracked name, also if it was dropped or renamed while the capture was stopped.
+        foreach (var (oid, state, _) in tracked?.Tables.Values.ExceptBy(chosen, it => it.Oid) ?? [])
+        {
+            if (removed.ContainsKey(oid) || !filter.IsListed(state.Schema, state.Name))
+                removed[oid] = state.FullName;
+        }
+        var added = captured.ExceptBy(chosenBefore.Select(it => it.Oid), it => it.Oid).ToList();
+        journal.Deselect([.. removed.Values]);
+        journal.Copy(added.ConvertAll(table => table.FullName), Selection.AddedReason);
+        if (tracked is null)
+            return null;
+
+        var catalog = new Definitions(sql, filter);
+        uint[] untracked = [.. added.Select(table => table.Oid).Except(tracked.Tables.Keys)];
+        var joined = await catalog.InTransactionAsync(() => catalog.TablesAsync(untracked, cancellation), cancellation);
+        return TrackedTables.Of([.. tracked.Tables.RemoveRange(removed.Keys).Values, .. joined]);
+    }
+}

@@ -1,0 +1,54 @@
+using Millrace.Connect.Cdc.Progress;
+using Millrace.Connect.Postgres.Replication;
+using Millrace.Connect.Postgres.Sessions;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres.Streaming;
+
+/// <summary>
+/// Samples the end of the WAL for a journal's marks. An asynchronous commit is visible before it is flushed, so the end
+/// is where the server inserts. Owned by one task.
+/// </summary>
+internal sealed class WalEnds(NpgsqlConnection sql)
+{
+    /// <summary>The longest header of a page. No record is that short together with a header.</summary>
+    private const ulong PageHeaderBytes = 40;
+
+    private const string Sql = """
+        SELECT (CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END)::text,
+               (CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END)::text,
+               current_setting('wal_block_size')::int
+        FROM pg_is_in_recovery() standby
+        """;
+
+    private Lsn _previous;
+
+    public async Task<LogSample> NextAsync(CancellationToken cancellation)
+    {
+        var askedAtMs = LogSample.NowMs;
+        var (end, flushed) = await ReadAsync(cancellation);
+
+        // What no commit follows may stay in memory for long, where the stream cannot read it. A transaction that only
+        // takes an ID makes the server flush it.
+        if (flushed < _previous)
+        {
+            await using var nudge = new NpgsqlCommand("SELECT txid_current()", sql);
+            await nudge.ExecuteNonQueryAsync(cancellation);
+        }
+        _previous = end;
+        return new LogSample(new LsnPosition(end), askedAtMs);
+    }
+
+    private async Task<(Lsn End, Lsn Flushed)> ReadAsync(CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(Sql, sql);
+        await using var row = await command.ExecuteReaderAsync(cancellation);
+        await row.ReadAsync(cancellation);
+        var (inserted, flushed) = (Lsn.Parse(row.GetString(0)), Lsn.Parse(row.GetString(1)));
+
+        // After a full page the server inserts behind the next header, which no stream reaches. A record that ends
+        // that early in a page began in the previous one, and a stream passes only whole records.
+        var inPage = inserted.Value % (ulong)row.GetInt32(2);
+        return (inPage <= PageHeaderBytes ? new Lsn(inserted.Value - inPage) : inserted, flushed);
+    }
+}

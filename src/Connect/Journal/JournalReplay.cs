@@ -1,0 +1,112 @@
+using System.Text;
+using System.Text.Json;
+using Millrace.Client.Consuming;
+using Millrace.Schemas.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Journal;
+
+/// <summary>All that a journal knows at one commit.</summary>
+/// <param name="State">The source's state as JSON; empty if it has none.</param>
+/// <param name="Changes">The number of changes before the commit.</param>
+internal sealed record JournalCommit(
+    JournalFrame Frame, JournalPosition Position, JournalFacts Facts, byte[] State, long Changes)
+{
+    public bool IsOrigin => Frame.Header.Checkpoint == Facts.Origin;
+
+    public bool IsAt(JournalPosition other) =>
+        (Position.Journal, Position.Offset, Position.Source) == (other.Journal, other.Offset, other.Source);
+}
+
+/// <summary>Turns the frames of committed transactions into entries, from a checkpoint on. Owned by one task.</summary>
+internal sealed class JournalReplay(JournalContent content) : IEntryVisitor
+{
+    /// <summary>What an entry costs in memory beside its key and value.</summary>
+    private const int EntryBytes = 400;
+
+    private readonly JournalDecoder _decoder = new(content switch
+    {
+        JournalContent.Definitions => DecodedChanges.Migrations,
+        JournalContent.Rows => DecodedChanges.OfTables,
+        _ => DecodedChanges.All,
+    }, Array.MaxLength);
+
+    private readonly Dictionary<ChannelName, JournalTable> _tables = [];
+    private List<JournalEntry> _entries = [];
+    private JournalFrame _frame = null!;
+    private JournalFacts? _facts;
+    private byte[] _state = [];
+    private bool _hasNewState;
+
+    /// <summary>Null before the first commit.</summary>
+    public JournalCommit? Last { get; private set; }
+
+    /// <summary>The size of the entries that have not been taken.</summary>
+    public long Bytes { get; private set; }
+
+    public void Read(JournalFrame frame)
+    {
+        _frame = frame;
+        if (frame.Header.Kind == FrameKind.Opening)
+            _decoder.Reset();
+        else
+            _decoder.Read(frame.Body, this);
+    }
+
+    public List<JournalEntry> Take()
+    {
+        var taken = _entries;
+        (_entries, Bytes) = ([], 0);
+        return taken;
+    }
+
+    void IEntryVisitor.Change(in DecodedChange change)
+    {
+        if (change.Value is null && content != JournalContent.Events)
+            return;
+        var record = new ReadRecord(0, change.Number, _frame.Time, null, null, change.Headers)
+        {
+            KeyBytes = BytesOf(change.Key),
+            ValueBytes = BytesOf(change.Value),
+        };
+        var migration = change.IsMigration ? Migration.Parse(record.Header(Migration.Header)) : null;
+        Add(new ChangeEntry(TableOf(change.Channel), change.Channel.Topic, record) { Migration = migration },
+            record.OwnLength);
+    }
+
+    void IEntryVisitor.Note(byte[] note) => Add(StoredNote.Decode(note), note.Length);
+
+    void IEntryVisitor.Checkpoint(byte[] facts, byte[] state)
+    {
+        _facts = JsonSerializer.Deserialize(facts, JournalJson.Default.JournalFacts);
+        _hasNewState = !state.AsSpan().SequenceEqual(_state);
+        _state = state;
+        _tables.Clear();
+    }
+
+    void IEntryVisitor.Commit(byte[] position, long currentAtMs)
+    {
+        var facts = _facts ?? throw new FormatException("a commit has no checkpoint");
+        var end = new JournalPosition(facts.Id, _frame.Header.Offset + 1, Encoding.UTF8.GetString(position))
+        {
+            Era = facts.Era,
+            CurrentAtMs = currentAtMs,
+        };
+        Last = new JournalCommit(_frame, end, facts, _state, _decoder.Changes);
+        Add(new CommitEntry(end) { HasNewState = _hasNewState }, position.Length);
+        _hasNewState = false;
+    }
+
+    private static RecordBytes BytesOf(JournalText? text) =>
+        text is var (prefix, rest) ? new RecordBytes(rest, prefix.Length > 0 ? prefix : null) : default;
+
+    private void Add(JournalEntry entry, int bytes)
+    {
+        _entries.Add(entry);
+        Bytes += EntryBytes + bytes;
+    }
+
+    private JournalTable? TableOf(ChannelName name) => name.Table.Length == 0 ? null
+        : _tables.GetValueOrDefault(name)
+            ?? (_tables[name] = new JournalTable($"{name.Schema}.{name.Table}", name.Schema, name.Table, name.Topic));
+}
