@@ -20,8 +20,8 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         await using var scanner = NewScanner();
         await scanner.OpenAsync(cancellation);
         var requested = only.Count == 0 ? scanner.Tables : await scanner.MatchAsync(only, cancellation);
-        var comparison = new Comparison(scanner, requested, tables => new PostgresTopicVerification(tables, scanner));
-        await foreach (var table in CompareAsync(comparison, chunkSize, cancellation))
+        await foreach (var table in CompareAsync(
+            scanner, requested, tables => new PostgresTopicVerification(tables, scanner), chunkSize, cancellation))
             yield return table;
 
         // Without an include list, the user has not requested the tables that cannot be captured.

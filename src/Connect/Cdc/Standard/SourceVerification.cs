@@ -20,8 +20,8 @@ internal sealed class SourceVerification(StandardKind kind, ConnectorConfig conf
         await scanner.OpenAsync(cancellation);
         IEnumerable<string> requested =
             only.Count == 0 ? scanner.Tables : SourceTable.Match(only, [.. scanner.Captured.Values]);
-        var comparison = new Comparison(scanner, requested, some => new Scans(some, scanner));
-        await foreach (var table in CompareAsync(comparison, chunkSize, cancellation))
+        await foreach (var table in CompareAsync(
+            scanner, requested, some => new Scans(some, scanner), chunkSize, cancellation))
             yield return table;
     }
 

@@ -60,13 +60,14 @@ public abstract class CaptureVerification(ConnectorConfig config)
         IReadOnlyList<string> only, int chunkSize, CancellationToken cancellation);
 
     private protected async IAsyncEnumerable<VerifiedTable> CompareAsync(
-        Comparison comparison, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
+        ITableScanner scanner, IEnumerable<string> requested, Func<List<ComparedTable>, TopicVerification> ofTopic,
+        int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var refused = new List<VerifiedTable>();
-        var tables = await DescribeAsync(comparison, refused, cancellation);
+        var tables = await DescribeAsync(scanner, [.. requested], refused, cancellation);
         foreach (var topic in tables.GroupBy(t => (t.Layout.Topic, t.Layout.IsFlat)).Select(same => same.ToList()))
         {
-            await foreach (var table in VerifyAsync(topic, comparison.OfTopic(topic), chunkSize, cancellation))
+            await foreach (var table in VerifyAsync(topic, ofTopic(topic), chunkSize, cancellation))
                 yield return table;
         }
 
@@ -75,14 +76,12 @@ public abstract class CaptureVerification(ConnectorConfig config)
     }
 
     private async Task<List<ComparedTable>> DescribeAsync(
-        Comparison comparison, List<VerifiedTable> refused, CancellationToken cancellation)
+        ITableScanner scanner, List<string> requested, List<VerifiedTable> refused, CancellationToken cancellation)
     {
-        var scanner = comparison.Scanner;
         var renderer = new RecordRenderer(Config, scanner.Source);
-        var requested = comparison.Requested.ToHashSet();
         var tables = new List<ComparedTable>();
         // After transforms, the rows of any table may be in the topic of a requested one.
-        foreach (var name in comparison.Requested.Union(Config.ChangesRecords() ? scanner.Tables : []))
+        foreach (var name in requested.Union(Config.ChangesRecords() ? scanner.Tables : []))
         {
             try
             {
@@ -108,9 +107,6 @@ public abstract class CaptureVerification(ConnectorConfig config)
         TopicVerification verification, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var requested = tables.Where(t => t.IsRequested).ToList();
-        var later = requested.Skip(1).ToDictionary(t => t, _ => new List<string>());
-        verification.Differs =
-            (table, text) => (later.TryGetValue(table, out var kept) ? kept.Add : Differs)?.Invoke(text);
         verification.Stalled = Stalled;
         verification.Progress = table =>
         {
@@ -128,20 +124,14 @@ public abstract class CaptureVerification(ConnectorConfig config)
         }
         foreach (var table in requested)
         {
-            foreach (var text in later.GetValueOrDefault(table) ?? [])
+            foreach (var text in table.Lines)
                 Differs?.Invoke(text);
-            yield return new VerifiedTable(table.Name, table.Rows, table.Differences, table.Problem ?? _stalled)
+            yield return new VerifiedTable(table.Name, table.Rows, table.Different, table.Problem ?? _stalled)
             {
                 Note = table.Layout.DropsDeletes ? "deleted rows are not checked: the transforms drop deletes" : null,
             };
         }
     }
-
-    /// <param name="Scanner">An open connection to the source.</param>
-    /// <param name="Requested">The tables to report on.</param>
-    /// <param name="OfTopic">Creates the comparison of the tables that share a topic.</param>
-    private protected sealed record Comparison(ITableScanner Scanner, IEnumerable<string> Requested,
-        Func<IReadOnlyList<ComparedTable>, TopicVerification> OfTopic);
 }
 
 /// <summary>The result of comparing a table with its topic.</summary>

@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
+using Millrace.Connect.Verifying;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc.Verification;
@@ -19,10 +20,6 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
 
     private readonly Envelope _envelope = source.NewEnvelope();
     private readonly JsonOutput _output = new();
-    private readonly HashSet<UInt128> _suspects = [];
-
-    /// <summary>Called with the table and a description of each key that differs.</summary>
-    public Action<ComparedTable, string> Differs { get; set; } = (_, _) => { };
 
     /// <summary>Called with the table after each row.</summary>
     public Action<ComparedTable> Progress { get; set; } = _ => { };
@@ -32,6 +29,8 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
 
     protected bool IsSecondPass { get; private set; }
 
+    private Comparison Comparison => field ??= new(RecheckAsync) { MaxShown = int.MaxValue };
+
     /// <summary>Holds the row that is being compared.</summary>
     protected RowChange Change { get; } = new() { Operation = Operation.Read };
 
@@ -39,9 +38,7 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     public async Task RunAsync(CancellationToken cancellation)
     {
         await PassAsync(cancellation);
-        IsSecondPass = true;
-        if (_suspects.Count > 0)
-            await PassAsync(cancellation);
+        await Comparison.SettleAsync(cancellation);
     }
 
     /// <summary>Whether an error concerns one table's rows or records, so that the others can still be compared.
@@ -55,11 +52,21 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     protected abstract Task ScanAsync(
         ComparedTable table, TopicFold topic, TopicRows rows, CancellationToken cancellation);
 
-    /// <summary>Notes a key that differs, and reports it if the first pass has noted it too.</summary>
-    protected void Found(ComparedTable table, ReadOnlySpan<byte> key, string difference)
+    /// <summary>Notes a key that differs. The second pass only confirms those of the first.</summary>
+    /// <param name="place">Where its record is, if the second pass must find that very record.</param>
+    protected void Found(ComparedTable table, ReadOnlySpan<byte> key, string difference, string? place = null)
     {
-        if (IsConfirmed(RowDigests.Of(key)))
-            Report(table, key, difference);
+        var subject = $"{table.Name} {Encoding.UTF8.GetString(key)}";
+        if (IsSecondPass)
+            Comparison.Find(table, place ?? subject)?.Difference = difference;
+        else
+            Comparison.Add(new Suspect(table, place ?? subject, subject));
+    }
+
+    private Task RecheckAsync(IReadOnlyList<Suspect> suspects, CancellationToken cancellation)
+    {
+        IsSecondPass = true;
+        return PassAsync(cancellation);
     }
 
     private async Task PassAsync(CancellationToken cancellation)
@@ -117,9 +124,8 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
         var areAllScanned = tables.All(t => t.Problem is null);
         if (tables.Any(t => t.Layout.DropsDeletes))
             return;
-        var leftovers = rows.Leftovers().FindAll(row =>
-            (row.Table < 0 ? areAllScanned : tables[row.Table].Problem is null)
-            && IsConfirmed(new UInt128((ulong)row.Partition, (ulong)row.Offset)));
+        var leftovers = rows.Leftovers()
+            .FindAll(row => row.Table < 0 ? areAllScanned : tables[row.Table].Problem is null);
         var keys = await topic.KeysAtAsync([.. leftovers.Select(row => (row.Partition, row.Offset))], cancellation);
         foreach (var row in leftovers)
         {
@@ -128,21 +134,7 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
             var table = row.Table >= 0 ? tables[row.Table]
                 : tables.FirstOrDefault(t => text.Contains($"\"{t.Schema.Topic}\"", StringComparison.Ordinal))
                     ?? tables.First(t => t.IsRequested);
-            Report(table, key, "is in the topic and not in the table");
+            Found(table, key, "is in the topic and not in the table", $"{row.Partition}@{row.Offset}");
         }
-    }
-
-    private bool IsConfirmed(UInt128 difference)
-    {
-        if (!IsSecondPass)
-            _suspects.Add(difference);
-        return IsSecondPass && _suspects.Contains(difference);
-    }
-
-    private void Report(ComparedTable table, ReadOnlySpan<byte> key, string difference)
-    {
-        table.Differences++;
-        if (table.IsRequested)
-            Differs(table, $"{table.Name} {Encoding.UTF8.GetString(key)} {difference}");
     }
 }

@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Connect.Verifying;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -15,7 +16,7 @@ internal readonly record struct LastChange(TopicPartition Partition, long Offset
 }
 
 /// <summary>What a sink's verification knows of one topic, by its name after transforms. Owned by one task.</summary>
-internal sealed class ComparedTopic
+internal sealed class ComparedTopic(string name) : TableResult(name)
 {
     /// <summary>The merged records so far of the keys whose last record is partial.</summary>
     private readonly Dictionary<string, SinkRecord> _partial = [];
@@ -25,29 +26,19 @@ internal sealed class ComparedTopic
     public Dictionary<string, LastChange> Keys { get; } = [];
 
     /// <summary>The rows by the records' own keys, if the topic is compacted and so holds a table.</summary>
-    public TopicRows Rows { get; } = new();
+    public TopicRows OwnRows { get; } = new();
 
     /// <summary>The keys of the source's rows, if the target is compared with those.</summary>
     public HashSet<string> Scanned { get; } = [];
 
-    public Dictionary<string, string> Differences { get; } = [];
-
-    /// <summary>The readable forms of the keys that differ, where the reader has those.</summary>
-    public Dictionary<string, string> ShownKeys { get; } = [];
+    /// <summary>The keys with a record that is newer than the comparison. Null stands for a truncate.</summary>
+    public HashSet<string?> Changed { get; } = [];
 
     /// <summary>The target's rows that have a compared key.</summary>
     public long Found { get; set; }
 
     /// <summary>All of the target's rows; null if that is unknown or says nothing.</summary>
     public long? Counted { get; set; }
-
-    /// <summary>The unchanged values of which no record has the earlier value.</summary>
-    public long Unknown { get; set; }
-
-    public int Excused { get; private set; }
-
-    /// <summary>The target's rows that have none of the compared keys.</summary>
-    public long Extra => Math.Max(0, Counted - Found ?? 0);
 
     /// <summary>Takes the next record of a partition. The partitions are read in no common order.</summary>
     /// <param name="key">Null for a truncate.</param>
@@ -71,14 +62,14 @@ internal sealed class ComparedTopic
         };
     }
 
-    /// <summary>After the last record: expects each of <see cref="Rows"/>, whatever other rows did to its key.
+    /// <summary>After the last record: expects each of <see cref="OwnRows"/>, whatever other rows did to its key.
     /// </summary>
-    public void ExpectRows()
+    public void ExpectRows(Action<string, string> differs)
     {
-        foreach (var rows in Rows.ByTargetKey())
+        foreach (var rows in OwnRows.ByTargetKey())
         {
             if (rows.Count() is > 1 and var count)
-                Differences[rows.Key] = $"stands for {count} rows of the topic, and the target can keep only one";
+                differs(rows.Key, $"stands for {count} rows of the topic, and the target can keep only one");
             else if (!Keys[rows.Key].IsTied)
                 Keys[rows.Key] = rows.First();
         }
@@ -96,18 +87,6 @@ internal sealed class ComparedTopic
         if (last.IsPartial)
             _partial[key] = record;
         return null;
-    }
-
-    /// <summary>Forgets the difference of a key that has a newer record; all of them after a truncate.</summary>
-    public void Excuse(string? key)
-    {
-        var before = Differences.Count;
-        if (key is null)
-            Differences.Clear();
-        else
-            Differences.Remove(key);
-        Excused += before - Differences.Count;
-        Counted = null;
     }
 
     private void Truncate(SinkRecord truncate)

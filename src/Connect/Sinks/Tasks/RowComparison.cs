@@ -1,4 +1,5 @@
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Connect.Verifying;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -17,11 +18,15 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
 {
     private const int ChunkSize = 500;
     private readonly List<ExpectedRow> _waiting = [];
+    private readonly Comparison _comparison = new(RecheckAsync);
 
     public SortedDictionary<string, ComparedTopic> Topics { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Runs after each chunk.</summary>
+    public Func<Task> Pause { get; set; } = () => Task.CompletedTask;
+
     public ComparedTopic Of(string topic) =>
-        Topics.TryGetValue(topic, out var compared) ? compared : Topics[topic] = new ComparedTopic();
+        Topics.TryGetValue(topic, out var compared) ? compared : Topics[topic] = new ComparedTopic(topic);
 
     /// <summary>A record's key as text; null if it has no row in the target.</summary>
     public string? KeyOf(SinkRecord record)
@@ -38,6 +43,28 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
 
     public void Add(ExpectedRow row) => _waiting.Add(row);
 
+    /// <param name="shown">The key's readable form, if the reader has one.</param>
+    public void Differs(ComparedTopic topic, string key, string difference, string? shown = null) =>
+        _comparison.Add(new Suspect(topic, key, $"{topic.Name}: key {shown ?? key}") { Difference = difference });
+
+    /// <summary>After a topic's rows are compared: counts the target's, to find those without a compared key.</summary>
+    /// <param name="isWhole">False if the target also has rows from elsewhere.</param>
+    public async Task CountAsync(ComparedTopic topic, bool isWhole, CancellationToken cancellation)
+    {
+        topic.Counted = isWhole ? await reader.CountAsync(topic.Name, cancellation) : null;
+        if (topic.Counted is null)
+            topic.Lines.Add(
+                $"note: {topic.Name}: the target's rows are not counted, so one that no record names is not found");
+    }
+
+    /// <summary>Judges the differences, once each topic knows all that has changed since the comparison began.</summary>
+    public Task SettleAsync(CancellationToken cancellation)
+    {
+        foreach (var topic in Topics.Values.Where(topic => !topic.Changed.Contains(null)))
+            topic.Extra = Math.Max(0, topic.Counted - topic.Found - topic.Changed.Count ?? 0);
+        return _comparison.SettleAsync(cancellation);
+    }
+
     public Task CompareIfFullAsync(CancellationToken cancellation) =>
         _waiting.Count < ChunkSize ? Task.CompletedTask : CompareAsync(cancellation);
 
@@ -48,6 +75,14 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
         _waiting.Clear();
         foreach (var chunk in chunks)
             await CompareAsync(chunk, cancellation);
+        await Pause();
+    }
+
+    private static Task RecheckAsync(IReadOnlyList<Suspect> suspects, CancellationToken cancellation)
+    {
+        foreach (var suspect in suspects)
+            suspect.HasChanged = ((ComparedTopic)suspect.Table).Changed.Overlaps([suspect.Id, null]);
+        return Task.CompletedTask;
     }
 
     private async Task CompareAsync(ExpectedRow[] chunk, CancellationToken cancellation)
@@ -61,17 +96,14 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
             {
                 topic.Found += found[i] is null ? 0 : 1;
                 topic.Unknown += expected[i]?.Count(field => field.Value.IsUnchanged) ?? 0;
-                if (Difference(chunk[i], expected[i], found[i]) is not { } difference)
-                    continue;
-                topic.Differences[chunk[i].Key] = difference;
-                if (reader.ShownKeyOf(chunk[i].Record) is { } shown)
-                    topic.ShownKeys[chunk[i].Key] = shown;
+                if (Difference(chunk[i], expected[i], found[i]) is { } difference)
+                    Differs(topic, chunk[i].Key, difference, reader.ShownKeyOf(chunk[i].Record));
             }
         }
         catch (Exception e) when (RecordFailure.IsOfRecord(e))
         {
             if (chunk is [var only])
-                topic.Differences[only.Key] = $"its last record does not fit the target: {e.Message}";
+                Differs(topic, only.Key, $"its last record does not fit the target: {e.Message}");
             foreach (var half in chunk.Length == 1 ? [] : chunk.Chunk((chunk.Length + 1) / 2))
                 await CompareAsync(half, cancellation);
         }
@@ -83,10 +115,9 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
         if (expected is null)
             return found is null ? null : row.IfPresent;
         if (found is null)
-            return reader.RowsExpire ? null : "is missing in the target";
+            return reader.RowsExpire ? null : Comparison.Missing;
         var isOfDocument = row.Record.Headers.Any(header => header.Name == PartialRows.Header);
-        var names = expected.Where(field => !field.IsIn(found, placeholders, isOfDocument))
-            .Select(field => field.Name).ToList();
-        return names.Count == 0 ? null : $"differs in {string.Join(", ", names)}";
+        return Comparison.DifferenceIn(
+            expected.Where(field => !field.IsIn(found, placeholders, isOfDocument)).Select(field => field.Name));
     }
 }

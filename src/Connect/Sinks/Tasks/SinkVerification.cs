@@ -4,6 +4,7 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Connect.Verifying;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Schemas.Changes;
@@ -20,7 +21,6 @@ internal sealed class SinkVerification(
     ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
 {
     private const sbyte TopicResource = 2;
-    private const int MaxShown = 100;
     private const int MaxIdlePolls = 50;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
     private readonly SinkPipeline _pipeline = new(config, _ => { }, sink);
@@ -48,27 +48,26 @@ internal sealed class SinkVerification(
         if (_unreadable > 0 && sources.Count == 0)
             report($"{_unreadable} records cannot be converted or have no key, and are not compared");
         foreach (var source in sources)
-            await source.ScanAsync(reader, _rows, cancellation);
+            await source.ScanAsync(source.Tables, reader, _rows, cancellation);
         var scanned = sources.Count == 0 ? null : sources.SelectMany(source => source.Scanned)
             .Except(sources.SelectMany(source => source.Failed)).ToHashSet();
         await CompareAsync(firsts, ends, scanned, cancellation);
-        foreach (var (name, topic) in _rows.Topics)
+        foreach (var topic in _rows.Topics.Values)
         {
-            if (scanned is null || topic.Keys.Values.All(last => scanned.Contains(last.Partition.Topic)))
-                topic.Counted = await reader.CountAsync(name, cancellation);
-            if (topic.Counted is null)
-                report($"note: {name}: the target's rows are not counted, so one that no record names is not found");
+            var isWhole = scanned is null || topic.Keys.Values.All(last => scanned.Contains(last.Partition.Topic));
+            await _rows.CountAsync(topic, isWhole, cancellation);
         }
         foreach (var source in sources)
             await source.AwaitTopicsAsync(cancellation);
         var now = await EndsAsync(await subscription.PartitionsAsync(cancellation), sources.Count > 0, cancellation);
         var compared = now.Keys.ToDictionary(id => id, id => ends.GetValueOrDefault(id));
         await foreach (var (record, key) in ChangesAsync(compared, now, cancellation))
-            _rows.Of(record.Topic).Excuse(key);
+            _rows.Of(record.Topic).Changed.Add(key);
+        await _rows.SettleAsync(cancellation);
         if (_rows.Topics.Count == 0)
             report(scanned is null ? "the topics have no records to compare" : "the tables have no rows to compare");
         return wrong + ReportTopicsWithoutTable(sources) + sources.Sum(source => source.Unjudged)
-            + _rows.Topics.Sum(topic => Report(topic.Key, topic.Value, isOfSource: scanned is not null));
+            + _rows.Topics.Values.Sum(topic => Report(topic, isOfSource: scanned is not null));
     }
 
     /// <summary>
@@ -110,7 +109,7 @@ internal sealed class SinkVerification(
             if (key is null || record.Operation is not null || record.Source is not null)
                 tables.Remove(record.Partition.Topic);
             else if (tables.Contains(record.Partition.Topic))
-                topic.Rows.Apply(record, key, leavesRow);
+                topic.OwnRows.Apply(record, key, leavesRow);
         }
         foreach (var name in _withSkippedTombstones.Intersect(tables))
             report($"note: {name}: the sink skips tombstones, so the target may keep rows that the topic has deleted");
@@ -118,7 +117,7 @@ internal sealed class SinkVerification(
         foreach (var topic in _rows.Topics.Values)
         {
             if (topic.Keys.Values.All(last => tables.Contains(last.Partition.Topic)))
-                topic.ExpectRows();
+                topic.ExpectRows((key, difference) => _rows.Differs(topic, key, difference));
         }
     }
 
@@ -184,7 +183,7 @@ internal sealed class SinkVerification(
             var isSoftDelete = row.Fields is not null
                 && ChangeReader.Read(last.Value).Operation == ChangeOperation.Delete;
             _rows.Add(scanned is null || isSoftDelete ? row
-                : row with { Fields = null, IfPresent = "is not in the source, but the target has it" });
+                : row with { Fields = null, IfPresent = Comparison.Extra });
             await _rows.CompareIfFullAsync(cancellation);
         }
         await _rows.CompareAsync(cancellation);
@@ -220,21 +219,16 @@ internal sealed class SinkVerification(
         return topics.Count;
     }
 
-    private long Report(string name, ComparedTopic topic, bool isOfSource)
+    private long Report(ComparedTopic topic, bool isOfSource)
     {
-        foreach (var (key, difference) in topic.Differences.Take(MaxShown))
-            report($"{name}: key {topic.ShownKeys.GetValueOrDefault(key, key)} {difference}");
-        var compared = isOfSource ? $"{topic.Scanned.Count} rows of the source" : $"{topic.Keys.Count} keys";
-        report($"{name}: {compared}, {topic.Differences.Count} differ"
-            + (topic.Extra == 0 ? ""
-                : $"; the target has {topic.Extra} rows that are not in the {(isOfSource ? "source" : "topic")}")
-            + (topic.Excused == 0 ? "" : $"; {topic.Excused} changed during the comparison")
-            + (topic.Unknown == 0 ? ""
-                : $"; {topic.Unknown} unchanged values are in no record, so only --source can compare them"));
+        if (!isOfSource)
+            topic.Rows = topic.Keys.Count;
+        topic.Lines.ForEach(report);
+        report(topic.Summary(isOfSource));
         var tied = isOfSource ? 0 : topic.Keys.Values.Count(last => last.IsTied);
         if (tied > 0)
-            report($"{name}: {tied} keys have last records of the same time in several partitions, so only --source "
-                + "can confirm them");
-        return topic.Differences.Count + topic.Extra + tied;
+            report($"{topic.Name}: {tied} keys have last records of the same time in several partitions, so only "
+                + "--source can confirm them");
+        return topic.Wrong + tied;
     }
 }

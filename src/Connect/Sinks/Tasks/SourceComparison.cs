@@ -53,6 +53,8 @@ internal sealed class SourceComparison : IAsyncDisposable
 
     public string Name => _source.Config.Name;
 
+    public IReadOnlyCollection<string> Tables => _published.Tables;
+
     /// <summary>The topics of the scanned tables.</summary>
     public HashSet<string> Scanned { get; } = [];
 
@@ -96,10 +98,11 @@ internal sealed class SourceComparison : IAsyncDisposable
     }
 
     /// <summary>Compares the rows of each table whose records the sink reads.</summary>
-    public async Task ScanAsync(ISinkReader reader, RowComparison rows, CancellationToken cancellation)
+    public async Task ScanAsync(
+        IEnumerable<string> tables, ISinkReader reader, RowComparison rows, CancellationToken cancellation)
     {
         var isSubscribed = Subscription.Selector(_config);
-        foreach (var table in _published.Tables)
+        foreach (var table in tables)
         {
             TableComparison? comparison = null;
             try

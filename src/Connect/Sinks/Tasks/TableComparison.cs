@@ -63,9 +63,10 @@ internal sealed class TableComparison(
         var compared = rows.Of(record.Topic);
         if (!compared.Scanned.Add(key))
         {
-            compared.Differences[key] = "is the key of more than one row of the source";
+            rows.Differs(compared, key, "is the key of more than one row of the source");
             return;
         }
+        compared.Rows++;
         var exact = ExactOf(table, row) ?? record;
         var ofEvent = exact.Row?.Schema.Fields!.Select(field => field.Name).Where(name =>
             name.StartsWith("__", StringComparison.Ordinal) && table.Columns.All(c => c.FieldName != name));

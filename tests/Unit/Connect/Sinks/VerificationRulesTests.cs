@@ -14,7 +14,7 @@ public sealed class VerificationRulesTests
     [Fact]
     public void TheLatestRecordOfAKeyCountsInWhicheverOrderThePartitionsAreRead()
     {
-        var topic = new ComparedTopic();
+        var topic = new ComparedTopic("t");
 
         topic.Apply(Record(partition: 1, time: 30), "moved", leavesRow: true);
         topic.Apply(Record(partition: 1, time: 30), "tied", leavesRow: true);
