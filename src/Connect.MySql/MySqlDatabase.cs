@@ -101,13 +101,34 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
     public async Task<ITableReader> ReadAsync(TableQuery query, LogPosition published, CancellationToken cancellation)
     {
         var isVisible = await Visibility.WaitAsync(server, (BinlogPosition)published, cancellation);
+        var schemas = await SchemasAsync(cancellation);
+        return await TableReader.OpenAsync(await AcquireReadsAsync(cancellation), schemas, query, null,
+            isVisible || query.Limit is null ? "" : " LOCK IN SHARE MODE", cancellation);
+    }
+
+    public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
+    {
+        var session = await AcquireReadsAsync(cancellation);
+        List<string?[]>? rows = null;
+        try
+        {
+            await session.SetAsync("SET character_set_results = utf8mb4", cancellation);
+            await session.SetAsync(settings, cancellation);
+            return rows = await session.Connection.QueryAsync(sql, cancellation);
+        }
+        finally
+        {
+            await session.ReleaseAsync(isUsable: rows is not null);
+        }
+    }
+
+    private async Task<ReadSession> AcquireReadsAsync(CancellationToken cancellation)
+    {
         if (_reads is { IsBroken: true })
             await _reads.DisposeAsync();
         if (_reads is null or { IsBroken: true })
             _reads = await ReadSession.OpenAsync(server, cancellation);
-        var schemas = await SchemasAsync(cancellation);
-        return await TableReader.OpenAsync(await _reads.AcquireAsync(cancellation), schemas, query, null,
-            isVisible || query.Limit is null ? "" : " LOCK IN SHARE MODE", cancellation);
+        return await _reads.AcquireAsync(cancellation);
     }
 
     /// <summary>The heartbeat has a connection of its own, which can keep a client's settings.</summary>

@@ -59,6 +59,10 @@ internal interface ISourceDatabase : IAsyncDisposable
     /// <exception cref="UnreadableTableException">The table is gone, or the query fails for it alone.</exception>
     Task<ITableReader> ReadAsync(TableQuery query, LogPosition published, CancellationToken cancellation);
 
+    /// <summary>Runs SQL for checksums, with a statement that sets the session up for this query alone.</summary>
+    Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
+        throw new NotSupportedException("this source runs no queries");
+
     /// <summary>Runs heartbeat.action.query.</summary>
     Task ExecuteAsync(string statement, CancellationToken cancellation) =>
         throw new NotSupportedException("this source runs no statements");
