@@ -149,6 +149,18 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITar
         return new PipelineTarget(this, mongo, session, context);
     }
 
+    async Task<Checkpoint?> ITargetFactory.ReadCheckpointAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        using var mongo = await MongoConnection.OpenAsync(new MongoSettings(config, flavor), cancellation);
+        return await new PipelineStore(mongo).ReadAsync(cancellation);
+    }
+
+    async Task ITargetFactory.ForgetAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        using var mongo = await MongoConnection.OpenAsync(new MongoSettings(config, flavor), cancellation);
+        await new PipelineStore(mongo).ForgetAsync(cancellation);
+    }
+
     private static async Task<bool> WritesTimeSeriesAsync(MongoConnection mongo, CancellationToken cancellation)
     {
         var config = mongo.Settings.Config;

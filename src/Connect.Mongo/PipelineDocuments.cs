@@ -26,7 +26,7 @@ internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, Targ
 {
     private const int MaxDocumentBytes = 16 << 20;
 
-    private readonly TableRecords _records = new(sink, context);
+    private readonly TableRecords _records = new(sink, context.Config, context);
     private readonly Dictionary<string, string> _collections = [];
     private readonly Loss _allowed = context.Config.AllowedLosses;
 

@@ -102,7 +102,7 @@ internal sealed class PipelineTarget(
             var name = _documents.CollectionOf(table);
             var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(name);
             if (isNew && await mongo.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
-                throw TableRecords.NotEmpty(table, $"collection {name}", context.Config.Name);
+                throw TableRecords.NotEmpty(table, $"collection {name}");
             await RefuseCappedAsync(table, name, cancellation);
             _owners.Claim(table, name, order);
             order.Progress.Advance(table.FullName, 0);

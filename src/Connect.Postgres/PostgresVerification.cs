@@ -18,7 +18,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         IReadOnlyList<string> only, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var scanner = NewScanner();
-        await scanner.OpenAsync(cancellation);
+        await scanner.OpenAsync([], cancellation);
         var requested = only.Count == 0 ? scanner.Tables : await scanner.MatchAsync(only, cancellation);
         await foreach (var table in CompareAsync(
             scanner, requested, tables => new PostgresTopicVerification(tables, scanner), chunkSize, cancellation))

@@ -6,6 +6,7 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Events;
+using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -46,12 +47,12 @@ internal sealed class PostgresScanner : ITableScanner
 
     public TopicAccess Access { get; }
 
-    public async Task OpenAsync(CancellationToken cancellation)
+    public async Task OpenAsync(IEnumerable<string> added, CancellationToken cancellation)
     {
         using var router = new RequestRouter(_config.ClientSettings(Access.BootstrapServers));
         var stored = await StoredState.PeekAsync(router, _config, cancellation);
-        foreach (var added in stored.Offset?.Queue.AddedTables ?? [])
-            Filter.Add(added);
+        foreach (var table in added.Concat(stored.Offset?.Queue.AddedTables ?? []))
+            Filter.Add(table);
         await Session.OpenAsync(cancellation);
         Tables = await MatchAsync([".*"], cancellation);
         _rowFilters =
@@ -62,6 +63,14 @@ internal sealed class PostgresScanner : ITableScanner
     public async Task<IReadOnlyCollection<string>> MatchAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation) =>
         [.. await new CapturedTables(Session.Sql, _config, Filter).MatchAsync(expressions, cancellation)];
+
+    public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
+    {
+        await using var transaction = await Session.Sql.BeginTransactionAsync(cancellation);
+        var queries = new Definitions(Session.Sql, Filter);
+        await queries.QueryAsync(settings, cancellation);
+        return await queries.QueryAsync(sql, cancellation);
+    }
 
     public bool IsOfOneTable(Exception error) => error is Npgsql.PostgresException
         or not (OperationCanceledException or TimeoutException or IOException or Npgsql.NpgsqlException

@@ -26,9 +26,9 @@ internal class TableResult(string name)
     /// <summary>0 only if all was compared, and is equal.</summary>
     public long Wrong => Different + Extra + Problems;
 
-    private long Problems { get; set; }
+    /// <summary>The differences of the definitions, and what could not be compared.</summary>
+    public long Problems { get; set; }
 
-    /// <summary>Reports a difference of the definitions, or why something is not compared.</summary>
     public void AddProblem(string line)
     {
         Lines.Add(line);

@@ -45,7 +45,7 @@ internal sealed partial class SinkTarget
             var hasRows = reader is not null && (isNew || !_writer.Current.SweepsKeys)
                 ? await reader.HasRowsAsync(_records.RoutedTopicOf(table), cancellation) : !isNew;
             if (hasRows && isNew)
-                throw TableRecords.NotEmpty(table, place, _context.Config.Name);
+                throw TableRecords.NotEmpty(table, place);
             if (hasRows)
                 filled.Add(table);
             order.Progress.Advance(table.FullName, 0);

@@ -28,7 +28,7 @@ internal sealed partial class SinkTarget : ITarget
         _notes = new SinkNotes(context.Notes);
         _progress = new SinkProgress(_notes, context.Config[SinkProperties.VersionEpoch]);
         _writer = new SinkWriter(sink, context, topic => _notes[topic].Limit);
-        _records = new TableRecords(sink, context);
+        _records = new TableRecords(sink, context.Config, context);
         _owners = new TableOwners(context);
         KeepsHistory = !sink.IsKeyed(context.Config);
     }

@@ -2,6 +2,7 @@ using System.Text;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
@@ -12,13 +13,14 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Sinks;
 
 /// <summary>Takes a journal's changes through a sink's converters and transforms. Owned by one task.</summary>
-internal sealed class TableRecords(ISink sink, TargetContext context)
+/// <param name="context">Receives the transforms' log lines and findings.</param>
+internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetContext? context = null)
 {
     private const int MaxKeyLength = 200;
 
     private readonly SinkPipeline _pipeline =
-        new(context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null);
-    private readonly TransformChain? _transforms = TransformChain.Of(context.Config.All, _ => { });
+        new(config, context?.Log ?? (_ => { }), sink, sink.IsKeyed(config) ? context?.Found : null);
+    private readonly TransformChain? _transforms = TransformChain.Of(config.All, _ => { });
 
     /// <summary>Whether a target that gets no DDL has wrong rows, or none, after a migration.</summary>
     public static bool AreOutdatedBy(Migration migration) => migration is { After: not null, IsDeparture: false }
@@ -40,11 +42,9 @@ internal sealed class TableRecords(ISink sink, TargetContext context)
         return new(table.FullName, $"the target cannot take {row} of table {table.FullName}: {reason}", cause);
     }
 
-    public static TableRefusedException NotEmpty(JournalTable table, string name, string pipeline) =>
-        new(table.FullName, $"{name} in the target has rows, so table {table.FullName} is not copied to it")
-        {
-            Remedy = $"empty it, and run 'millrace pipeline resume {pipeline}'",
-        };
+    public static TableRefusedException NotEmpty(JournalTable table, string name) =>
+        new(table.FullName, $"{name} in the target has rows that are not the pipeline's, and a copy of table "
+            + $"{table.FullName} would replace them");
 
     /// <summary>A table's topic after the transforms, which names its place in the target.</summary>
     public string RoutedTopicOf(JournalTable table) =>

@@ -26,19 +26,24 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
 
     public TopicAccess Access => access;
 
-    public async Task OpenAsync(CancellationToken cancellation)
+    public async Task OpenAsync(IEnumerable<string> added, CancellationToken cancellation)
     {
         var config = access.Config;
         using var router = new RequestRouter(config.ClientSettings(access.BootstrapServers));
         var stored = await new OffsetStore(router, config, kind.Keys(config), _ => { })
             .PeekAsync(cancellation);
         var context = kind.ContextOf(config, kind.OffsetOf(stored));
+        foreach (var table in added)
+            context.Tables.Add(table);
         _database = await kind.ConnectAsync(context, cancellation);
         _log = await kind.ConnectAsync(context, cancellation);
         Captured = (await Database.TablesAsync(cancellation)).Where(context.Tables.Includes)
             .ToDictionary(table => table.FullName);
         Source = kind.NewSourceBlock(config, await Log.EndAsync(cancellation));
     }
+
+    public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
+        Database.QueryAsync(settings, sql, cancellation);
 
     public bool IsOfOneTable(Exception error) => !kind.IsRetriable(error)
         && error is not (OperationCanceledException or TimeoutException or IOException or ClusterException);

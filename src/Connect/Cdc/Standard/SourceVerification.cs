@@ -17,7 +17,7 @@ internal sealed class SourceVerification(StandardKind kind, ConnectorConfig conf
         if (kind.WhyUnverifiable(Config) is { } refusal)
             throw refusal;
         await using var scanner = NewScanner();
-        await scanner.OpenAsync(cancellation);
+        await scanner.OpenAsync([], cancellation);
         IEnumerable<string> requested =
             only.Count == 0 ? scanner.Tables : SourceTable.Match(only, [.. scanner.Captured.Values]);
         await foreach (var table in CompareAsync(

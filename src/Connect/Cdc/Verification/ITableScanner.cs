@@ -6,7 +6,14 @@ namespace Millrace.Connect.Cdc.Verification;
 internal interface ITableScanner : IAsyncDisposable
 {
     /// <summary>Connects, and lists the tables. No other member may be used before.</summary>
-    Task OpenAsync(CancellationToken cancellation);
+    /// <param name="added">The full names of tables that count as captured, whatever the properties say.</param>
+    Task OpenAsync(IEnumerable<string> added, CancellationToken cancellation);
+
+    Task OpenAsync(CancellationToken cancellation) => OpenAsync([], cancellation);
+
+    /// <summary>Runs SQL in a transaction of its own, for checksums.</summary>
+    /// <param name="settings">A statement that sets the session up for this query alone.</param>
+    Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation);
 
     /// <summary>The captured tables.</summary>
     IReadOnlyCollection<string> Tables { get; }

@@ -69,9 +69,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     public async Task<long> VerifyAsync(ConnectorConfig config, IReadOnlyList<VerifiedSource> sources,
         string bootstrapServers, Action<string> report, CancellationToken cancellation)
     {
-        await using var reader = await sink.OpenReaderAsync(config, cancellation) ?? throw new ConnectorException(
-            $"the target of connector {config.Name} cannot be read back by key",
-                "compare it with the target's own tools");
+        await using var reader = await OpenReaderAsync(sink, config, cancellation);
         using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
         var tables = new List<SourceComparison>();
         try
@@ -79,7 +77,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
             foreach (var source in sources)
             {
                 tables.Add(new SourceComparison(source, sink, config, bootstrapServers, report));
-                await tables[^1].OpenAsync(cancellation);
+                await tables[^1].OpenAsync([], cancellation);
             }
             return await new SinkVerification(sink, reader, router, config, report).RunAsync(tables, cancellation);
         }
@@ -137,6 +135,12 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         await new SinkOffsets(sink, context, router).WaitForTasksAsync(cancellation);
         return await new Replay(sink, context, router, letters).RunAsync(topic, cancellation);
     }
+
+    internal static async Task<ISinkReader> OpenReaderAsync(
+        ISink sink, ConnectorConfig config, CancellationToken cancellation) =>
+        await sink.OpenReaderAsync(config, cancellation) ?? throw new ConnectorException(
+            $"the target of connector {config.Name} cannot be read back by key",
+            "compare it with the target's own tools");
 
     private static SinkContext ContextOf(
         ConnectorConfig config, string bootstrapServers, int task = 0, Action<Notice>? log = null) =>

@@ -64,10 +64,11 @@ internal sealed class SourceComparison : IAsyncDisposable
     /// <summary>The number of reported problems, for which the result is incomplete.</summary>
     public long Unjudged { get; private set; }
 
-    public async Task OpenAsync(CancellationToken cancellation)
+    /// <inheritdoc cref="ITableScanner.OpenAsync(IEnumerable{string}, CancellationToken)"/>
+    public async Task OpenAsync(IReadOnlyList<string> added, CancellationToken cancellation)
     {
-        await _published.OpenAsync(cancellation);
-        await _exact.OpenAsync(cancellation);
+        await _published.OpenAsync(added, cancellation);
+        await _exact.OpenAsync(added, cancellation);
         foreach (var setting in new NearbySource(Name, _source.Config.Given).Differences)
             _report($"note: in connector {Name}, {setting}");
         foreach (var transform in Transforms("Filter", "ContentBasedRouter", "EventRouter", "MongoEventRouter"))

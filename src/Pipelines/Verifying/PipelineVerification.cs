@@ -1,0 +1,101 @@
+using System.Diagnostics;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Pipelines.Verifying;
+
+/// <summary>The result of a comparison or a cutover.</summary>
+/// <param name="IsEqual">Whether the target equals the source; for a cutover, whether it is safe to switch.</param>
+/// <param name="Report">Lines for the user.</param>
+public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
+{
+    /// <summary>The rows, columns and tables that differ, or could not be compared.</summary>
+    internal long Differences { get; init; }
+
+    /// <summary>Whether the pipeline stood still, so that a difference proves nothing.</summary>
+    internal bool IsStalled { get; init; }
+}
+
+/// <summary>Compares a pipeline's target with its source, while both may change. It reads no table's topic.</summary>
+internal sealed class PipelineVerification(IConnectors connectors, string name)
+{
+    /// <summary>A cluster reports a restart a moment after it.</summary>
+    private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The share of the time in which the databases are read, above 0 and up to 1.</summary>
+    public double TimeShare { get; init; } = 1;
+
+    private PipelineStatus Status => new PipelineStates(connectors).Of(name);
+
+    /// <param name="repairs">Has the tables that differ copied again. The verdict is then about the result.</param>
+    public async Task<PipelineVerdict> RunAsync(bool repairs, CancellationToken cancellation)
+    {
+        var first = await CompareAsync(null, cancellation);
+        List<string> wrong = [.. first.Tables.Where(it => it.Value.Wrong > 0).Select(it => it.Key)];
+        var hasFailed = Status.State == PipelineStatus.Failed;
+        if (!repairs || Status.State == PipelineStatus.Paused || (wrong.Count == 0 && !hasFailed))
+            return VerdictOf(first, first.Lines, first.Tables.Values);
+
+        // What has stopped a pipeline may be a change of a table that is equal by now.
+        await PipelineRepairs.RequestAsync(connectors, name, hasFailed ? null : wrong);
+        var restarting = Stopwatch.StartNew();
+        while (Status.State is PipelineStatus.Failed or PipelineStatus.Following
+            && !HasTakenRequest(first.RepairId) && restarting.Elapsed < RestartTimeout)
+            await Task.Delay(Poll, cancellation);
+        var second = await CompareAsync(first.IsStalled || hasFailed ? null : [.. wrong], cancellation);
+        foreach (var (table, after) in second.Tables)
+        {
+            if (first.Tables.TryGetValue(table, out var before))
+                after.Repaired = Math.Max(0, before.Different + before.Extra - after.Different - after.Extra);
+        }
+        var untouched = first.Tables.Where(it => it.Value.Wrong == 0 && !second.Tables.ContainsKey(it.Key));
+        var repair = $"repair: copying {(hasFailed ? "all tables" : NameList.Of(wrong))} again";
+        return VerdictOf(second, [.. first.Lines, repair, .. second.Lines],
+            [.. untouched.Concat(second.Tables).Select(it => it.Value)]);
+    }
+
+    private static PipelineVerdict VerdictOf(
+        VerificationPass last, IEnumerable<string> lines, IReadOnlyCollection<TableResult> tables)
+    {
+        var differences = tables.Sum(table => table.Wrong);
+        var summaries = tables.Where(table => table.Rows > 0 || table.Problems == 0)
+            .Select(table => table.Summary(isOfSource: true));
+        return new PipelineVerdict(differences == 0 && !last.IsStalled, [.. lines, .. summaries])
+        {
+            Differences = differences,
+            IsStalled = last.IsStalled,
+        };
+    }
+
+    private bool HasTakenRequest(long earlier) => new PipelineStates(connectors).ReportsOf(name).Run.RepairId > earlier;
+
+    /// <param name="only">Full names; null for all tables.</param>
+    private async Task<VerificationPass> CompareAsync(HashSet<string>? only, CancellationToken cancellation)
+    {
+        var capture = await connectors.ConfigAsync(Status.Capture, cancellation);
+        var config = await connectors.ConfigAsync(name, cancellation);
+        var pass = new VerificationPass(connectors, capture, config, TimeShare);
+        await pass.CatchUpAsync(cancellation);
+        var checksums = pass.Sink as IChecksumTarget;
+        List<ViewTable> tables;
+        IReadOnlyList<DescribedTable> described;
+        await using (var view = await pass.Source.CopySourceOf(capture, _ => { })
+            .OpenViewAsync(0, pass.Position?.Source, cancellation))
+        {
+            tables = [.. view.Tables.Where(table => only?.Contains(table.Names.FullName) != false)];
+            described = checksums is null ? [] : await view.DescribeAsync(tables, cancellation);
+        }
+        var unread = checksums is null ? tables.ConvertAll(table => table.Names)
+            : await checksums.CompareAsync(pass, described, cancellation);
+        if (unread.Count > 0)
+            await new TargetRows(pass).CompareAsync(unread, cancellation);
+        foreach (var table in Status.Tables.Where(table => table.State == PipelineTable.SetAside))
+            pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
+        return pass;
+    }
+}

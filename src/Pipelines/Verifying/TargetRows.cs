@@ -1,0 +1,102 @@
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Changes;
+
+namespace Millrace.Pipelines.Verifying;
+
+/// <summary>
+/// Scans the source's tables, and reads each row back through the sink. The journal says which keys change meanwhile.
+/// It is trimmed behind the target, so it is read during the scans. Single use.
+/// </summary>
+internal sealed class TargetRows(VerificationPass pass)
+{
+    private readonly TableRecords _records = new(pass.Sink, pass.Config);
+    private Task<IReadOnlyList<JournalEntry>>? _reading;
+    private long _offset;
+
+    public async Task CompareAsync(List<JournalTable> tables, CancellationToken cancellation)
+    {
+        var servers = pass.Connectors.BootstrapServers;
+        await using var reader = await SinkPlugin.OpenReaderAsync(pass.Sink, pass.Config, cancellation);
+        await using var source = new SourceComparison(
+            VerifiedSource.Of(pass.Connectors, pass.Capture), pass.Sink, pass.Config, servers, pass.Notes.Add);
+        await source.OpenAsync(tables.ConvertAll(table => table.FullName), cancellation);
+        var rows = new RowComparison(reader, new ChangeReader(pass.Config[SinkProperties.Placeholder]));
+        await pass.CatchUpAsync(cancellation);
+        using var journal = new CaptureJournal(pass.Capture, servers);
+        using var changes = pass is { IsStalled: false, Position: { } start }
+            ? journal.ReadAfter(start, JournalContent.Rows) : null;
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        _offset = pass.Position?.Offset ?? 0;
+        rows.Pause = async () =>
+        {
+            await pass.RestAsync(cancellation);
+            await ReadChangesAsync(changes, rows, until: 0, ended.Token);
+        };
+        try
+        {
+            foreach (var table in tables)
+                await ScanAsync(table, source, reader, rows, cancellation);
+            await pass.CatchUpAsync(cancellation);
+            await ReadChangesAsync(changes, rows, pass.Position?.Offset ?? 0, ended.Token);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await (_reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        await rows.SettleAsync(cancellation);
+
+        // A transform may route rows by their values.
+        foreach (var other in rows.Topics.Values.Except(pass.Tables.Values).Where(it => it.Rows > 0).ToList())
+            pass.Tables.TryAdd(other.Name, other);
+    }
+
+    private async Task ScanAsync(JournalTable table, SourceComparison source, ISinkReader reader, RowComparison rows,
+        CancellationToken cancellation)
+    {
+        var result = rows.Of(_records.RoutedTopicOf(table));
+        var unjudged = source.Unjudged;
+        await source.ScanAsync([table.FullName], reader, rows, cancellation);
+        await rows.CountAsync(result, isWhole: source.Unjudged == unjudged, cancellation);
+        result.Scanned.Clear();
+        result.Scanned.TrimExcess();
+        result.Problems += source.Unjudged - unjudged;
+
+        // What checksums have found is kept, because they also name the keys that only the target has.
+        var earlier = pass.ResultOf(table.FullName);
+        result.Lines.InsertRange(0, earlier.Lines);
+        result.Problems += earlier.Wrong;
+        pass.Tables[table.FullName] = result;
+    }
+
+    /// <summary>Takes the entries that have arrived, and waits for those before an offset.</summary>
+    private async Task ReadChangesAsync(
+        IJournalReader? changes, RowComparison rows, long until, CancellationToken cancellation)
+    {
+        while (changes is not null && ((_reading ??= changes.ReadAsync(cancellation)).IsCompleted || _offset < until))
+        {
+            foreach (var entry in await _reading)
+            {
+                if (entry is CommitEntry commit)
+                    _offset = commit.Position.Offset;
+                else if (entry is ChangeEntry { Table: { } table } change)
+                    Take(table, change, rows);
+            }
+            _reading = null;
+        }
+    }
+
+    private void Take(JournalTable table, ChangeEntry change, RowComparison rows)
+    {
+        if (_records.Convert(table, change.Record).Record is not { } record)
+            return;
+        if (record.Kind == ChangeKind.Truncate || change.Migration is not null)
+            rows.Of(record.Topic).Changed.Add(null);
+        else if (rows.KeyOf(record) is { } key)
+            rows.Of(record.Topic).Changed.Add(key);
+    }
+}

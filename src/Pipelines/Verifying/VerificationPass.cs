@@ -1,0 +1,82 @@
+using System.Diagnostics;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Pipelines.Verifying;
+
+/// <summary>A sink whose target computes checksums, so that only the rows of ranges that differ are read.</summary>
+internal interface IChecksumTarget
+{
+    /// <summary>Compares definitions and rows. Returns the tables whose rows must be read back instead.</summary>
+    Task<List<JournalTable>> CompareAsync(
+        VerificationPass pass, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation);
+}
+
+/// <summary>One comparison of a pipeline's tables: what its readers need, and their results. Owned by one task.</summary>
+/// <param name="timeShare">See <see cref="PipelineVerification.TimeShare"/>.</param>
+internal sealed class VerificationPass(
+    IConnectors connectors, ConnectorConfig capture, ConnectorConfig config, double timeShare)
+{
+    /// <summary>A server ends a scan whose client is silent for a minute.</summary>
+    private static readonly TimeSpan MaxRest = TimeSpan.FromSeconds(20);
+
+    private readonly Stopwatch _working = Stopwatch.StartNew();
+
+    public IConnectors Connectors => connectors;
+
+    public ConnectorConfig Capture => capture;
+
+    /// <summary>The sink's configuration.</summary>
+    public ConnectorConfig Config => config;
+
+    public ICapturePlugin Source { get; } = (ICapturePlugin)connectors.Plugins.Of(capture.Given);
+
+    public ISink Sink { get; } = ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
+
+    /// <summary>The results, by the tables' full names.</summary>
+    public OrderedDictionary<string, TableResult> Tables { get; } = [];
+
+    /// <summary>The lines that concern no single table.</summary>
+    public List<string> Notes { get; } = [];
+
+    public IEnumerable<string> Lines => Notes.Concat(Tables.Values.SelectMany(table => table.Lines));
+
+    public bool IsStalled { get; private set; }
+
+    /// <summary>The target's position at the end of the last wait; null if it has none.</summary>
+    public JournalPosition? Position { get; private set; }
+
+    /// <summary>The last request to repair that the target had taken by then.</summary>
+    public long RepairId { get; private set; }
+
+    public TableResult ResultOf(string table) =>
+        Tables.TryGetValue(table, out var result) ? result : Tables[table] = new TableResult(table);
+
+    /// <summary>Waits until the target has what the source has now, unless the pipeline stands still.</summary>
+    public async Task CatchUpAsync(CancellationToken cancellation)
+    {
+        if (!IsStalled && await new PipelineWait(connectors, config.Name).CatchUpAsync(cancellation) is { } reason)
+        {
+            Notes.Add($"the target lags, so a difference may be a change on its way: {reason.ReplaceLineEndings(" ")}");
+            IsStalled = true;
+        }
+        var run = new PipelineStates(connectors).ReportsOf(config.Name).Run;
+        (Position, RepairId) = (run.Position, run.RepairId);
+        _working.Restart();
+    }
+
+    /// <summary>Pauses in proportion to the work since the last pause.</summary>
+    public async Task RestAsync(CancellationToken cancellation)
+    {
+        var rest = _working.Elapsed * (1 / timeShare - 1);
+        await Task.Delay(rest < MaxRest ? rest : MaxRest, cancellation);
+        _working.Restart();
+    }
+}
