@@ -20,7 +20,9 @@ using Millrace.Connect.Redis;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.SqlServer;
+using Millrace.Core.Audit;
 using Millrace.Core.Model;
+using Millrace.Pipelines.Hosting;
 
 namespace Millrace.Configuration;
 
@@ -87,6 +89,18 @@ internal static class Plugins
         Context = context,
         Login = new ConnectorLogin($"{node.InProcessAddress}",
             user => node.ClientPropertiesOf(user is null ? null : KafkaPrincipal.User(user))),
+    };
+
+    /// <summary>Runs the node's pipelines, whose DDL and repairs go to its audit log.</summary>
+    public static PipelineHost PipelinesOf(Node node) => new()
+    {
+        Audit = done => node.Audit.Record(new AuditEvent(
+            AuditKind.Change, done.User is null ? "" : $"{KafkaPrincipal.User(done.User)}", "", done.Action, true)
+        {
+            ResourceType = "Pipeline",
+            Resource = done.Connector,
+            Detail = done.Detail,
+        }),
     };
 
     /// <summary>Resolves references in connectors' properties as the server's settings allow.</summary>

@@ -28,7 +28,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
     {
         var before = await _search.AwaitCaptureAsync(cancellation);
         _progress.Await("the source to open a snapshot");
-        var view = _view = await _parts.Source.OpenViewAsync(cursor.Policy.Jobs, cancellation);
+        var view = _view = await _parts.Source.OpenViewAsync(cursor.Policy.Jobs, before.Source, cancellation);
         if (await _search.FindAsync(view.Position, before, cancellation) is not { } at)
             return "the capture has not reached the source's present log";
         cursor.RequireSameEra(at);

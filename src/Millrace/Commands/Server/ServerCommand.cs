@@ -22,7 +22,6 @@ using Millrace.Connect.Runtime.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Logging;
 using Millrace.Logins;
-using Millrace.Pipelines.Control;
 using Millrace.Restoring;
 using Millrace.Tiering;
 using Millrace.Web;
@@ -180,7 +179,12 @@ internal static class ServerCommand
         validation.Use(registry);
         var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry));
         var login = node.ClientPropertiesOf(null);
-        var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine) { NodeLog = node.Log };
+        var pipelines = Plugins.PipelinesOf(node);
+        var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine)
+        {
+            NodeLog = node.Log,
+            Pipelines = pipelines,
+        };
         var (files, providers) = (settings.Connectors, Plugins.Providers(settings.Given, plugins));
         var secrets = new ServerSecrets(
             DataDirectories.MetadataPath(settings.Broker), settings.Broker.MasterKeys, node.Quorum);
@@ -194,7 +198,7 @@ internal static class ServerCommand
             ? new ClusterConnectors(cluster.NodeId, files, host, providers, store, workers)
             : null;
         await using var own = shared is null ? new Connectors(files, host, providers, store) : null;
-        var connectors = (IConnectors?)shared ?? own!;
+        var connectors = pipelines.Connectors = (IConnectors?)shared ?? own!;
         await using var sql = new SqlHosting(node, settings.HttpPort, connectors, SqlOf(settings), Log.Line);
         var web = await StartWebAsync(node, settings, connectors, registry, sql);
         await using (web)

@@ -13,7 +13,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Runtime.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Logging;
-using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Hosting;
 using Millrace.Protocol.Encryption;
 using Millrace.Web;
 using Millrace.Web.Rest;
@@ -84,8 +84,10 @@ internal static class WorkerCommand
         await store.ReadAsync(CancellationToken.None); // A missing right or key ends the start with its reason.
         using var stop = new StopSignal();
         var providers = new ConfigProviders(settings.Given.Select(value => (value.Key, value.Text)), plugins.Validate);
-        var host = new ConnectorHost(plugins, servers, Log.ConnectorLine);
+        var pipelines = new PipelineHost();
+        var host = new ConnectorHost(plugins, servers, Log.ConnectorLine) { Pipelines = pipelines };
         await using var connectors = new ClusterConnectors(IdOf(settings.Http), files, host, providers, store, topic);
+        pipelines.Connectors = connectors;
         using var port = settings.Port;
         await using var web = await ServeAsync(settings, connectors, clusterId);
         connectors.Start(AddressOf(settings, web.Address));

@@ -1,0 +1,143 @@
+using Millrace.Base;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Running;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Topics;
+
+namespace Millrace.Pipelines.Hosting;
+
+/// <summary>Connects a <see cref="TargetRun"/> to a worker: its connectors, its state topic and its logs.</summary>
+/// <param name="name">The pipeline's sink; for the tables' topics, the capture.</param>
+internal sealed class HostedRun(PipelineHost host, string name, string capture, Action<Notice> log)
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan StoreInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LastStoreTimeout = TimeSpan.FromSeconds(2);
+
+    private volatile bool _isLoaded;
+    private StateTopic? _state;
+
+    public RunProgress Progress { get; } = new(TimeProvider.System, notice => log(notice.From("connector", name)));
+
+    /// <summary>Whether the progress has the stored report, and so can take its place.</summary>
+    public bool IsLoaded => _isLoaded;
+
+    /// <summary>The target of the latest session.</summary>
+    public ITarget? Target { get; private set; }
+
+    public IReadOnlyList<RepairRequest> Repairs() =>
+        host.Connectors.Properties(capture) is { } properties ? RepairRequest.AllOf(properties) : [];
+
+    /// <summary>Runs until it is cancelled, and then returns.</summary>
+    /// <param name="confirm">Returns once it is certain that this node may run it.</param>
+    public async Task RunAsync(RunPolicy policy, Func<CancellationToken, Task> confirm, CancellationToken cancellation)
+    {
+        var run = new TargetRun(async token =>
+        {
+            await confirm(token);
+            return await OpenAsync(token);
+        }, policy, Progress);
+        await Task.WhenAll(run.RunAsync(cancellation), KeepStoredAsync(cancellation))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var timeout = new CancellationTokenSource(LastStoreTimeout);
+        await StoreAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _state?.Dispose();
+    }
+
+    private async Task<RunParts> OpenAsync(CancellationToken cancellation)
+    {
+        var (plugins, servers) = (host.Connectors.Plugins, host.Connectors.BootstrapServers);
+        var source = await CaptureAsync(cancellation);
+        var config = await host.Connectors.ConfigAsync(name, cancellation);
+        _state ??= new StateTopic(source, servers);
+        if (!_isLoaded)
+            Load(await _state.ReportOfAsync(name, cancellation));
+        var context = new TargetContext(config, source, servers)
+        {
+            Log = notice => log(notice.From("connector", name)),
+            Found = Progress.Find,
+            Altered = sql => Record("ddl", "PipelineDdl", $"Changed the target's schema: {sql}"),
+            Repaired = (table, rows) => Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed"),
+            Notes = _state.NotesOf(name),
+        };
+        var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
+        Target = plugins.Of(config.Given) is not SinkPlugin { Sink: var sink }
+            ? await TopicsTarget.OpenAsync(plugins, context, cancellation)
+            : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
+                ?? await SinkTarget.OpenAsync(sink, context, cancellation);
+        var journal = new CaptureJournal(source, servers);
+        return new RunParts(journal, database, Target)
+        {
+            Selects = new TableSelection(source).Includes,
+            IsOutdated = Outdating(),
+            TakeOver = token => name == capture
+                ? Handover.OfTopicsAsync(plugins, context, journal, token)
+                : Handover.OfSinkAsync(plugins, context, journal, token),
+        };
+
+        // A view has the capture's tables, masks and address, so none is taken with properties that have changed.
+        Func<CancellationToken, Task<bool>> Outdating() => async token =>
+        {
+            var changed = (await host.Connectors.ConfigAsync(capture, token)).Given.ToHashSet();
+            changed.SymmetricExceptWith(source.Given);
+            return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
+        };
+    }
+
+    private async Task<ConnectorConfig> CaptureAsync(CancellationToken cancellation)
+    {
+        // A starting worker learns of its connectors one after the other.
+        while (host.Connectors.Properties(capture) is null || host.Connectors.Properties(name) is null)
+            await Task.Delay(Tick / 10, cancellation);
+        if (!JournalProperties.HasJournal((await host.Connectors.ConfigAsync(capture, cancellation)).Given))
+            await ReleasedPipelines.UpgradeAsync(host.Connectors, name, cancellation);
+        return await host.Connectors.ConfigAsync(capture, cancellation);
+    }
+
+    private void Load(RunReport? stored)
+    {
+        Progress.Update(now => (stored ?? new RunReport { CurrentAtMs = Progress.NowMs }) with
+        {
+            Phase = now.Phase,
+            Problem = now.Problem,
+            Written = 0,
+            Retries = 0,
+            EvidenceAtMs = 0,
+        });
+        _isLoaded = true;
+    }
+
+    private void Record(string kind, string action, string text)
+    {
+        Progress.Note(kind, text);
+        Progress.Advance(table: "", rows: 0);
+        var user = host.Connectors.Properties(name) is { } properties ? ConnectorLogin.UserOf(properties) : null;
+        host.Audit(new PipelineAction(name, user, action, text));
+    }
+
+    /// <summary>A report that cannot be stored stops nothing: the target has what decides its rows.</summary>
+    private async Task KeepStoredAsync(CancellationToken cancellation)
+    {
+        for (var (stored, storedAtMs) = (Progress.Summary, 0L); ; await Task.Delay(Tick, cancellation))
+        {
+            var now = Progress.Summary;
+            var isNews = !ReferenceEquals(now.History, stored.History) || now.Phase != stored.Phase;
+            if (!isNews && Progress.NowMs - storedAtMs < StoreInterval.TotalMilliseconds)
+                continue;
+            (stored, storedAtMs) = (now, Progress.NowMs);
+            await StoreAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private Task StoreAsync(CancellationToken cancellation) => !_isLoaded || _state is null ? Task.CompletedTask
+        : _state.NotesOf(name).WriteAsync(
+            RunReport.Note, StoredJson.Write(Progress.Report with { Waiting = null, EvidenceAtMs = 0 }), cancellation);
+}

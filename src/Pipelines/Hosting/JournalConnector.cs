@@ -1,0 +1,131 @@
+using Millrace.Base;
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Running;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Topics;
+
+namespace Millrace.Pipelines.Hosting;
+
+/// <summary>A capture with a journal, and beside it the run of the tables' topics and the journal's trimming.</summary>
+internal sealed class JournalConnector(
+    IConnector capture, PipelineHost host, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log)
+    : IConnector
+{
+    /// <summary>Records stay this long after all have read them, for a target that loses its last commits.</summary>
+    private static readonly TimeSpan TrimInterval = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan ActivityInterval = TimeSpan.FromSeconds(1);
+
+    private readonly HostedRun? _topics =
+        config[JournalProperties.WritesTopics] ? new(host, config.Name, config.Name, log) : null;
+
+    private long _activeAtMs;
+
+    public ConnectorStatus Status
+    {
+        get
+        {
+            var status = capture.Status;
+            var target = _topics?.Target as TopicsTarget;
+            var reached = target?.Reached; // Read first, so that a copy that is due there is in the report.
+            var topics = _topics is null ? null
+                : _topics.Progress.Summary with { Tables = [], History = [], Position = reached };
+            var report = new CaptureReport(status.State == ConnectorState.Streaming, _activeAtMs, topics);
+            status = status with { Detail = StoredJson.Write(report) };
+            if (_topics is null || topics is null || status.State == ConnectorState.Stopped)
+                return status;
+            var isCurrent = topics.Phase == RunPhase.Following && _topics.Repairs().All(it => it.Id <= topics.RepairId);
+            var copied = isCurrent ? []
+                : _topics.Progress.Report.Tables.Where(it => it.State != PipelineStatus.Following).ToList();
+            var rows = copied.Sum(it => it.CopiedRows ?? 0);
+            return status with
+            {
+                Reached = isCurrent ? reached?.Source : null,
+                Snapshot = copied is [] ? status.Snapshot : $"{NameList.Of(copied.Select(it => it.Name))}: {rows} rows",
+                SnapshotTables = status.SnapshotTables + copied.Count,
+                SnapshotRows = status.SnapshotRows + rows,
+                Topics = [.. (target?.Lags ?? []).UnionBy(status.Topics, lag => lag.Topic)],
+                Findings = [.. status.Findings, .. topics.Findings, .. FindingsOf(topics)],
+            };
+        }
+    }
+
+    /// <summary>A capture that fails leaves the topics running, so that they get the rest of its journal.</summary>
+    public Task RunAsync(CancellationToken cancellation) => Task.WhenAll(
+        capture.RunAsync(cancellation), WriteTopicsAsync(cancellation), KeepTrimmedAsync(cancellation),
+        WatchActivityAsync(cancellation));
+
+    public void Rest() => capture.Rest();
+
+    public Task<SignalRefusal?> AskAsync(Signal signal) => capture.AskAsync(signal);
+
+    public Task ForgetAsync(CancellationToken cancellation) => capture.ForgetAsync(cancellation);
+
+    public ValueTask DisposeAsync() => capture.DisposeAsync();
+
+    private IEnumerable<Finding> FindingsOf(RunReport topics)
+    {
+        if (topics.Phase == RunPhase.Failed)
+            yield return new Finding("topics_stopped", $"the tables' topics are not written: {topics.Problem}",
+                $"remove the cause, and run 'millrace connector restart {config.Name}'") { Severity = Severity.Hint };
+    }
+
+    private Task WriteTopicsAsync(CancellationToken cancellation) => _topics?.RunAsync(
+        new RunPolicy(config[CaptureProperties.TopicPrefix], _topics.Repairs) { IsOfCapture = true, Adopts = true },
+        token => lease?.ConfirmAsync(token) ?? Task.CompletedTask, cancellation) ?? Task.CompletedTask;
+
+    private async Task WatchActivityAsync(CancellationToken cancellation)
+    {
+        for (var seen = 0L; ; await Task.Delay(ActivityInterval, cancellation))
+        {
+            if (capture.Status.ChangesCaptured is var changes && changes != seen)
+                (seen, _activeAtMs) = (changes, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        }
+    }
+
+    private async Task KeepTrimmedAsync(CancellationToken cancellation)
+    {
+        for (JournalPosition? earlier = null; ;)
+        {
+            await Task.Delay(TrimInterval, cancellation);
+            try
+            {
+                var slowest = await SlowestAsync(cancellation);
+                using var journal = new CaptureJournal(config, host.Connectors.BootstrapServers);
+                if (earlier is not null && slowest?.Offset >= earlier.Offset
+                    && await journal.ContainsAsync(earlier, cancellation))
+                    await journal.TrimAsync(earlier, cancellation);
+                earlier = slowest;
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                log($"the journal of {config.Name.As("connector")} cannot be trimmed: {e.Message.As("reason")}");
+            }
+        }
+    }
+
+    /// <summary>Returns null while a reader has no position.</summary>
+    private async Task<JournalPosition?> SlowestAsync(CancellationToken cancellation)
+    {
+        var readers = host.Connectors.States.Select(it => it.Name).Where(name => name == config.Name
+            ? _topics is not null
+            : host.Connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == config.Name);
+        using var state = new StateTopic(config, host.Connectors.BootstrapServers);
+        var positions = new List<JournalPosition>();
+        foreach (var reader in readers)
+        {
+            if (await state.ReportOfAsync(reader, cancellation) is not { Position: { } position } report)
+                return null;
+            positions.AddRange(position, report.CopyPosition ?? position);
+        }
+
+        return positions.MinBy(position => position.Offset);
+    }
+}

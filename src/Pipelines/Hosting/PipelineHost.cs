@@ -1,0 +1,33 @@
+using Millrace.Base;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Hosting;
+
+/// <summary>Runs the pipelines of a server or worker within their connectors.</summary>
+public sealed class PipelineHost : IPipelineHost
+{
+    /// <summary>The worker's connectors. Set it before they start.</summary>
+    public IConnectors Connectors
+    {
+        get => field ?? throw new InvalidOperationException("The connectors have started before they were set.");
+        set;
+    }
+
+    /// <summary>Receives each statement and repair with which a pipeline has changed its target.</summary>
+    public Action<PipelineAction> Audit { get; init; } = _ => { };
+
+    public bool IsPipeline(ConnectorConfig config) => new PipelineSettings(config.Given).Capture is not null;
+
+    public IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log) =>
+        IsPipeline(config) ? new PipelineConnector(plain, Connectors, config)
+        : JournalProperties.HasJournal(config.Given) ? new JournalConnector(plain, this, config, lease, log)
+        : plain;
+
+    public IConnectorTask CreateTask(ConnectorConfig config, Action<Notice> log) => new PipelineTask(this, config, log);
+}
+
+/// <param name="User">The user as whom the pipeline runs; null for the server.</param>
+/// <param name="Action">PipelineDdl or PipelineRepair.</param>
+public sealed record PipelineAction(string Connector, string? User, string Action, string Detail);
