@@ -11,6 +11,7 @@ using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Hosting;
 using Millrace.Shared;
 using Millrace.Testing;
 
@@ -111,10 +112,14 @@ public sealed class SqlServerPipelineTests(Servers servers)
         var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
         var plugins = new ConnectorPlugins(
             [source, InstalledPlugin.Sink(SqlTarget.Debezium, () => new SinkPlugin(sink))]);
-        var host = new ConnectorHost(plugins, broker.BootstrapServers, notice => _log.Enqueue(notice.Text));
+        var pipelines = new PipelineHost();
+        var host = new ConnectorHost(plugins, broker.BootstrapServers, notice => _log.Enqueue(notice.Text))
+        {
+            Pipelines = pipelines,
+        };
         using var store = new TopicConnectorStore(broker.BootstrapServers);
         await using var worker = new Connectors([], host, new ConfigProviders([], plugins.Validate), store);
-        await using var finisher = new PipelineFinisher(worker, host);
+        pipelines.Connectors = worker;
         await use(new PipelineControl(worker));
     }
 
