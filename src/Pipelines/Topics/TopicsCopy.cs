@@ -72,11 +72,13 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
                 order.Progress.Advance(name, rows.Count / passes);
                 await CommitIfDueAsync(cancellation);
             }
+            output.Activity = $"topic {table.Names.Topic} is searched for the keys of deleted rows";
             foreach (var tombstone in await published.TombstonesAsync(cancellation))
             {
                 await output.Writer.WriteAsync(tombstone, cancellation);
                 written++;
             }
+            output.Activity = null;
             order.Progress.Advance(name, 0);
         }
         if (written > 0 && !order.Incomplete.Contains(name))

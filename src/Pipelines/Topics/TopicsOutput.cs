@@ -38,6 +38,9 @@ internal sealed class TopicsOutput : IDisposable
     /// <summary>Whether records follow the last checkpoint.</summary>
     public bool HasRecords { get; private set; }
 
+    /// <summary>A read of Kafka that reports no progress, and has the client's deadlines; otherwise null.</summary>
+    public string? Activity { get; set; }
+
     public TransactionWriter Writer => _output.Writer;
 
     /// <summary>Fences the previous producer, and returns what it has stored.</summary>

@@ -66,6 +66,7 @@ internal sealed class TopicsTarget : ITarget
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
+        _output.Activity = "the position of the tables' topics is being read";
         await _output.GuardAsync(async stop =>
         {
             var followsPlainConnector = await _output.OpenAsync(stop) is { Position: { } stored }
@@ -73,6 +74,7 @@ internal sealed class TopicsTarget : ITarget
             if (followsPlainConnector && await PlainEnd.FindAsync(_router, _access, stop) is { } end)
                 await _output.Writer.WriteAsync(end.ToRecord(_context.Capture), stop);
         }, cancellation);
+        _output.Activity = null;
         if (_output.Durable is not var (position, state))
             return null;
         _topics.Ids = state.TopicIds.ToImmutableDictionary();
@@ -121,6 +123,8 @@ internal sealed class TopicsTarget : ITarget
             },
         };
     }
+
+    public Task<string?> ActivityAsync(CancellationToken cancellation) => Task.FromResult(_output.Activity);
 
     public ValueTask DisposeAsync()
     {

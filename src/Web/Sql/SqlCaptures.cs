@@ -19,7 +19,7 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
 
     /// <summary>The findings after which a topic can differ from its table although its connector runs.</summary>
     private static readonly string[] Alarming =
-        ["snapshot_failed", "rows_left_behind", "definition_changed", "foreign_key_cascade"];
+        ["snapshot_failed", "rows_left_behind", "definition_changed", "foreign_key_cascade", "row_too_large"];
 
     public Task<IReadOnlyList<CapturedTable>> TablesAsync(string connector, CancellationToken cancellation) =>
         TranslatedAsync(async () =>

@@ -20,6 +20,8 @@ public sealed class RecordedPipelineTests
     /// <summary>Its source is within the initial snapshot.</summary>
     private const string Reading = "reading";
 
+    private const string Kept = "kept";
+    private static readonly string[] Copied = [Following, Paused, Failed];
     private static readonly string[] All = [Following, Paused, Failed, Writing, Reading];
 
     [Fact]
@@ -42,10 +44,11 @@ public sealed class RecordedPipelineTests
             await database.StartFromAsync(recording);
         foreach (var shop in All)
             await shops.ChangeAsync(shop, order: 5);
-        var whenPaused = await shops.CopiedAsync(Paused);
 
         // A pipeline that lost its position would copy this row again.
-        await shops.CopyOf(Following).RunAsync($"UPDATE customers SET name = 'kept' WHERE name = '{Shops.Unchanged}'");
+        foreach (var shop in Copied)
+            await RenameAsync(shop, Shops.Unchanged, Kept);
+        var whenPaused = await shops.CopiedAsync(Paused);
 
         await using var server = await recording.StartServerAsync();
         var pipelines = new ShopPipelines(server, shops);
@@ -61,12 +64,24 @@ public sealed class RecordedPipelineTests
         await shops.MigrateAsync(Following);
         foreach (var shop in All)
             await shops.ChangeAsync(shop, order: 7);
-        foreach (var shop in All.Except([Following]))
+        foreach (var shop in All.Except(Copied))
             await pipelines.UntilCopiedAsync(shop);
-        var followed = await shops.ExpectedAsync(Following);
-        await pipelines.UntilCopiedAsync(Following, followed.Replace(Shops.Unchanged, "kept"));
+        foreach (var shop in Copied)
+            await pipelines.UntilCopiedAsync(shop, (await shops.ExpectedAsync(shop)).Replace(Shops.Unchanged, Kept));
+        await RenameAsync(Paused, Kept, Shops.Unchanged);
         Assert.Contains("\"is_equal\":true", await pipelines.SendAsync($"POST /pipelines/{Paused}/verify"));
+
+        // The topics continue too: the recorded changes and the later ones are there once, and no row is read again.
+        var customers = Librdkafka.Read(server.Bootstrap, TopicOf(product, Paused, "customers"));
+        Assert.Distinct(customers.Select(record => record.Message.Key));
+        Assert.Equal(product == "mongodb" ? 2 : 6, customers.Count);
+
+        Task RenameAsync(string shop, string from, string to) =>
+            shops.CopyOf(shop).RunAsync($"UPDATE customers SET name = '{to}' WHERE name = '{from}'");
     }
+
+    private static string TopicOf(string product, string shop, string table) =>
+        $"{shop}.{(product == "postgresql" ? "public" : shop)}.{table}";
 
     private static async Task RecordAsync(Recording recording, string product)
     {
@@ -89,7 +104,7 @@ public sealed class RecordedPipelineTests
         await shops.ChangeAsync(Paused, order: 1);
         await shops.MigrateAsync(Paused);
         await shops.ChangeAsync(Paused, order: 3);
-        var orders = $"{Paused}.{(product == "postgresql" ? "public" : Paused)}.orders";
+        var orders = TopicOf(product, Paused, "orders");
         await Poll.Until(() => Librdkafka.Read(server.Bootstrap, orders).Any(it => $"{it.Message.Key}".Contains("103")),
             () => $"the last order is not captured\n{server.Errors}");
 
