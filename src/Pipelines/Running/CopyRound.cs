@@ -78,7 +78,11 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
     /// <summary>Follows the journal towards the view, as far as readers then see whole transactions.</summary>
     private Task ApproachAsync(JournalPosition at, CancellationToken cancellation)
     {
-        var takesAll = _parts.Target.KeepsHistory && cursor.State.HasCopied;
+        var takesAll = _parts.Target.KeepsHistory;
+
+        // A history begins at its first view, so an interrupted first copy misses no change or migration after that.
+        if (takesAll && cursor.State is { HasCopied: false, CopiesAll: not null, Tables.Count: 0 })
+            return cursor.MoveAsync(at, hasNewState: true, cancellation).AsTask();
         return !takesAll && cursor.State.MustStandStill ? Task.CompletedTask : new Follower(cursor)
         {
             EndsAt = position => position.Offset >= at.Offset,
