@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Plugins;
@@ -111,6 +112,7 @@ internal sealed class TopicsTarget : ITarget
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        Invariant.That(order.Missed.Count == 0); // The migrations before the view have come as changes.
         var tables = order.Tables.Select(described => described.Table.Names).ToList();
         await LookAsync(tables, cancellation);
         return new TopicsCopy(order, _output, _access, _router)

@@ -155,6 +155,26 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         Assert.Contains("11 rows, 0 differences", await _server.RunAsync(0, "connector", "verify", $"{_name}-source"));
     }
 
+    /// <summary>A tombstone hides the row's earlier events from a new reader, as compaction does after a week.
+    /// </summary>
+    [Fact]
+    public async Task ANewViewHasTheLargeValuesThatItsTopicHasLost()
+    {
+        const string Notes = "SELECT id, length(note) FROM orders";
+        await CreatePipelineAsync();
+        await CreateViewAsync();
+        var config = new ProducerConfig { BootstrapServers = _server.Bootstrap };
+        using var producer = new ProducerBuilder<string, Null>(config).Build();
+        await producer.ProduceAsync(Orders, new() { Key = Librdkafka.Read(_server.Bootstrap, Orders)[^1].Message.Key },
+            TestContext.Current.CancellationToken);
+        await _postgres.RunAsync("UPDATE orders SET price = 0");
+
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW notes AS {Notes}");
+
+        Assert.Equal(await _postgres.RunAsync(Notes), await _sql.RunAsync("TABLE notes"));
+        Assert.Empty(_sql.Notices);
+    }
+
     /// <summary>Leaves out when a connector wrote an event, and when and where it took its snapshot.</summary>
     private static string? Timeless(string? value)
     {
