@@ -7,7 +7,9 @@ using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Control;
@@ -67,7 +69,10 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
     /// <returns>Why it has stopped waiting before that; null if it has not.</returns>
     public async Task<string?> AwaitAsync(Action<string> report, CancellationToken cancellation)
     {
+        if (JournalProperties.HasJournal(source.Given) && !source[JournalProperties.WritesTopics])
+            return $"connector {source.Name} writes no topics";
         var (end, parse) = await EndAsync(cancellation);
+        var journaled = await JournalEndAsync(cancellation);
         var waiting = Stopwatch.StartNew();
         var (progress, progressAt) = ("", TimeSpan.Zero);
         var (hasReported, hasRows) = (false, false);
@@ -76,7 +81,9 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
             var state = connectors.States.FirstOrDefault(it => it.Name == source.Name);
             if (state is null || !ContinuesByItself(state.State))
                 return $"connector {source.Name} is {state?.State ?? "MISSING"}";
-            if (!hasRows && (await connectors.OffsetsAsync(source.Name)).Value is [{ Offset: { } stored }])
+            if (CaptureReport.Of(state).Topics is { Phase: RunPhase.Failed })
+                return $"connector {source.Name} has stopped writing its topics";
+            if (!hasRows && await WrittenAsync(state, journaled) is { } stored)
             {
                 var queue = SnapshotQueue.FromJson(stored["incremental_snapshot"] as JsonObject);
                 if (queue is { IsPaused: true, Tables.Count: > 0 })
@@ -98,6 +105,27 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
         }
 
         bool Covers(string position) => parse(Encoding.UTF8.GetBytes(position)).Covers(end);
+    }
+
+    /// <summary>The position that the topics have, with its snapshots; null if that is not known yet.</summary>
+    /// <param name="journaled">The topics must pass it, because a signal does not move the source's position.</param>
+    private async Task<JsonObject?> WrittenAsync(ConnectorReport state, JournalPosition? journaled)
+    {
+        if (!JournalProperties.HasJournal(source.Given))
+            return (await connectors.OffsetsAsync(source.Name)).Value is [{ Offset: var stored }] ? stored : null;
+        if (state.Reached is null || CaptureReport.Of(state).Topics is not { Position: { } at } topics)
+            return null;
+        var isBehind = (at.Journal == journaled?.Journal && at.Offset < journaled.Offset)
+            || RepairRequest.AllOf(source.Given).Exists(request => request.Id > topics.RepairId);
+        return isBehind ? null : JsonNode.Parse(at.Source) as JsonObject;
+    }
+
+    private async Task<JournalPosition?> JournalEndAsync(CancellationToken cancellation)
+    {
+        if (!JournalProperties.HasJournal(source.Given))
+            return null;
+        using var journal = new CaptureJournal(source, connectors.BootstrapServers);
+        return await journal.EndAsync(cancellation);
     }
 
     private async Task<(LogPosition End, Func<byte[], LogPosition> Parse)> EndAsync(CancellationToken cancellation)

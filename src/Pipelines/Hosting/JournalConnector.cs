@@ -51,7 +51,7 @@ internal sealed class JournalConnector(
                 Snapshot = copied is [] ? status.Snapshot : $"{NameList.Of(copied.Select(it => it.Name))}: {rows} rows",
                 SnapshotTables = status.SnapshotTables + copied.Count,
                 SnapshotRows = status.SnapshotRows + rows,
-                Topics = [.. (target?.Lags ?? []).UnionBy(status.Topics, lag => lag.Topic)],
+                Topics = target?.LagsBehind(status.Topics) ?? status.Topics,
                 Findings = [.. status.Findings, .. topics.Findings, .. FindingsOf(topics)],
             };
         }

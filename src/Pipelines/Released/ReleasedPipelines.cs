@@ -4,6 +4,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Released;
 
@@ -13,7 +14,6 @@ internal static class ReleasedPipelines
     /// <summary>The property of a released sink that has got a definition, perhaps before its handover.</summary>
     public const string Mark = "pipeline.released";
     private const string Definition = "pipeline.definition";
-    private const string Capture = "pipeline.source";
     private const int SecretBytes = 32;
 
     /// <summary>Whether a pipeline's sink began by reading the tables' topics.</summary>
@@ -23,9 +23,11 @@ internal static class ReleasedPipelines
     /// <exception cref="ConnectorException">A principal lacks rights, and nothing is changed.</exception>
     public static async Task UpgradeAsync(IConnectors connectors, string pipeline, CancellationToken cancellation)
     {
-        var capture = connectors.Properties(pipeline)?.GetValueOrDefault(Capture)
+        var capture = connectors.Properties(pipeline)?.GetValueOrDefault(PipelineSettings.CaptureProperty)
             ?? throw new IOException($"this node does not know pipeline {pipeline} yet");
         await AddJournalAsync(connectors, capture, cancellation);
+        if (!JournalProperties.HasJournal((await connectors.ConfigAsync(capture, cancellation)).Given))
+            throw new IOException($"this node does not know the journal of connector {capture} yet");
     }
 
     /// <summary>The capture starts again, and begins its journal at its stored position.</summary>

@@ -33,6 +33,9 @@ internal sealed class TopicsTarget : ITarget
     private readonly TopicsOutput _output;
     private readonly WrittenTopics _topics;
     private volatile JournalPosition? _lastMark;
+
+    /// <summary>Whether the last position came with a new state, which the run's report may not show yet.</summary>
+    private volatile bool _mayNeedCopy = true;
     private long _storedAt;
 
     private TopicsTarget(SourceKind kind, TargetContext context)
@@ -51,11 +54,14 @@ internal sealed class TopicsTarget : ITarget
     public JournalPosition? Durable => _output.Durable?.Position;
 
     /// <summary>The topics have every change before it. It passes the marks that are not stored. Thread-safe.</summary>
-    public JournalPosition? Reached =>
-        _lastMark is { } mark && ReferenceEquals(_output.Queued, _output.Durable) ? mark : Durable;
-
-    /// <summary>The records of this session, by topic. Thread-safe.</summary>
-    public IReadOnlyList<TopicLag> Lags => _output.Writer.Pending.Topics;
+    public JournalPosition? Reached
+    {
+        get
+        {
+            var reached = _lastMark is { } mark && ReferenceEquals(_output.Queued, _output.Durable) ? mark : Durable;
+            return _mayNeedCopy ? null : reached;
+        }
+    }
 
     public static Task<ITarget> OpenAsync(
         ConnectorPlugins plugins, TargetContext context, CancellationToken cancellation)
@@ -64,6 +70,22 @@ internal sealed class TopicsTarget : ITarget
         return Task.FromResult<ITarget>(
             new TopicsTarget(((CapturePlugin)plugins.Of(context.Capture.Given)).Kind, context));
     }
+
+    /// <summary>Counts this session's records, and those that wait here or in the capture. Thread-safe.</summary>
+    /// <param name="captured">The capture's own report, which names the tables.</param>
+    public List<TopicLag> LagsBehind(IReadOnlyList<TopicLag> captured) =>
+    [
+        .. from lag in captured.Select(it => it with { Committed = 0 }).Concat(_output.Writer.Pending.Topics)
+           where lag.Topic != _context.Capture[KafkaProperties.OffsetStorageTopic]
+           group lag by lag.Topic into stages
+           select stages.First() with
+           {
+               Committed = stages.Sum(it => it.Committed),
+               Waiting = stages.Sum(it => it.Waiting),
+               WaitingBytes = stages.Sum(it => it.WaitingBytes),
+               WaitingSeconds = stages.Max(it => it.WaitingSeconds),
+           },
+    ];
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
@@ -91,6 +113,7 @@ internal sealed class TopicsTarget : ITarget
         _output.GuardAsync(async stop =>
         {
             await AppendAsync(changes, stop);
+            _mayNeedCopy = state is not null && position != _lastMark;
             var offset = new TopicsOffset(position, StateWith(state));
             if (_output.HasRecords || IsDue(offset))
             {

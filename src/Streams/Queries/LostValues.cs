@@ -1,5 +1,4 @@
 using Millrace.Base;
-using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
