@@ -187,6 +187,22 @@ groups:
           summary: "Connector {{ $labels.connector }} is {{ $value | humanizeDuration }} behind"
           description: "The connector's page in the console shows the lag of each topic."
 
+      - alert: PipelineUnhealthy
+        expr: avg_over_time(millrace_pipeline_healthy[5m]) < 0.5
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} does not keep its target equal to its source"
+          description: "millrace pipeline status shows the cause, and the command that mends it."
+
+      - alert: PipelineBehind
+        expr: millrace_pipeline_lag_seconds > 300
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The target of pipeline {{ $labels.pipeline }} is {{ $value | humanizeDuration }} behind"
+          description: "millrace pipeline status shows whether it copies, is paused, or waits for a database."
+
       - alert: SinkRejectsRecords
         # A dead letter in a task's first seconds is in a new series, which has no increase.
         expr: >-

@@ -2,10 +2,10 @@ using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Pipelines.Hosting;
 
@@ -93,7 +93,10 @@ internal sealed class PipelineTask : IConnectorTask
         var command = $"millrace pipeline verify {_policy.Pipeline}";
         try
         {
-            var verdict = await new PipelineControl(_host.Connectors).VerifyAsync(_policy.Pipeline, cancellation);
+            var verdict = await new PipelineVerification(_host.Connectors, _policy.Pipeline)
+            {
+                TimeShare = VerifyingShare,
+            }.RunAsync(repairs: false, cancellation);
             return verdict.IsEqual ? null : new Finding(PipelineReports.Differs,
                 "a comparison has found that the target differs from the source", $"run '{command} --repair'");
         }

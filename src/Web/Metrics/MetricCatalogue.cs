@@ -9,12 +9,16 @@ namespace Millrace.Web.Metrics;
 public static class MetricCatalogue
 {
     public static IReadOnlyList<MetricTable> Tables =>
-        [.. BrokerMetrics.Tables, .. ConnectorMetrics.Tables, .. ViewMetrics.Tables, .. ProcessMetrics.Tables];
+    [
+        .. BrokerMetrics.Tables, .. ConnectorMetrics.Tables, .. PipelineMetrics.Tables, .. ViewMetrics.Tables,
+        .. ProcessMetrics.Tables,
+    ];
 
     /// <summary>Reads the current value of every metric. Thread-safe.</summary>
     public static IEnumerable<MetricFamily> Read(Node node, IConnectors connectors, SqlHosting? sql) =>
     [
         .. node.ReadMetrics(), .. ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)]),
+        .. PipelineMetrics.Read(connectors),
         .. sql is { IsStarted: true } ? ViewMetrics.Read(sql) : [], .. ProcessMetrics.Read(),
     ];
 }

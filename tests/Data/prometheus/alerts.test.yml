@@ -120,6 +120,10 @@ tests:
         values: 0+100x120
       - series: 'millrace_remote_request_errors_total{instance="a", operation="put"}'
         values: 0+50x120
+      - series: 'millrace_pipeline_healthy{instance="a", pipeline="p"}'
+        values: 0x120
+      - series: 'millrace_pipeline_lag_seconds{instance="a", pipeline="p"}'
+        values: 0+60x120
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 119m
@@ -146,6 +150,8 @@ tests:
           - {labels: '{alertname="MillraceNodeWarning"}', value: 1}
           - {labels: '{alertname="MillraceRemoteStoreErrors"}', value: 1}
           - {labels: '{alertname="MillraceUploadsBehind"}', value: 1}
+          - {labels: '{alertname="PipelineBehind"}', value: 1}
+          - {labels: '{alertname="PipelineUnhealthy"}', value: 1}
           - {labels: '{alertname="SinkRejectsRecords"}', value: 1}
           - {labels: '{alertname="SlotFillsDatabaseDisk"}', value: 1}
           - {labels: '{alertname="TransactionHangs"}', value: 1}
