@@ -1,7 +1,9 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Copies;
+using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Redshift;
@@ -16,7 +18,7 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ISchemaPlanner, IPipelineTarget
 {
     public ISchemaCopier Copier => new SchemaCopier(ConnectAsync);
 
@@ -71,6 +73,20 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
     {
         await using var database = await ConnectAsync(config, cancellation);
         return await JdbcPreflight.RunAsync(database, cancellation);
+    }
+
+    async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
+        IReadOnlyList<DescribedTable> tables, bool adopts, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(sink, cancellation);
+        return await new TargetPlanner(database, adopts).PlanAsync(tables, cancellation);
+    }
+
+    async Task<AdvancedSequences?> ISchemaPlanner.AdvanceSequencesAsync(
+        ConnectorConfig sink, ConnectorConfig capture, ICopyView view, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(sink, cancellation);
+        return await new Counters(database, view).AdvanceAsync(cancellation);
     }
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>

@@ -62,6 +62,8 @@ internal static class JdbcProperties
         "Applies the migrations of a source with provide.migrations to PostgreSQL, MySQL or MariaDB");
     public static readonly BoolSetting MigrationsDropEnabled = new(Shared, "migrations.drop.enabled", false,
         "Whether a migration may drop tables, columns and partitions. Otherwise it stops the task");
+    public static readonly BoolSetting MigrationsCodeEnabled = new(Shared, "migrations.code.enabled", true,
+        "Whether a superuser of PostgreSQL may create and call the functions that the source's tables use");
     public static readonly ListSetting MigrationsSkip = new(Shared, "migrations.skip", "",
         "Migrations to leave out, each as TOPIC-PARTITION-OFFSET");
     public static readonly BoolSetting ClearAbsentFields = new(Shared, "documents.clear.absent.fields", false,

@@ -83,8 +83,7 @@ internal sealed class JdbcSettings
 
     public bool FollowsMigrations => _config[JdbcProperties.MigrationsEnabled];
 
-    /// <summary>Whether a pipeline has yet to create indexes, whose statements a migration would outdate.</summary>
-    public bool AwaitsIndexes => PipelineProperties.AwaitsIndexes(_config.Given);
+    public bool RunsSourceCode => _config[JdbcProperties.MigrationsCodeEnabled];
 
     public bool AppliesDrops => _config[JdbcProperties.MigrationsDropEnabled];
 
@@ -217,6 +216,8 @@ internal sealed class JdbcSettings
         {
             if (AppliesDrops)
                 report.Warn(JdbcProperties.MigrationsDropEnabled, $"{key.Name} is false");
+            if (!RunsSourceCode)
+                report.Warn(JdbcProperties.MigrationsCodeEnabled, $"{key.Name} is false");
             if (SkippedMigrations.Count > 0)
                 report.Warn(JdbcProperties.MigrationsSkip, $"{key.Name} is false");
             return;

@@ -84,7 +84,7 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
             }
             else if (table.Row is not null)
             {
-                plan.Before.Add(new EventTable(database, name, table.Row, table.Key).Create());
+                plan.Before.Add(name.Name);
             }
         }
         return plan;

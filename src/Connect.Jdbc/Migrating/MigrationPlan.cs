@@ -14,6 +14,9 @@ internal sealed record MigrationStep(string Sql)
     /// <summary>What runs in its place if it is refused.</summary>
     public string? Fallback { get; init; }
 
+    /// <summary>Whether the fallback does less, so that the refusal is reported.</summary>
+    public bool IsFallbackReported { get; init; }
+
     /// <summary>The data that it removes from the target; null if none.</summary>
     public string? Drops { get; init; }
 
@@ -83,12 +86,13 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     /// <summary>Another product cannot compute a column whose values are not in the events.</summary>
     protected bool IsCopied(ColumnDefinition column) => IsSameProduct || column.Generated is null;
 
-    protected string TypeOf(ColumnDefinition column, TableDefinition table)
-    {
-        int? keyLength = table.Key.Contains(column.Name) ? TypeMapping.MaxKeyLength / table.Key.Count : null;
-        return TypeMapping.Of(migration.Product, column.BaseType ?? column.Type, dialect, keyLength)?.Type
-            ?? column.Type;
-    }
+    /// <summary>A remembered table does not say which columns its indexes have, so only the key limits a type.</summary>
+    protected string TypeOf(ColumnDefinition column, TableDefinition table) => IsSameProduct ? column.Type
+        : CopiedColumns.TypeOf(migration.Product, table with { Parts = null }, column, dialect)?.Type ?? column.Type;
+
+    /// <summary>The statement with a line for each column and key.</summary>
+    protected string CreateTable(IEnumerable<string> lines) =>
+        $"CREATE TABLE {dialect.Quote(name)} (\n  {string.Join(",\n  ", lines)}\n)";
 
     protected static string? ColumnsNamed(List<ColumnDefinition> columns) =>
         columns.Count == 0 ? null : $"column {string.Join(", ", columns.Select(column => column.Name))}";

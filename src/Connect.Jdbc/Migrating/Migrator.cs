@@ -2,11 +2,10 @@ using System.Data.Common;
 using System.Text.RegularExpressions;
 using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Mapping;
-using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using Npgsql;
 
@@ -20,12 +19,11 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// 3. No data is dropped without the user's consent.
 /// </summary>
 /// <param name="marks">Holds the <see cref="MigrationMarks"/>.</param>
+/// <param name="pipeline">Null for a plain sink.</param>
 internal sealed partial class Migrator(
-    Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found)
+    Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found, StreamedTables? pipeline = null)
 {
-    private static readonly string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
-        + $"{TextSettings.ForWriting}; SET CONSTRAINTS ALL IMMEDIATE";
-
+    private readonly StepRunner _runner = new(database, log, found, pipeline?.Altered);
     private readonly MigrationMarks _marks = new(database, marks);
 
     /// <summary>The table that the next migration renames.</summary>
@@ -33,19 +31,22 @@ internal sealed partial class Migrator(
 
     /// <param name="record">The migration's event.</param>
     /// <param name="name">The table of the event's topic.</param>
-    /// <exception cref="ConnectorException">The migration cannot be followed.</exception>
+    /// <exception cref="ConnectorException">
+    /// The migration cannot be followed. In a pipeline it is a TableRefusedException.
+    /// </exception>
     public async Task ApplyAsync(SinkRecord record, Migration migration, TableName name, CancellationToken cancellation)
     {
-        if (database.Settings.AwaitsIndexes)
-            throw new SinkUnavailableException(PipelineProperties.MigrationWaits);
+        if (pipeline is not null)
+            name = await pipeline.QualifiedAsync(name, cancellation);
         var former = migration.RenamesTable ? _departed ?? name : name;
         _departed = migration.IsDeparture ? name : null;
         if (migration.IsDeparture || database.Settings.SkippedMigrations.Contains(record.Id))
             return;
-        var run = new Run(record, migration, name);
+        var run = new Run(record, migration, former, name);
         if (migration.Problem is { } problem)
             throw Stopped(run, problem, "make the change in the target yourself");
-        if (migration is { FillsRows: true, IsBackfilled: false } && migration.Product != database.Dialect.Product)
+        if (pipeline is null && migration is { FillsRows: true, IsBackfilled: false }
+            && migration.Product != database.Dialect.Product)
             throw Stopped(run, $"{database.Dialect.Product} cannot derive what it does to the old rows",
                 "set migrations.backfill=always in the source, make the change in the target, resync the table");
         if (!database.HasTransactionalDdl && await _marks.HasRunAsync(record, name, cancellation))
@@ -64,10 +65,9 @@ internal sealed partial class Migrator(
         });
     }
 
-    private static bool IsDuplicate(DbException refusal) => refusal.SqlState is PostgresErrorCodes.DuplicateTable
-        or PostgresErrorCodes.DuplicateObject or PostgresErrorCodes.DuplicateSchema;
-
-    private static string Reason(DbException refusal) => (refusal as PostgresException)?.MessageText ?? refusal.Message;
+    /// <summary>Whether a statement of MySQL may add or drop a cascading foreign key.</summary>
+    public static bool MayChangeCascades(Migration migration) =>
+        migration.Statement is { } sql && (DroppedConstraint().IsMatch(sql) || SchemaPlan.HasCascade(sql));
 
     private static SinkUnavailableException Repeated(Run run) =>
         new($"a source transaction is written again, because the migration of {run.Name} needs a commit of its own");
@@ -91,14 +91,8 @@ internal sealed partial class Migrator(
         if (run.Record.ValueSchema?.Fields?.FirstOrDefault(it => it.Name == "after")?.Schema
             is not { Type: "struct", IsInferred: false } row)
             throw Stopped(run, "its event has no schema", "make the change in the target yourself");
-        var table = new EventTable(database, run.Name, row, run.Migration.Table.Key);
-        var plan = new EventPlan(run.Migration, run.Name, existing, database.Dialect, table);
-        var steps = await StepsAsync(run, plan, existing, cancellation);
-        RequireConsent(run, steps);
-        if (!database.IsInTransaction)
-            await database.BeginAsync(cancellation);
-        foreach (var step in steps)
-            await RunAsync(run, step, cancellation);
+        var plan = new RowPlan(run.Migration, run.Name, existing, database, row);
+        await InTransactionAsync(run, await StepsAsync(run, plan, existing, cancellation), cancellation);
     }
 
     private async Task InPostgresAsync(Run run, Table? existing, CancellationToken cancellation)
@@ -113,15 +107,10 @@ internal sealed partial class Migrator(
                 throw Repeated(run);
             labels.Clear();
         }
+        var placed = pipeline?.Relocated(run.Migration) ?? run.Migration;
         var steps = await StepsAsync(
-            run, new PostgresPlan(run.Migration, run.Name, existing, database.Dialect), existing, cancellation);
-        steps.InsertRange(0, labels.Select(sql => new MigrationStep(sql)));
-        RequireConsent(run, steps);
-        if (!database.IsInTransaction)
-            await database.BeginAsync(cancellation);
-        await database.QueryAsync($"{Session}; SET LOCAL application_name = '{database.Owner}'", cancellation);
-        foreach (var step in steps)
-            await RunAsync(run, step, cancellation);
+            run, new PostgresPlan(placed, run.Name, existing, database.Dialect), existing, cancellation);
+        await InTransactionAsync(run, [.. labels.Select(sql => new MigrationStep(sql)), .. steps], cancellation);
     }
 
     private async Task InMySqlAsync(Run run, Table? existing, CancellationToken cancellation)
@@ -131,7 +120,8 @@ internal sealed partial class Migrator(
             return;
         var wasOpen = await database.AbortAsync(cancellation);
         await _marks.MarkAsync(run.Record, run.Name, cancellation);
-        RequireConsent(run, steps);
+        await RequireConsentAsync(run, steps, cancellation);
+        var shown = pipeline is null ? null : await pipeline.ShownAsync(run.Former, cancellation);
         try
         {
             foreach (var step in steps)
@@ -140,13 +130,14 @@ internal sealed partial class Migrator(
                 await RunAsync(run, step, cancellation);
             }
         }
-        catch (ConnectorException)
+        catch (Exception e) when (e is ConnectorException or TableRefusedException)
         {
             await database.QueryAsync(plan.SetMode(ofSource: false), cancellation);
             await _marks.MarkRefusedAsync(run.Record, run.Name, cancellation);
             throw;
         }
         await database.QueryAsync(plan.SetMode(ofSource: false), cancellation);
+        await RecordAsync(run, shown, cancellation);
         await _marks.MarkDoneAsync(run.Record, cancellation);
         if (wasOpen)
             throw Repeated(run);
@@ -168,40 +159,47 @@ internal sealed partial class Migrator(
         return steps;
     }
 
-    private void RequireConsent(Run run, List<MigrationStep> steps)
+    private Task RequireConsentAsync(Run run, List<MigrationStep> steps, CancellationToken cancellation) =>
+        _runner.RequireConsentAsync(run.Migration.Table.FullName, steps, cancellation);
+
+    private async Task InTransactionAsync(Run run, List<MigrationStep> steps, CancellationToken cancellation)
     {
-        if (database.Settings.AppliesDrops || steps.Find(step => step.Drops is not null) is not { } drop)
-            return;
-        throw new ConnectorException(
-            $"a migration of {run.Migration.Table.FullName} would drop data in the target ({drop.Drops}): {drop.Sql}",
-            "run that statement in the target yourself, and resume. To follow all such migrations, give replicate "
-            + $"--allow-drops, or set {JdbcProperties.MigrationsDropEnabled.Name}=true in the sink");
+        await RequireConsentAsync(run, steps, cancellation);
+        await _runner.BeginAsync(cancellation);
+        await RecordAsync(run, null, cancellation);
+        foreach (var step in steps)
+            await RunAsync(run, step, cancellation);
     }
+
+    private Task RecordAsync(Run run, TableDefinition? shown, CancellationToken cancellation) =>
+        pipeline?.RecordAsync(run.Migration, (run.Former, run.Name), shown, cancellation) ?? Task.CompletedTask;
 
     private async Task RunAsync(Run run, MigrationStep step, CancellationToken cancellation)
     {
-        var (sql, refusal) = (step.Sql, await database.TryAsync(step.Sql, cancellation));
-        if (refusal is not null && step.Fallback is { } other && other != sql
-            && await database.TryAsync(other, cancellation) is null)
-            (sql, refusal) = (other, null);
-        if (refusal is null)
-            log.Info($"Changed the target's schema: {sql.As("sql")}");
-        else if (!step.IsOptional)
-            throw Stopped(run, $"the target refuses {sql}: {Reason(refusal)}",
+        if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+            return;
+        if (!step.IsOptional)
+            throw Stopped(run, StepRunner.Refusal(step, refusal),
                 "remove the cause and resume. Or make the whole change in the target yourself");
-        else if (!IsDuplicate(refusal))
-            found?.Invoke(new Finding("migration_incomplete", $"the target refuses {sql}: {Reason(refusal)}",
-                "its rows are not affected. Remove the cause, and run that statement in the target")
-            { Severity = Severity.Hint });
+        if (!StepRunner.IsDuplicate(refusal) && !await IsLeftToCopyAsync(run, refusal, cancellation))
+            _runner.Warn(step, refusal);
     }
 
-    private ConnectorException Stopped(Run run, string problem, string fix) => new(
-        $"a migration of {run.Migration.Table.FullName} cannot be followed: {problem}",
-        $"{fix}, and then give replicate --skip-migration {run.Record.Id}, or add that id to "
-        + $"{JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}");
+    /// <summary>A copy adds all that its table lacks, and the foreign keys that refer to that table.</summary>
+    private async Task<bool> IsLeftToCopyAsync(Run run, DbException refusal, CancellationToken cancellation) =>
+        pipeline is not null && (await pipeline.AwaitsCopyAsync(run.Name, cancellation)
+            || refusal.SqlState is PostgresErrorCodes.ForeignKeyViolation or PostgresErrorCodes.InvalidForeignKey);
+
+    private Exception Stopped(Run run, string problem, string fix)
+    {
+        var (table, id) = (run.Migration.Table.FullName, run.Record.Id);
+        var skip = pipeline is not null ? $"run {_runner.Command("alter", $"--skip-migration {id}")}"
+            : $"add {id} to {JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}";
+        return _runner.Stop(table, $"a migration of {table} cannot be followed: {problem}", $"{fix}, and then {skip}");
+    }
 
     [GeneratedRegex(@"\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b", RegexOptions.IgnoreCase)]
     private static partial Regex DroppedConstraint();
 
-    private sealed record Run(SinkRecord Record, Migration Migration, TableName Name);
+    private sealed record Run(SinkRecord Record, Migration Migration, TableName Former, TableName Name);
 }

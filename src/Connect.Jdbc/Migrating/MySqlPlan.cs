@@ -19,6 +19,12 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
         && (Existing is null ? Migration.Before is null : Existing.Name.Name == Migration.Before?.Name)
             ? statement : null;
 
+    /// <summary>Whether the definitions have all that SHOW CREATE TABLE prints, which streamed ones do not.</summary>
+    private bool IsWhole => IsSameProduct && Migration.Table.Options is not null;
+
+    private string Repartitioning => !IsWhole || Migration.Before?.PartitionKey == Migration.Table.PartitionKey ? ""
+        : $" {Migration.Table.PartitionKey ?? "REMOVE PARTITIONING"}";
+
     /// <summary>Whether a step is the source's statement, which needs the source's sql_mode.</summary>
     public bool IsReplayed(MigrationStep step) => step.Sql == Replayed;
 
@@ -30,8 +36,10 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     {
         var table = Migration.Table;
         var columns = table.Columns.Where(IsCopied).Select(column => Definition(column, column.NotNull));
-        yield return new MigrationStep(Replayed ?? $"CREATE TABLE {Dialect.Quote(Name)} ({string.Join(", ", columns)}"
-            + (table.Key.Count > 0 ? $", PRIMARY KEY ({KeyColumns})" : "") + $"){TypeMapping.TableOptions(Dialect)}");
+        string[] key = table.Key.Count > 0 ? [$"PRIMARY KEY ({KeyColumns})"] : [];
+        yield return new MigrationStep(Replayed ?? (IsWhole
+            ? $"{CreateTable(columns.Concat(table.AllParts.Select(it => it.Sql)))}{table.Options}\n{table.PartitionKey}"
+            : CreateTable(columns.Concat(key)) + TypeMapping.TableOptions(Dialect)).TrimEnd());
     }
 
     protected override IEnumerable<MigrationStep> Drop() =>
@@ -41,33 +49,40 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     {
         if (Replayed is { } statement)
             return [new(statement) { Drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows }];
-        if (!Clauses(convertsValues: true).Any())
+        if (!Clauses(convertsValues: true).Any() && Repartitioning.Length == 0)
             return [];
         return [new(Altered(convertsValues: true)) { Drops = ColumnsNamed(Dropped), Fallback = Altered(false) }];
 
         string Altered(bool convertsValues) =>
-            $"ALTER TABLE {Dialect.Quote(Existing!.Name)} {string.Join(", ", Clauses(convertsValues))}";
+            $"ALTER TABLE {Dialect.Quote(Existing!.Name)} {string.Join(", ", Clauses(convertsValues))}"
+            + Repartitioning;
     }
 
     /// <summary>The server applies them at once: each names a column as it was before the statement.</summary>
     /// <param name="convertsValues">False to empty the retyped columns whose values a backfill brings.</param>
     private IEnumerable<string> Clauses(bool convertsValues)
     {
+        var (before, after) = (Migration.Before!, Migration.Table);
+        foreach (var part in PartsOnlyOf(before, after))
+            yield return $"DROP {(part.Role == PartRole.ForeignKey ? "FOREIGN KEY" : part.Kind)} {part.Name}";
         foreach (var column in Dropped)
             yield return $"DROP COLUMN {Dialect.Quote(column.Name)}";
-        foreach (var (old, now) in Migration.Kept.Where(it => Has(it.Old.Name)))
+        var waiting = Migration.Kept.Select(it => it.Old.Id).ToList();
+        var place = " FIRST";
+        foreach (var now in after.Columns)
         {
-            var isRetyped = TypeOf(old, Migration.Before!) != TypeOf(now, Migration.Table);
-            var allowsNull = old.NotNull && !now.NotNull;
-            if (isRetyped && !convertsValues && now.IsRewritten && !Migration.Table.Key.Contains(now.Name))
-                yield return $"DROP COLUMN {Dialect.Quote(old.Name)}, ADD COLUMN {Definition(now, isRequired: false)}";
-            else if (isRetyped || allowsNull)
-                yield return $"CHANGE {Dialect.Quote(old.Name)} {Definition(now, old.NotNull && now.NotNull)}";
-            else if (old.Name != now.Name)
-                yield return $"RENAME COLUMN {Dialect.Quote(old.Name)} TO {Dialect.Quote(now.Name)}";
+            var (old, isMoved) = (before.Find(now.Id), IsWhole && waiting.FirstOrDefault() != now.Id);
+            if (old is null && IsCopied(now) && IsMissing(now))
+                yield return $"ADD COLUMN {Definition(now, isRequired: false)}{(IsWhole ? place : "")}";
+            else if (old is not null && Has(old.Name) && Changed(old, now, isMoved, convertsValues) is { } clause)
+                yield return clause + (isMoved || (IsWhole && old.Clause != now.Clause) ? place : "");
+            waiting.Remove(now.Id);
+            place = $" AFTER {Dialect.Quote(now.Name)}";
         }
-        foreach (var column in Migration.Added.Where(IsCopied).Where(IsMissing))
-            yield return $"ADD COLUMN {Definition(column, isRequired: false)}";
+        foreach (var part in PartsOnlyOf(after, before))
+            yield return $"ADD {part.Sql}";
+        if (IsWhole && before.Options != after.Options)
+            yield return $"{after.Options}";
         if (Migration.ChangesKey && !Existing!.IsUniqueKey(Migration.Table.Key))
             yield return (Migration.Before!.Key.Count > 0 ? "DROP PRIMARY KEY, " : "")
                 + $"ADD PRIMARY KEY ({KeyColumns})";
@@ -75,7 +90,23 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
             yield return $"RENAME TO {Dialect.Quote(Name)}";
     }
 
-    private string Definition(ColumnDefinition column, bool isRequired) =>
-        $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)} "
-        + (isRequired || Migration.Table.Key.Contains(column.Name) ? "NOT NULL" : "NULL");
+    private IEnumerable<PartDefinition> PartsOnlyOf(TableDefinition table, TableDefinition other) =>
+        IsWhole ? table.AllParts.ExceptBy(other.AllParts.Select(part => part.Id), part => part.Id) : [];
+
+    private string? Changed(ColumnDefinition old, ColumnDefinition now, bool isMoved, bool convertsValues)
+    {
+        var isRetyped = TypeOf(old, Migration.Before!) != TypeOf(now, Migration.Table);
+        var allowsNull = old.NotNull && !now.NotNull;
+        if (isRetyped && !convertsValues && now.IsRewritten && !Migration.Table.Key.Contains(now.Name))
+            return $"DROP COLUMN {Dialect.Quote(old.Name)}, ADD COLUMN {Definition(now, isRequired: false)}";
+        if (isRetyped || allowsNull || isMoved || old.Clause != now.Clause)
+            return $"CHANGE {Dialect.Quote(old.Name)} {Definition(now, old.NotNull && now.NotNull)}";
+        return old.Name == now.Name ? null : $"RENAME COLUMN {Dialect.Quote(old.Name)} TO {Dialect.Quote(now.Name)}";
+    }
+
+    private string Definition(ColumnDefinition column, bool isRequired)
+    {
+        var nulls = isRequired || Migration.Table.Key.Contains(column.Name) ? "NOT NULL" : "NULL";
+        return $"{Dialect.Quote(column.Name)} {(IsWhole ? column.Clause : $"{TypeOf(column, Migration.Table)} {nulls}")}";
+    }
 }

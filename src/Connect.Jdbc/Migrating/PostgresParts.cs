@@ -16,7 +16,7 @@ internal static partial class PostgresParts
         var gone = All(before).Reverse().Where(part => !remaining.ContainsKey(part.Id));
         foreach (var part in gone)
         {
-            if (Dropped(part, table) is { } step)
+            if (Dropped(part, part.Partition ?? table) is { } step)
                 yield return step;
         }
         foreach (var part in All(before).Where(part => remaining.ContainsKey(part.Id)))
@@ -31,12 +31,23 @@ internal static partial class PostgresParts
             .Select(part => new MigrationStep(part.Sql)
             {
                 IsOptional = !part.IsRequired,
-
-                // The target keeps the sequence of a former serial column, which has that name.
-                Fallback = part.Kind == "IDENTITY" ? SequenceName().Replace(part.Sql, "") : null,
+                Fallback = FallbackOf(part),
+                IsFallbackReported = part.Role == PartRole.ForeignKey,
             });
 
-    private static IEnumerable<PartDefinition> All(TableDefinition? table) => [.. table?.Partitions ?? [], .. table?.Parts ?? []];
+    private static IEnumerable<PartDefinition> All(TableDefinition? table) =>
+        [.. table?.Partitions ?? [], .. table?.Parts ?? []];
+
+    private static string? FallbackOf(PartDefinition part) => part switch
+    {
+        // The target keeps the sequence of a former serial column, which has that name.
+        { Kind: "IDENTITY" } => SequenceName().Replace(part.Sql, ""),
+        { Role: PartRole.PrimaryKey } => part.Sql.Replace($" CONSTRAINT {part.Name} ", " ", StringComparison.Ordinal),
+
+        // A filter may leave out the rows that it refers to, and MySQL may not have checked them.
+        { Role: PartRole.ForeignKey, IsRequired: true } => $"{part.Sql} NOT VALID",
+        _ => null,
+    };
 
     /// <summary>CASCADE drops the foreign keys that need an index, which the source has dropped too.</summary>
     private static MigrationStep? Dropped(PartDefinition part, string table) => part.Kind switch

@@ -24,10 +24,9 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         var columns = table.Columns.Where(IsCopied)
             .Select(column => Definition(column, IsSameProduct ? column.Default : null)
                 + (column.NotNull ? " NOT NULL" : ""));
-        var create = $"CREATE TABLE {Quoted} ({string.Join(", ", columns)}"
-            + (table.Key.Count > 0 ? $", PRIMARY KEY ({KeyColumns}))" : ")")
-            + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
-        return [.. Prerequisites(), new(create), .. AddedParts(before: null)];
+        var create = CreateTable(columns) + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
+        var needsKey = table.Key.Count > 0 && !(HasParts && table.KeyPart is { IsRequired: true });
+        return [.. Prerequisites(), new(create), .. needsKey ? AddedKey() : [], .. AddedParts(before: null)];
     }
 
     /// <summary>CASCADE would also drop the user's views.</summary>
@@ -46,7 +45,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         .. RenamedColumns(), .. RemovedKey(),
         .. Migration.Kept.Where(it => Has(it.Old.Name) || Has(it.New.Name)).SelectMany(it => Changed(it.Old, it.New)),
         .. Migration.Added.Where(IsCopied).Where(IsMissing).SelectMany(Added),
-        .. Migration.ChangesKey ? [Altered($"ADD PRIMARY KEY ({KeyColumns})")] : Array.Empty<MigrationStep>(),
+        .. Migration.ChangesKey ? AddedKey() : RenamedKey(),
         .. AddedParts(Migration.Before),
     ];
 
@@ -70,6 +69,17 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         if (current.Name != Name.Name)
             yield return new(Dialect.RenameTable(current, Name.Name));
     }
+
+    private IEnumerable<MigrationStep> AddedKey()
+    {
+        var unnamed = Altered($"ADD PRIMARY KEY ({KeyColumns})");
+        yield return HasParts && Migration.Table.KeyName is { } key
+            ? Altered($"ADD CONSTRAINT {key} PRIMARY KEY ({KeyColumns})") with { Fallback = unnamed.Sql } : unnamed;
+    }
+
+    private IEnumerable<MigrationStep> RenamedKey() =>
+        HasParts && Migration is { Before.KeyName: { } old, After.KeyName: { } now } && old != now
+            ? [Altered($"RENAME CONSTRAINT {old} TO {now}") with { IsOptional = true }] : [];
 
     private IEnumerable<MigrationStep> RemovedKey() => !Migration.ChangesKey ? [] :
     [

@@ -160,5 +160,6 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
         && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
         && (one.Parts ?? []).SequenceEqual(other.Parts ?? []) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
+        && (one.KeyName is null || other.KeyName is null || one.KeyName == other.KeyName)
         && (one.Partitions ?? []).SequenceEqual(other.Partitions ?? []);
 }

@@ -31,6 +31,10 @@ internal sealed record PartDefinition(string Id, string Kind, string Name, strin
     /// <summary>The quoted name of the one partition that has it; null if it belongs to the whole table.</summary>
     public string? Partition { get; init; }
 
+    /// <summary>Its name without schema and quotation marks.</summary>
+    [JsonIgnore]
+    public string BareName => SqlNames.Split(Name).LastOrDefault("");
+
     [JsonIgnore]
     public bool IsUnique => Role is PartRole.PrimaryKey or PartRole.Unique;
 

@@ -1,0 +1,139 @@
+using System.Data.Common;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+using MySqlConnector;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>Makes tables in PostgreSQL, MySQL or MariaDB ready for the rows of a copy. Single use.</summary>
+/// <param name="all">All tables that the pipeline follows or copies.</param>
+/// <param name="found">The target's tables before the first change.</param>
+internal sealed class DefinedTables(Database database, SchemaEditor editor, FollowedTables followed,
+    IEnumerable<TableDifference> all, Dictionary<TableName, TableDefinition> found)
+{
+    private readonly TargetDefinitions _catalog = new(database);
+    private HashSet<string>? _objects;
+
+    /// <param name="known">What is stored of the table.</param>
+    public async Task PrepareAsync(TableDifference table, FollowedTable? known, CancellationToken cancellation)
+    {
+        await PrepareObjectsAsync(table, cancellation);
+        var present = found.GetValueOrDefault(table.Name);
+        if (present is null)
+        {
+            await editor.AtomicallyAsync(() => CreateAsync(table, cancellation), cancellation);
+            return;
+        }
+        var isAsStored = FollowedTables.Encode(known) == FollowedTables.Encode(table.Followed(present));
+        if (isAsStored && table.Steps(table.Shape(present)).Count == 0)
+            return;
+        try
+        {
+            await editor.AtomicallyAsync(() => AlterAsync(table, cancellation), cancellation);
+        }
+        catch (TableRefusedException e) when (e.InnerException is DbException cause && IsAboutRows(cause))
+        {
+            var isUndone = await database.AbortAsync(cancellation);
+            var delete = new MigrationStep($"DELETE FROM {database.Dialect.Quote(table.Name)}")
+            {
+                Drops = "the old rows, which do not fit the new definition and are copied again",
+            };
+            await editor.AtomicallyAsync(async () =>
+            {
+                await RunAsync(table, [delete], cancellation);
+                await (isUndone ? AlterAsync(table, cancellation) : ShapeAsync(table, cancellation));
+            }, cancellation);
+        }
+    }
+
+    /// <summary>MySQL has no such class for a cut or wrong value, or for a row without a partition.</summary>
+    private static bool IsAboutRows(DbException refusal) =>
+        refusal.SqlState is ['2', '2' or '3', ..] || refusal is MySqlException { Number: 1265 or 1366 or 1526 };
+
+    private Task RunAsync(TableDifference table, List<MigrationStep> steps, CancellationToken cancellation) =>
+        editor.RunAsync(table.Table.FullName, table.Name, steps, cancellation);
+
+    /// <summary>A new label of an enum cannot be used before it is committed.</summary>
+    private async Task PrepareObjectsAsync(TableDifference table, CancellationToken cancellation)
+    {
+        if (table.Table.Prerequisites.Count == 0)
+            return;
+        _objects ??= await _catalog.ObjectsAsync(cancellation);
+        List<MigrationStep> missing =
+            [.. table.Table.Prerequisites.Where(_objects.Add).Select(sql => new MigrationStep(sql) { IsOptional = true })];
+        if (missing.Count == 0)
+            return;
+
+        // The former labels show the renames. Without them, every missing label is added.
+        foreach (var before in (TableDefinition?[])[table.Former, null])
+        {
+            var labels = await EnumLabels.StatementsAsync(
+                database, new Migration(database.Dialect.Product, before, table.Wanted), cancellation);
+            await RunAsync(table, labels.ConvertAll(sql => new MigrationStep(sql)), cancellation);
+        }
+        await editor.AtomicallyAsync(() => RunAsync(table, missing, cancellation), cancellation);
+    }
+
+    private async Task CreateAsync(TableDifference table, CancellationToken cancellation)
+    {
+        var creation = table.Creation();
+        await RunAsync(table, table.Steps(creation), cancellation);
+        await followed.WriteAsync(table.Name, table.Followed(creation.Table), cancellation);
+    }
+
+    private async Task AlterAsync(TableDifference table, CancellationToken cancellation)
+    {
+        // It may have been a partition of a table that was altered before it.
+        var present = await _catalog.FindAsync(table.Name, cancellation);
+        if (present is not null && !table.NeedsNewTable(present))
+        {
+            await ChangeAsync(table, present, table.Renames, cancellation);
+            await ShapeAsync(table, cancellation);
+            return;
+        }
+        if (present is not null)
+            await RunAsync(table, table.Steps(new Migration(database.Dialect.Product, present, null)), cancellation);
+        await CreateAsync(table, cancellation);
+    }
+
+    private async Task ShapeAsync(TableDifference table, CancellationToken cancellation)
+    {
+        var shaped = await ChangeAsync(table, await ReadAsync(table, cancellation), table.Shape, cancellation);
+        await followed.WriteAsync(table.Name, table.Followed(shaped), cancellation);
+    }
+
+    private async Task<TableDefinition> ChangeAsync(TableDifference table, TableDefinition present,
+        Func<TableDefinition, Migration> change, CancellationToken cancellation)
+    {
+        var migration = change(present);
+        if (TableDifference.Disturbed(migration) is { Count: > 0 } columns)
+        {
+            await editor.RequireConsentAsync(table.Table.FullName, table.Name, table.Steps(migration), cancellation);
+            await UnlinkAsync(table, columns, cancellation);
+            migration = change(await ReadAsync(table, cancellation));
+        }
+        await RunAsync(table, table.Steps(migration), cancellation);
+        return migration.Table;
+    }
+
+    /// <summary>Drops the foreign keys from and to some columns. The copy's end adds them again.</summary>
+    private async Task UnlinkAsync(TableDifference table, HashSet<string> columns, CancellationToken cancellation)
+    {
+        foreach (var other in all.Where(it => it == table || found.GetValueOrDefault(it.Name)?.AllParts.Any(Refers) == true))
+        {
+            var present = await ReadAsync(other, cancellation);
+            var unlinking = other.Unlinking(present, key => (Refers(key) && columns.Overlaps(key.Parent?.Columns ?? []))
+                || (other == table && columns.Overlaps(present.NamesOf(key.Columns))));
+            await RunAsync(other, other.Steps(unlinking), cancellation);
+        }
+
+        bool Refers(PartDefinition key) => key.Parent?.Name == table.Name.Name;
+    }
+
+    private async Task<TableDefinition> ReadAsync(TableDifference table, CancellationToken cancellation) =>
+        await _catalog.FindAsync(table.Name, cancellation)
+        ?? throw new IOException($"table {table.Name} was removed from the target while it was altered");
+}

@@ -1,0 +1,105 @@
+using System.Security.Cryptography;
+using System.Text;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>
+/// Renames and drops the tables that the source has renamed or dropped while the target was not following. No catalog
+/// shows whether two tables have been swapped, so a mark says how far an interrupted copy has come. Single use.
+/// </summary>
+/// <param name="store">Holds the mark and the <see cref="FollowedTables"/>.</param>
+/// <param name="nameOf">Gives the target's name for a schema and table of the source.</param>
+internal sealed class MissedTables(
+    Database database, SchemaEditor editor, IOriginStore store, Func<string, string, TableName> nameOf)
+{
+    private const string Mark = "/missed";
+
+    private readonly FollowedTables _followed = new(store);
+
+    public async Task FollowAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var moves = order.Missed.Where(it => it.Before is null || it.After is null || it.RenamesTable).ToList();
+        var marks = MarksOf(moves);
+        var mark = (await store.ReadOriginsAsync([Mark], cancellation)).GetValueOrDefault(Mark, "");
+        var done = marks.IndexOf(mark) + 1;
+
+        // The target's table of such a name may be the user's.
+        var foreign = order.Foreign.Except(moves.Select(move => move.After?.FullName)).ToHashSet();
+        foreach (var (at, move) in moves.Index())
+        {
+            var isForeign = move.Before is null || foreign.Remove(move.Before.FullName);
+            if (isForeign)
+                foreign.Add(move.After?.FullName);
+            if (at < done || move.Before is not { } before)
+                continue;
+            await editor.AtomicallyAsync(async () =>
+            {
+                await MoveAsync(before, move.After, isForeign, cancellation);
+                await store.WriteOriginAsync(Mark, marks[at], cancellation);
+            }, cancellation);
+        }
+        var remaining = order.Tables.Select(it => nameOf(it.Table.Names.Schema, it.Table.Names.Name)).ToHashSet();
+        foreach (var gone in order.Dropped.Where(it => !remaining.Contains(nameOf(it.Schema, it.Name))))
+        {
+            var id = (await _followed.FindAsync(nameOf(gone.Schema, gone.Name), cancellation))?.Source.Id;
+            var renamed = order.Tables.Select(it => it.Creation?.Table).FirstOrDefault(it => id != null && it?.Id == id);
+            var table = new TableDefinition(gone.Schema, gone.Name, [], []);
+            await editor.AtomicallyAsync(
+                () => MoveAsync(table, renamed, foreign.Contains(gone.FullName), cancellation), cancellation);
+        }
+    }
+
+    /// <summary>After the copy's commit, no later copy has the same migrations.</summary>
+    public Task ForgetAsync(CancellationToken cancellation) => store.WriteOriginAsync(Mark, "none", cancellation);
+
+    /// <summary>For each move, a digest of it and all before it.</summary>
+    private static List<string> MarksOf(List<Migration> moves)
+    {
+        var marks = new List<string>();
+        foreach (var move in moves)
+            marks.Add(Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(marks.LastOrDefault() + move.ToJson()))));
+        return marks;
+    }
+
+    /// <param name="after">Null if the table is dropped.</param>
+    private async Task MoveAsync(
+        TableDefinition before, TableDefinition? after, bool isForeign, CancellationToken cancellation)
+    {
+        var from = nameOf(before.Schema, before.Name);
+        var known = await _followed.FindAsync(from, cancellation);
+        if ((isForeign && known is null) || await database.DescribeAsync(from, cancellation) is not { } existing)
+            return;
+        var to = after is null ? from : nameOf(after.Schema, after.Name);
+        if (to != from && await database.DescribeAsync(to, cancellation) is not null)
+            return; // The copy refuses that table if it is the user's and has rows.
+        await editor.RunAsync(before.FullName, from, StepsOf(existing, after is null ? null : to), cancellation);
+        await _followed.WriteAsync(from, null, cancellation);
+        if (after is null)
+            return;
+        known ??= new FollowedTable(new TableDefinition("", "", [], []), []);
+        await _followed.WriteAsync(
+            to, known with { Source = known.Source with { Schema = after.Schema, Name = after.Name } }, cancellation);
+    }
+
+    private List<MigrationStep> StepsOf(Table existing, TableName? name)
+    {
+        var dialect = database.Dialect;
+        var bare = new TableDefinition("", "", [], []);
+        var isMoved = name?.Schema is not null && name.Value.Schema != existing.Name.Schema;
+        var migration = new Migration(dialect.Product, bare, name is null ? null : bare)
+        {
+            Prerequisites = isMoved ? [$"CREATE SCHEMA {dialect.Quote(name?.Schema ?? "")}"] : [],
+        };
+        MigrationPlan plan = database.Settings.Url.Product == Product.Postgres
+            ? new PostgresPlan(migration, name ?? existing.Name, existing, dialect)
+            : new RowPlan(migration, name ?? existing.Name, existing, database, new Schema("struct"));
+        return [.. plan.Steps()];
+    }
+}

@@ -1,0 +1,75 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>Runs the DDL of a copy on one connection. A table is named as in the source.</summary>
+internal sealed class SchemaEditor(Database database, TargetContext context)
+{
+    /// <summary>Among the migrations to skip: the indexes and constraints that the target refuses.</summary>
+    private const string Indexes = "indexes";
+
+    private readonly StepRunner _runner = new(database, context.Log, context.Found, context.Altered);
+
+    /// <summary>Makes a change in one transaction, where DDL has transactions.</summary>
+    public async Task AtomicallyAsync(Func<Task> change, CancellationToken cancellation)
+    {
+        await _runner.BeginAsync(cancellation);
+        await change();
+        if (database.IsInTransaction)
+            await database.EndAsync(cancellation);
+    }
+
+    /// <param name="name">The target's table. One without rows has no data to drop.</param>
+    public async Task RequireConsentAsync(
+        string table, TableName name, List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        if (steps.Exists(step => step.Drops is not null) && !await database.HasRowsAsync(name, cancellation))
+            steps = steps.ConvertAll(step => step with { Drops = null });
+        await _runner.RequireConsentAsync(table, steps, cancellation);
+    }
+
+    /// <summary>Runs what a table needs before its rows.</summary>
+    public async Task RunAsync(string table, TableName name, List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        await RequireConsentAsync(table, name, steps, cancellation);
+        foreach (var step in steps)
+        {
+            if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+                continue;
+            if (!step.IsOptional)
+                throw _runner.Stop(table, $"table {table} cannot be copied: {StepRunner.Refusal(step, refusal)}",
+                    $"remove the cause, and run {_runner.Command("resync", $"--tables {table}")}", refusal);
+            if (!StepRunner.IsDuplicate(refusal))
+                _runner.Warn(step, refusal);
+        }
+    }
+
+    /// <summary>Runs what a table gets after its rows. Each step commits, so an interruption loses only one.</summary>
+    public async Task CompleteAsync(string table, List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        await _runner.RequireConsentAsync(table, steps, cancellation);
+        foreach (var step in steps)
+            await AtomicallyAsync(() => AddAsync(step), cancellation);
+
+        async Task AddAsync(MigrationStep step)
+        {
+            if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+                return;
+            var mayLackIt = step.IsOptional || StepRunner.IsDuplicate(refusal)
+                || database.Settings.SkippedMigrations.Contains(Indexes);
+            if (!mayLackIt)
+                throw _runner.Stop(table, $"table {table} has its rows, but {StepRunner.Refusal(step, refusal)}",
+                    "remove the cause and resume. To continue without what the target refuses, run "
+                    + _runner.Command("alter", $"--skip-migration {Indexes}"), refusal);
+            _runner.Warn(step, refusal);
+        }
+    }
+
+    /// <param name="advice">What precedes the command.</param>
+    /// <param name="options">Those of <c>pipeline alter</c>.</param>
+    public Exception Refused(string table, string problem, string advice, string options) =>
+        _runner.Stop(table, problem, $"{advice} run {_runner.Command("alter", options)}");
+}

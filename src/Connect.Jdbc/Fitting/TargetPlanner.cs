@@ -1,0 +1,117 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Pipelines.Control;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>Shows and checks what <see cref="TargetSchema"/> would do. It changes nothing. Single use.</summary>
+/// <param name="adopts">Whether the target's tables may have rows, and other definitions.</param>
+internal sealed class TargetPlanner(Database database, bool adopts)
+{
+    /// <summary>A transaction keeps the locks of all that it creates, and PostgreSQL has room for some thousands.
+    /// </summary>
+    private const int MaxRehearsed = 500;
+
+    private readonly SchemaPlan _plan = new();
+    private readonly TargetDefinitions _catalog = new(database);
+    private readonly List<MigrationStep> _rehearsed = [];
+    private readonly List<MigrationStep> _foreignKeys = [];
+
+    private TargetChecks Checks => new(database, adopts, _plan.Findings);
+
+    private bool IsPostgres => database.Settings.Url.Product == Product.Postgres;
+
+    public async Task<SchemaPlan> PlanAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    {
+        // The checks of the source name the tables that cannot be copied.
+        var possible = tables.Where(it => it.Creation?.Problem is null && (it.Row is null || it.Key.Count > 0)).ToList();
+        var wanted = await WantedTables.OfAsync(database, possible, new Tables(database, _ => { }).NameOf, cancellation);
+        Checks.OfDefinitions(wanted);
+        foreach (var table in wanted.All.Where(table => table.Definition is null))
+            await PlanFromRowAsync(table, cancellation);
+        if (wanted.All.FindAll(table => table.Definition is not null) is not [_, ..] defined)
+            return _plan;
+        var found = await _catalog.ReadAsync(defined.Select(table => table.Name), cancellation);
+        if (defined.SelectMany(table => table.Prerequisites).ToList() is [_, ..] needed)
+            _plan.Before.AddRange(needed.Except(await _catalog.ObjectsAsync(cancellation)));
+        _rehearsed.AddRange(_plan.Before.Select(sql => new MigrationStep(sql) { IsOptional = true }));
+        foreach (var table in defined)
+            await PlanAsync(new(table, null, database.Dialect), found.GetValueOrDefault(table.Name), cancellation);
+        _plan.After.AddRange(_foreignKeys.Select(step => step.Sql));
+        if (found.Count < defined.Count)
+            await Checks.OfPrivilegesAsync(cancellation);
+        if (await new SourceCode(database).FindAsync([.. _plan.Before, .. _plan.After], cancellation) is { } code)
+            Checks.Refuse("source_code", StepRunner.CodeProblem(code), "give the target a user who is no superuser. "
+                + "Or, if you trust all who own tables in the source, give --allow-source-code");
+        if (_plan.Findings.TrueForAll(finding => finding.Severity == Severity.Hint))
+            await RehearseAsync([.. _rehearsed, .. IsPostgres && found.Count == 0 ? _foreignKeys : []], cancellation);
+        return _plan;
+    }
+
+    private static int Cascades(IEnumerable<PartDefinition> parts) =>
+        parts.Count(part => SchemaPlan.HasCascade(part.Parent?.Actions ?? ""));
+
+    private async Task PlanFromRowAsync(WantedTable table, CancellationToken cancellation)
+    {
+        if (await database.DescribeAsync(table.Name, cancellation) is { } existing)
+        {
+            await Checks.OfExistingAsync(table, existing, [], cancellation);
+        }
+        else if (table.Described.Row is { } row)
+        {
+            var creation = new Migration("", null, RowTables.SourceOf(database, table.Described, row));
+            _plan.Before.AddRange(new RowPlan(creation, table.Name, null, database, row).Steps().Select(it => it.Sql));
+        }
+    }
+
+    private async Task PlanAsync(TableDifference table, TableDefinition? present, CancellationToken cancellation)
+    {
+        var name = table.Table.FullName;
+        if (table.Wanted.Extension is { } extension
+            && (present is null || await database.HasRowsAsync(table.Name, cancellation)))
+        {
+            Checks.Refuse("table_not_supported", $"table {name} is created and filled by the extension {extension}",
+                $"leave it out with --exclude {name}, and add your own rows of it to the target");
+            return;
+        }
+        if (present is not null && await database.DescribeAsync(table.Name, cancellation) is { } copy)
+            await Checks.OfExistingAsync(
+                table.Table, copy, SchemaComparison.OfColumns(table, present, database.Dialect), cancellation);
+        var first = present is null ? table.Creation() : table.Shape(present);
+        var (early, late) = (table.Steps(first), table.Steps(table.Tightening(first.Table)));
+        late.AddRange(table.Additions(first.Table, part => part.Parent is null));
+        _plan.Before.AddRange(early.Select(step => step.Sql));
+        _plan.After.AddRange(late.Select(step => step.Sql));
+        _foreignKeys.AddRange(table.Additions(first.Table, part => part.Parent is not null));
+        var keptCascades = Cascades(table.Wanted.AllParts) - Cascades(table.Parts.Missing(first.Table));
+        _plan.SourceCascades += Cascades(table.Former.AllParts) - keptCascades;
+        if (present is null && IsPostgres)
+            _rehearsed.AddRange([.. early, .. late]);
+        else if (present is null && table.Table.IsTranslated)
+            _rehearsed.AddRange(early.Select(step => new MigrationStep(step.Sql.Insert("CREATE".Length, " TEMPORARY"))));
+    }
+
+    /// <summary>
+    /// Has the server itself find what it lacks or refuses. PostgreSQL runs the DDL in a transaction that is rolled
+    /// back, and MySQL creates temporary tables.
+    /// </summary>
+    private async Task RehearseAsync(List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        var runner = new StepRunner(database, _ => { }, null, null);
+        await runner.BeginAsync(cancellation);
+        foreach (var step in steps.Take(MaxRehearsed))
+        {
+            if (await runner.TryAsync(step, cancellation) is not { } refusal
+                || (step.IsOptional && StepRunner.IsDuplicate(refusal)))
+                continue;
+            Checks.Refuse("target_ddl", StepRunner.Refusal(step, refusal), "let the target's user create objects in "
+                + "its database and schemas, create the object yourself, or leave the table out with --exclude");
+            break;
+        }
+        await database.AbortAsync(cancellation);
+    }
+}

@@ -1,0 +1,172 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sources;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>
+/// Gives a target's tables the definitions of a view, for one copy. No transaction may be open during a call.
+/// 1. Every step follows from the target's catalog, so an interrupted copy can be ordered again.
+/// 2. Only what has come from the source is dropped, and data only with the user's consent.
+/// </summary>
+/// <param name="store">Holds texts in the target, and writes them in the open transaction if there is one.</param>
+internal sealed class TargetSchema(
+    Database database, TargetContext context, Func<JournalTable, TableName> nameOf, IOriginStore store)
+{
+    private readonly SchemaEditor _editor = new(database, context);
+    private readonly TargetDefinitions _catalog = new(database);
+    private readonly TopicNaming _topics = new(context.Capture);
+
+    /// <summary>The followed and copied tables that have definitions, by their full names.</summary>
+    private readonly Dictionary<string, TableDifference> _tables = [];
+    private readonly HashSet<string> _copied = [];
+    private MissedTables? _missed;
+    private ICopyProgress? _progress;
+
+    private FollowedTables Followed => new(store);
+
+    /// <summary>What the session's migrator needs, so that a later copy knows what it has done.</summary>
+    public StreamedTables ForStream() => new(database, Followed, NameOf) { Altered = context.Altered };
+
+    /// <summary>Afterwards each table has its columns and its key. Documents make their own tables.</summary>
+    /// <exception cref="TableRefusedException">A table needs the user.</exception>
+    public async Task PrepareAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        _progress = order.Progress;
+        _copied.UnionWith(order.Tables.Select(table => table.Table.Names.FullName));
+        var wanted = await WantedTables.OfAsync(
+            database, [.. order.Tables, .. await OthersAsync(order, cancellation)], nameOf, cancellation);
+        if (wanted.Collision(database.IgnoresCaseOfTables) is var (second, problem))
+            throw _editor.Refused(second, problem, "give one another name with --rename, or", $"--exclude {second}");
+        await FollowMissedAsync(order, cancellation);
+        var known = await Followed.ReadAsync(wanted.All.ConvertAll(table => table.Name), cancellation);
+        foreach (var table in wanted.All.Where(IsForeign))
+            known.Remove(table.Name);
+        var defined = wanted.All.FindAll(table => table.Definition is not null);
+        var found = defined.Count == 0 ? [] : await _catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
+        foreach (var table in defined)
+            _tables[table.FullName] = new TableDifference(table, FormerOf(table), database.Dialect);
+        var fitting = new DefinedTables(database, _editor, Followed, _tables.Values, found);
+
+        // The pipeline's own tables come first, because they may have to give up names.
+        foreach (var table in wanted.All.Where(it => _copied.Contains(it.FullName))
+            .OrderBy(it => IsForeign(it) || !found.ContainsKey(it.Name)))
+        {
+            if (IsForeign(table) && (table.Definition is null || found.ContainsKey(table.Name)))
+                await RequireEmptyAsync(table, cancellation);
+            await (_tables.TryGetValue(table.FullName, out var difference)
+                ? fitting.PrepareAsync(difference, known.GetValueOrDefault(table.Name), cancellation)
+                : PrepareFromRowAsync(table, known.GetValueOrDefault(table.Name), order.Missed, cancellation));
+            order.Progress.Advance(table.FullName, 0);
+        }
+
+        bool IsForeign(WantedTable table) => order.Foreign.Contains(table.FullName)
+            && known.GetValueOrDefault(table.Name)?.Source.FullName != table.FullName;
+
+        FollowedTable? FormerOf(WantedTable table) => IsForeign(table) || table.Described.Creation is not { } creation
+            ? null
+            : Lineage.Of(creation.Table, known.GetValueOrDefault(table.Name), order.Missed,
+                found.GetValueOrDefault(table.Name)?.Columns.Select(column => column.Name) ?? []);
+    }
+
+    /// <summary>Adds the missing indexes of a table that has its rows. Tables may run at once.</summary>
+    public async Task IndexAsync(DescribedTable table, Database connection, CancellationToken cancellation)
+    {
+        var name = table.Table.Names.FullName;
+        if (!_tables.TryGetValue(name, out var difference)
+            || !difference.Wanted.AllParts.Any(part => IsIndex(part) && !difference.Parts.IsEarly(part))
+            || await new TargetDefinitions(connection).FindAsync(difference.Name, cancellation) is not { } present)
+            return;
+        await new SchemaEditor(connection, context)
+            .CompleteAsync(name, difference.Additions(present, IsIndex), cancellation);
+
+        static bool IsIndex(PartDefinition part) => part.IsUnique || part.Role is PartRole.Index or PartRole.Exclusion;
+    }
+
+    /// <summary>Adds all that is missing. Foreign keys come last, because they need other tables' indexes.</summary>
+    public async Task FinishAsync(CancellationToken cancellation)
+    {
+        if (_missed is not null)
+            await _missed.ForgetAsync(cancellation);
+        var parents = _tables.Values.Where(IsCopied).Select(table => table.Name.Name).ToHashSet();
+        var tables = _tables.Values.Where(it => IsCopied(it) || it.Wanted.AllParts.Any(RefersToCopy)).ToList();
+        var found = tables.Count == 0 ? [] : await _catalog.ReadAsync(tables.Select(it => it.Name), cancellation);
+        tables.RemoveAll(table => !found.ContainsKey(table.Name));
+        foreach (var table in tables.Where(IsCopied))
+        {
+            await CompleteAsync(table, table.Steps(table.Tightening(found[table.Name])));
+            await CompleteAsync(table, table.Additions(found[table.Name], part => part.Parent is null));
+        }
+
+        // A table that has followed the source meanwhile may be ahead of the view.
+        foreach (var table in tables)
+            await CompleteAsync(table, IsCopied(table) ? table.Additions(found[table.Name], it => it.Parent is not null)
+                : table.Additions(found[table.Name], RefersToCopy).ConvertAll(it => it with { IsOptional = true }));
+
+        bool IsCopied(TableDifference table) => _copied.Contains(table.Table.FullName);
+
+        bool RefersToCopy(PartDefinition part) => part.Parent is { } parent && parents.Contains(parent.Name);
+
+        async Task CompleteAsync(TableDifference table, List<MigrationStep> steps)
+        {
+            await _editor.CompleteAsync(table.Table.FullName, steps, cancellation);
+            if (IsCopied(table))
+                _progress?.Advance(table.Table.FullName, 0);
+        }
+    }
+
+    private TableName NameOf(string schema, string table) =>
+        nameOf(new JournalTable($"{schema}.{table}", schema, table, _topics.TopicOf(schema, table)));
+
+    /// <summary>The tables that are not copied, whose foreign keys may refer to one that is.</summary>
+    private async Task<IReadOnlyList<DescribedTable>> OthersAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        List<ViewTable> others = [.. order.View.Tables.Where(
+            table => order.Current.Contains(table.Names.FullName) && !_copied.Contains(table.Names.FullName))];
+        return others.Count > 0 && order.Tables.Any(table => table.Creation is not null)
+            ? await order.View.DescribeAsync(others, cancellation) : [];
+    }
+
+    private async Task FollowMissedAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        if (!database.Settings.FollowsMigrations || order.Missed.Count + order.Dropped.Count == 0)
+            return;
+        var standard = await _catalog.DefaultSchemaAsync(cancellation);
+        _missed = new MissedTables(database, _editor, store, (schema, table) => Qualified(NameOf(schema, table)));
+        await _missed.FollowAsync(order, cancellation);
+
+        TableName Qualified(TableName name) => name with { Schema = name.Schema ?? standard };
+    }
+
+    private async Task RequireEmptyAsync(WantedTable table, CancellationToken cancellation)
+    {
+        if (await database.DescribeAsync(table.Name, cancellation) is not null
+            && await database.HasRowsAsync(table.Name, cancellation))
+            throw _editor.Refused(table.FullName,
+                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already",
+                "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");
+    }
+
+    private async Task PrepareFromRowAsync(
+        WantedTable table, FollowedTable? known, IReadOnlyList<Migration> missed, CancellationToken cancellation)
+    {
+        if (table.Described.Row is not { } row)
+            return;
+        var source = RowTables.SourceOf(database, table.Described, row);
+        var existing = await database.DescribeAsync(table.Name, cancellation);
+        var former = Lineage.Of(source, known, missed, existing?.Columns.Select(column => column.Name) ?? []).Source;
+        var migration = RowTables.MigrationOf(database, former, source, existing);
+        var plan = new RowPlan(migration, table.Name, existing, database, row);
+        await _editor.AtomicallyAsync(async () =>
+        {
+            await _editor.RunAsync(table.FullName, table.Name, [.. plan.Steps()], cancellation);
+            await Followed.WriteAsync(table.Name, new FollowedTable(source, []), cancellation);
+        }, cancellation);
+    }
+}

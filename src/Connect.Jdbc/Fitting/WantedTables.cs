@@ -1,0 +1,92 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Fitting;
+
+/// <summary>A table of the source with its name in the target. Immutable.</summary>
+internal sealed record WantedTable(DescribedTable Described, TableName Name)
+{
+    public string FullName => Described.Table.Names.FullName;
+
+    /// <summary>
+    /// The table in the target's dialect and names, with the source's ids of columns. Null if its types come from the
+    /// schema of its rows.
+    /// </summary>
+    public TableDefinition? Definition { get; init; }
+
+    public bool IsTranslated { get; init; }
+
+    public IReadOnlyList<string> Prerequisites =>
+        Definition is null || IsTranslated ? [] : Described.Creation?.Prerequisites ?? [];
+}
+
+/// <summary>What a target is to have for some tables, whose foreign keys refer only to each other.</summary>
+/// <param name="Untranslated">The defaults, indexes and constraints that the target's product cannot have.</param>
+/// <param name="LeftOut">The parts that use a hidden column or refer to another table.</param>
+internal sealed record WantedTables(List<WantedTable> All, List<string> Untranslated, List<string> LeftOut)
+{
+    public static async Task<WantedTables> OfAsync(Database database, IReadOnlyList<DescribedTable> tables,
+        Func<JournalTable, TableName> nameOf, CancellationToken cancellation)
+    {
+        var (catalog, dialect) = (new TargetDefinitions(database), database.Dialect);
+        var schema = await catalog.DefaultSchemaAsync(cancellation);
+        var named = tables.Select(table => new WantedTable(table, Qualified(nameOf(table.Table.Names)))).ToList();
+        var creations = tables.Select(table => table.Creation).OfType<Migration>().ToList();
+        if (creations.Count == 0 || database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
+            return new(named, [], []);
+        var names = creations.Zip(named).ToDictionary(it => it.First.Table.FullName, it => it.Second.Name);
+        List<string> leftOut = [.. creations.SelectMany(creation => LeftOutOf(creation.Table))];
+        creations = creations.ConvertAll(
+            it => it with { After = it.Table with { Parts = [.. it.Table.AllParts.Where(HasParent)] } });
+        var translation = creations[0].Product == dialect.Product ? null
+            : new Translation(dialect, creations, NameOf, await catalog.TakenNamesAsync(cancellation));
+        var relocation = new Relocation(dialect, NameOf);
+        var all = named.Zip(creations, (table, creation) => table with
+        {
+            Definition = Completed(translation?.Of(creation) ?? relocation.Of(creation.Table), table.Name),
+            IsTranslated = translation is not null,
+        });
+        return new([.. all], translation?.LeftOut ?? [], leftOut);
+
+        TableName Qualified(TableName name) => name with { Schema = name.Schema ?? schema };
+
+        TableName NameOf(string ofSchema, string table) => names[$"{ofSchema}.{table}"];
+
+        bool HasParent(PartDefinition part) => part.Parent is null || names.ContainsKey(part.Parent.FullName);
+
+        IEnumerable<string> LeftOutOf(TableDefinition table) => table.AllParts.Where(part => !HasParent(part))
+            .Select(part => part.Name).Concat(table.LeftOut ?? []).Select(name => $"{name} of {table.FullName}");
+
+        PartDefinition WithParentsName(PartDefinition part) => part.Parent is not { } parent ? part
+            : part with { Parent = parent with { Name = names[parent.FullName].Name } };
+
+        TableDefinition Completed(TableDefinition table, TableName name) =>
+            table with { Parts = [.. MissingKey(table, name, dialect), .. table.AllParts.Select(WithParentsName)] };
+    }
+
+    /// <summary>Says which two tables would get one name; null if none would.</summary>
+    public (string Table, string Problem)? Collision(bool ignoresCase) => All
+        .GroupBy(table => $"{table.Name}", ignoresCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal)
+        .Select(same => same.ToList()).FirstOrDefault(same => same.Count > 1) is [var one, var other, ..]
+            ? (one.FullName, $"tables {one.FullName} and {other.FullName} would both be copied to {one.Name}") : null;
+
+    private static IEnumerable<PartDefinition> MissingKey(TableDefinition table, TableName name, SqlDialect dialect)
+    {
+        if (table.Key.Count == 0 || table.KeyPart is not null)
+            yield break;
+        var isPrimary = !table.AllParts.Any(part => part is { Role: PartRole.PrimaryKey, Partition: null });
+        var clause = $"{(isPrimary ? "PRIMARY KEY" : "UNIQUE")} ({string.Join(", ", table.Key.Select(dialect.Quote))})";
+        var sql = dialect.Product == TypeMapping.Postgres ? $"ALTER TABLE {dialect.Quote(name)} ADD {clause}" : clause;
+        yield return new PartDefinition("key", "CONSTRAINT", "", sql)
+        {
+            Role = isPrimary ? PartRole.PrimaryKey : PartRole.Unique,
+            Columns = [.. table.KeyIds],
+            IsPlain = true,
+        };
+    }
+}

@@ -1,0 +1,92 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>What a streamed migration needs in a pipeline, whose copies continue from it. Owned by one session.
+/// </summary>
+/// <param name="nameOf">Gives the target's name for a schema and table of the source.</param>
+internal sealed class StreamedTables(Database database, FollowedTables followed, Func<string, string, TableName> nameOf)
+{
+    private readonly TargetDefinitions _catalog = new(database);
+    private string? _defaultSchema;
+
+    /// <summary>Receives each statement that has run.</summary>
+    public required Action<string> Altered { get; init; }
+
+    /// <summary>Whether the table needs a copy after a migration, for its rows or for the rest of its definition.
+    /// </summary>
+    public bool NeedsCopy(Migration migration)
+    {
+        if (migration is not { IsDeparture: false, After: { } table })
+            return false;
+        if (database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
+            return migration.FillsRows || migration.OutdatesEvents;
+        var lacksStatement = migration is { Product: not TypeMapping.Postgres, Statement: null, RenamesTable: false };
+        if (migration.Product != database.Dialect.Product)
+            return migration.FillsRows || migration.Before is null || lacksStatement
+                || Migrator.MayChangeCascades(migration);
+        var isRenamed = migration.Statement is not null && nameOf(table.Schema, table.Name).Name != table.Name;
+        return migration.RewritesRows || migration.Problem is not null || lacksStatement || isRenamed;
+    }
+
+    /// <summary>Returns a table's name as the copy knows it: in PostgreSQL with its schema.</summary>
+    public async Task<TableName> QualifiedAsync(TableName name, CancellationToken cancellation)
+    {
+        _defaultSchema ??= await _catalog.DefaultSchemaAsync(cancellation);
+        return Qualified(name);
+    }
+
+    /// <summary>Gives the statements of a migration within PostgreSQL the target's names.</summary>
+    public Migration Relocated(Migration migration)
+    {
+        var relocation = new Relocation(database.Dialect, (schema, table) => Qualified(nameOf(schema, table)));
+        return !HasParts(migration) ? migration : migration with
+        {
+            Before = migration.Before is null ? null : relocation.Of(migration.Before),
+            After = migration.After is null ? null : relocation.Of(migration.After),
+        };
+    }
+
+    public async Task<bool> AwaitsCopyAsync(TableName name, CancellationToken cancellation) =>
+        (await followed.FindAsync(name, cancellation))?.AwaitsCopy == true;
+
+    /// <summary>In MySQL only the catalog shows what the source's statement does. Returns null elsewhere.</summary>
+    public async Task<TableDefinition?> ShownAsync(TableName name, CancellationToken cancellation) =>
+        database.Settings.Url.Product == Product.MySql ? await _catalog.FindAsync(name, cancellation) : null;
+
+    /// <summary>Stores that the target has followed a migration.</summary>
+    /// <param name="names">The target's table before and after it.</param>
+    /// <param name="shown">The result of <see cref="ShownAsync"/> before it.</param>
+    public async Task RecordAsync(Migration migration, (TableName Old, TableName New) names, TableDefinition? shown,
+        CancellationToken cancellation)
+    {
+        var known = await followed.FindAsync(names.Old, cancellation);
+        if (migration.After is null || names.Old != names.New)
+            await followed.WriteAsync(names.Old, null, cancellation);
+        if (migration.After is not { } source)
+            return;
+        var (placed, now) = (Relocated(migration), await ShownAsync(names.New, cancellation));
+        var (removed, added) = HasParts(migration) ? (PartsOf(placed.Before), PartsOf(placed.After))
+            : (PartsOf(shown).Except(PartsOf(now)), PartsOf(now).Except(PartsOf(shown)));
+        var table = now is null ? source with { Partitions = placed.Table.Partitions } : source with
+        {
+            Options = now.Options == shown?.Options ? known?.Source.Options : now.Options,
+            PartitionKey = now.PartitionKey == shown?.PartitionKey ? known?.Source.PartitionKey : now.PartitionKey,
+        };
+        await followed.WriteAsync(names.New, new(table, [.. (known?.Parts ?? []).Except(removed).Union(added)])
+        {
+            AwaitsCopy = known?.AwaitsCopy == true || NeedsCopy(migration),
+        }, cancellation);
+    }
+
+    private static IEnumerable<string> PartsOf(TableDefinition? table) =>
+        (table?.Parts ?? []).Select(part => part.BareName);
+
+    private bool HasParts(Migration migration) =>
+        migration.Product == TypeMapping.Postgres && database.Dialect.Product == TypeMapping.Postgres;
+
+    private TableName Qualified(TableName name) => name with { Schema = name.Schema ?? _defaultSchema };
+}
