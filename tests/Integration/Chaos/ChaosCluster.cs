@@ -33,7 +33,7 @@ internal sealed class ChaosCluster(bool isTiered = false) : IAsyncDisposable
         await Network.Create();
         Store = isTiered ? await ChaosStore.Start(Network[Network.Clients]) : null;
         settings = [.. settings, .. Store?.Settings ?? []];
-        var library = movesClocks ? FindClockLibrary() : null;
+        var library = movesClocks ? FakeClock.Require() : null;
         foreach (var id in Network.Nodes)
             Machines.Add(new(id, Network[id], await Volume.Create(DiskMegabytes), library, [.. Settings, .. settings]));
         await Task.WhenAll(Machines.Select(machine => machine.Start()));
@@ -82,14 +82,6 @@ internal sealed class ChaosCluster(bool isTiered = false) : IAsyncDisposable
         await using (Network)
         await using (Store)
             await Task.WhenAll(Machines.Select(machine => machine.DisposeAsync().AsTask()));
-    }
-
-    private static string FindClockLibrary()
-    {
-        var library = Directory.GetDirectories("/usr/lib", "*-linux-gnu")
-            .Select(folder => Path.Combine(folder, "faketime", "libfaketimeMT.so.1")).FirstOrDefault(File.Exists);
-        Assert.SkipWhen(library is null, "clock jumps need Debian's libfaketime");
-        return library;
     }
 
     private async Task<string?> Unsettled()

@@ -22,8 +22,8 @@ internal sealed partial class Machine : IAsyncDisposable
         (_host, _volume, _clockFile) = (host, volume, $"{volume.Path}.clock");
         string[] clock = clockLibrary is null ? [] :
         [
-            "env", $"LD_PRELOAD={clockLibrary}", $"FAKETIME_TIMESTAMP_FILE={_clockFile}", "FAKETIME_CACHE_DURATION=1",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0",
+            .. FakeClock.Launcher(clockLibrary), $"FAKETIME_TIMESTAMP_FILE={_clockFile}",
+            "FAKETIME_CACHE_DURATION=1",
         ];
         _node = new ClusterNode(id, volume.Path) { Launcher = [.. host.Launcher, .. clock] };
         var voters = Network.Nodes.Select(node => $"{node}@{Network.Address(node)}:{Network.ControllerPort}");
@@ -164,12 +164,10 @@ internal sealed partial class Machine : IAsyncDisposable
         await _volume.Mount();
     }
 
-    /// <summary>libfaketime removes its shared memory only at a normal exit.</summary>
     private void Forget()
     {
         _host.Guard(null);
-        File.Delete($"/dev/shm/faketime_shm_{_node.Process.Id}");
-        File.Delete($"/dev/shm/sem.faketime_sem_{_node.Process.Id}");
+        FakeClock.CleanUpAfter(_node.Process.Id);
     }
 
     private void SignalEtcd(int signal)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -8,13 +9,16 @@ namespace Millrace.Integration.Upgrade.Recorded;
 /// <summary>
 /// Forwards the loopback port that recorded connectors name to a server on a free port, so that their stored properties
 /// stay as they are. Each recording has its own ports, below those of <see cref="FreePort"/>.
+/// It is also the proxy of tests that cut or freeze connections.
 /// </summary>
 internal sealed class RecordedPort(int number) : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, number);
     private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentDictionary<TcpClient, Link> _links = new();
     private Task _accepting = Task.CompletedTask;
     private volatile Stall? _stall;
+    private volatile IPEndPoint? _server;
 
     public int Number => number;
 
@@ -22,7 +26,29 @@ internal sealed class RecordedPort(int number) : IAsyncDisposable
     public async Task ForwardAsync(int serverPort)
     {
         await Poll.Until(() => Record.Exception(() => _listener.Start()) is null, () => $"port {number} is in use");
-        _accepting = AcceptAsync(serverPort);
+        Redirect(serverPort);
+        _accepting = AcceptAsync();
+    }
+
+    /// <summary>Closes the open connections. New ones go to this port, or are closed if there is none.</summary>
+    public void Redirect(int? serverPort)
+    {
+        _server = serverPort is { } port ? new IPEndPoint(IPAddress.Loopback, port) : null;
+        foreach (var link in _links.Values)
+            link.Closed.TrySetResult();
+    }
+
+    /// <summary>The open connections forward nothing more, not even their end. New ones work.</summary>
+    public void Freeze()
+    {
+        foreach (var link in _links.Values)
+            link.IsFrozen = true;
+    }
+
+    public void CloseFrozen()
+    {
+        foreach (var link in _links.Values.Where(link => link.IsFrozen))
+            link.Closed.TrySetResult();
     }
 
     /// <summary>Stalls each new connection that sends a text in one direction, and waits for the first.</summary>
@@ -35,34 +61,48 @@ internal sealed class RecordedPort(int number) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        Redirect(null);
         await _stop.CancelAsync();
         await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _listener.Dispose();
         _stop.Dispose();
     }
 
-    private async Task AcceptAsync(int serverPort)
+    private async Task AcceptAsync()
     {
         while (true)
-            _ = ConnectAsync(await _listener.AcceptTcpClientAsync(_stop.Token), serverPort);
+            _ = ConnectAsync(await _listener.AcceptTcpClientAsync(_stop.Token));
     }
 
-    private async Task ConnectAsync(TcpClient accepted, int serverPort)
+    private async Task ConnectAsync(TcpClient accepted)
     {
         using var client = accepted;
         using var server = new TcpClient();
         client.NoDelay = server.NoDelay = true;
-        await server.ConnectAsync(IPAddress.Loopback, serverPort, _stop.Token);
-        await Task.WhenAny(
-            CopyAsync(client.GetStream(), server.GetStream(), towardsServer: true),
-            CopyAsync(server.GetStream(), client.GetStream(), towardsServer: false));
+        var link = _links[client] = new Link();
+        try
+        {
+            if (_server is not { } address)
+                return;
+            await server.ConnectAsync(address, _stop.Token);
+            await Task.WhenAny(
+                link.Closed.Task,
+                CopyAsync(link, client.GetStream(), server.GetStream(), towardsServer: true),
+                CopyAsync(link, server.GetStream(), client.GetStream(), towardsServer: false));
+            if (link.IsFrozen)
+                await link.Closed.Task;
+        }
+        finally
+        {
+            _links.TryRemove(client, out _);
+        }
     }
 
-    private async Task CopyAsync(NetworkStream from, NetworkStream to, bool towardsServer)
+    private async Task CopyAsync(Link link, NetworkStream from, NetworkStream to, bool towardsServer)
     {
         var stall = _stall?.TowardsServer == towardsServer ? _stall : null;
         var buffer = new byte[1 << 16];
-        while (await from.ReadAsync(buffer, _stop.Token) is > 0 and var length)
+        while (await from.ReadAsync(buffer, _stop.Token) is > 0 and var length && !link.IsFrozen)
         {
             var received = buffer.AsMemory(0, length);
             if (stall is not null && received.Span.IndexOf(stall.Text) >= 0)
@@ -76,4 +116,11 @@ internal sealed class RecordedPort(int number) : IAsyncDisposable
     }
 
     private sealed record Stall(byte[] Text, bool TowardsServer, TaskCompletionSource Reached);
+
+    private sealed class Link
+    {
+        public TaskCompletionSource Closed { get; } = new();
+
+        public bool IsFrozen { get; set; }
+    }
 }

@@ -1,0 +1,70 @@
+using Millrace.Integration.Life.Databases;
+using Row = System.Collections.Generic.Dictionary<string, string?>;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>Compares the copies with a source that is not being written. Each method returns a difference.</summary>
+internal sealed class Comparison(Scene scene)
+{
+    private const int MaxShownValue = 40;
+
+    public async Task<string?> OfTargetAsync(IReadOnlyCollection<Table> ignored)
+    {
+        var unjudged = scene.Definition.Excluded.Concat(ignored).Select(table => table.Name).ToList();
+        var names = (await scene.Target.TablesAsync()).Where(it => !it.Contains("millrace", StringComparison.Ordinal));
+        var difference = Between("tables", (await scene.Source.TablesAsync()).Except(unjudged), names.Except(unjudged));
+        foreach (var table in scene.Copied.Append(Table.Ledger).Except(ignored))
+        {
+            difference ??= Between($"definitions of {table.Name}",
+                await CatalogAsync(scene.Source, table), await CatalogAsync(scene.Target, table));
+            difference ??= await OfRowsAsync($"rows of {table.Name}", table, await scene.Target.RowsAsync(table));
+        }
+        return difference;
+    }
+
+    public async Task<string?> OfTopicsAsync()
+    {
+        if (!scene.Definition.HasTopics)
+            return null;
+        // MySQL's binlog lacks the rows that a cascade changes.
+        var tables = scene.Copied.Where(table => scene.Source is not MySqlDatabase || table.Parent is null)
+            .ToDictionary(table => $"{User.Pipeline}.{scene.Source.Namespace}.{table.Name}");
+        var folded = await Task.Run(() => FoldedTopics.Read(scene.Millrace.Bootstrap, tables.Keys));
+        string? difference = null;
+        foreach (var (topic, table) in tables)
+            difference ??= await OfRowsAsync($"rows of the topic {topic}", table, folded[topic], isTopic: true);
+        return difference;
+    }
+
+    private static string? Between(string subject, IEnumerable<string> source, IEnumerable<string> copy)
+    {
+        var extra = copy.Order(StringComparer.Ordinal).ToList();
+        var missing = source.Order(StringComparer.Ordinal).Where(line => !extra.Remove(line)).ToList();
+        return missing.Count + extra.Count == 0
+            ? null
+            : $"the {subject} differ: {missing.Count} only in the source, {extra.Count} only in the copy"
+                + string.Concat(missing.Take(3).Select(line => $"\n  source: {line}"))
+                + string.Concat(extra.Take(3).Select(line => $"\n  copy:   {line}"));
+    }
+
+    private static string Shown(string? value) => value is { Length: > MaxShownValue }
+        ? $"({value.Length} characters, hash {value.GetHashCode(StringComparison.Ordinal):x})"
+        : value ?? "NULL";
+
+    private async Task<IEnumerable<string>> CatalogAsync(Database database, Table table) =>
+        (await database.CatalogAsync(table)).Where(line => scene.Definition.Copies(table, line.Split(' ')[0]));
+
+    private async Task<string?> OfRowsAsync(string subject, Table table, List<Row> found, bool isTopic = false)
+    {
+        if (scene.Definition.Narrowed.TryGetValue(table, out var secret) && found.Any(it => it.ContainsValue(secret)))
+            return $"the {subject} have a value of an excluded column";
+        var expected = scene.Definition.Expected(table, await scene.Source.RowsAsync(table));
+        if (isTopic && scene.Source is SqlDatabase)
+            FoldedTopics.Align(table, expected, found, scene.Millrace.MayHaveCompacted);
+        return Between(subject, expected.Select(LineOf), found.Select(LineOf));
+
+        string LineOf(Row row) => string.Join(' ', row.Where(it => scene.Definition.Copies(table, it.Key))
+            .OrderBy(it => it.Key != "n").ThenBy(it => it.Key, StringComparer.Ordinal)
+            .Select(it => $"{it.Key}={Shown(it.Value)}"));
+    }
+}

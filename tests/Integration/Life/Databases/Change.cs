@@ -1,0 +1,13 @@
+namespace Millrace.Integration.Life.Databases;
+
+/// <summary>A write to the row of a table that has the number <paramref name="Row"/>.</summary>
+internal abstract record Change(Table Table, int Row);
+
+internal sealed record Insert(Table Table, int Row, Dictionary<string, object?> Values) : Change(Table, Row);
+
+internal sealed record Update(Table Table, int Row, Dictionary<string, object?> Values) : Change(Table, Row);
+
+internal sealed record Delete(Table Table, int Row) : Change(Table, Row);
+
+/// <summary>Stores the sum of a table's amounts in the ledger.</summary>
+internal sealed record Total(Table Summed) : Change(Table.Ledger, Summed.Number);

@@ -1,0 +1,94 @@
+using System.Data.Common;
+using System.Globalization;
+
+namespace Millrace.Integration.Life.Databases;
+
+/// <summary>The statements that PostgreSQL, MySQL and MariaDB have in common.</summary>
+internal abstract class SqlDatabase(string product, Side side) : Database(product, side)
+{
+    public override Task CreateAsync(Table table)
+    {
+        var key = table.KeyOf(0).Keys;
+        List<string> parts =
+        [
+            .. key.Except(["n"]).Select(column => $"{column} varchar(40) NOT NULL"),
+            "n int NOT NULL", "amount bigint NOT NULL DEFAULT 0",
+            .. table.Texts.Concat(table.Added).Select(column => $"{column.Name} {column.Type}"),
+            $"CONSTRAINT key{table.Number} PRIMARY KEY ({string.Join(", ", key)})",
+        ];
+        if (table.Has("email"))
+            parts.Add($"CONSTRAINT email{table.Number} UNIQUE (email)");
+        if (table.Parent is { } parent)
+            parts.Add($"parent int, CONSTRAINT parent{table.Number} FOREIGN KEY (parent) " +
+                $"REFERENCES {parent.Name} (n) ON DELETE {table.OnDelete} ON UPDATE CASCADE");
+        var index = table.HasAmountIndex ? CreateIndex(table) : "";
+        return QueryAsync($"CREATE TABLE {table.Name} ({string.Join(", ", parts)}); {index}");
+    }
+
+    public static string CreateIndex(Table table) => $"CREATE INDEX amount{table.Number} ON {table.Name} (amount)";
+
+    public override Task DropAsync(Table table) => QueryAsync($"DROP TABLE {table.Name}");
+
+    public override Task CommitAsync(params IEnumerable<Change> changes) =>
+        QueryAsync($"BEGIN; {string.Join("; ", changes.Select(StatementOf))}; COMMIT");
+
+    public override Task<List<string>> TablesAsync() =>
+        LinesAsync($"SELECT table_name FROM information_schema.tables WHERE table_schema = '{Namespace}'");
+
+    public override Task<List<Dictionary<string, string?>>> RowsAsync(Table table, string? column = null) =>
+        QueryAsync($"SELECT {column ?? "*"} FROM {table.Name}");
+
+    public override async Task<Balance> BalanceAsync(Table table)
+    {
+        var rows = await QueryAsync(
+            $"SELECT (SELECT amount FROM ledger WHERE n = {table.Number}) AS recorded, {SumOf(table)} AS total");
+        return new Balance(NumberOf(rows[0]["recorded"]), NumberOf(rows[0]["total"]));
+    }
+
+    public override async Task<long?> LedgerAsync(int row) =>
+        await LinesAsync($"SELECT amount FROM ledger WHERE n = {row}") is [var amount] ? NumberOf(amount) : null;
+
+    /// <summary>Runs statements, and returns the rows of all of them.</summary>
+    public async Task<List<Dictionary<string, string?>>> QueryAsync(string sql)
+    {
+        await using var connection = NewConnection();
+        await connection.OpenAsync();
+        await using var command = connection.CreateCommand();
+        command.CommandText = sql;
+        await using var reader = await command.ExecuteReaderAsync();
+        var rows = new List<Dictionary<string, string?>>();
+        do
+        {
+            while (await reader.ReadAsync())
+                rows.Add(Enumerable.Range(0, reader.FieldCount).ToDictionary(reader.GetName, TextOf));
+        }
+        while (await reader.NextResultAsync());
+        return rows;
+
+        string? TextOf(int field) =>
+            reader.IsDBNull(field) ? null : Convert.ToString(reader.GetValue(field), CultureInfo.InvariantCulture);
+    }
+
+    protected async Task<List<string>> LinesAsync(string sql) =>
+        (await QueryAsync(sql)).ConvertAll(row => string.Join(' ', row.Values));
+
+    protected abstract DbConnection NewConnection();
+
+    private static long NumberOf(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
+
+    private static string SumOf(Table table) => $"(SELECT coalesce(sum(amount), 0) FROM {table.Name})";
+
+    private static string StatementOf(Change change) => change switch
+    {
+        Insert insert => $"INSERT INTO {change.Table.Name} ({string.Join(", ", insert.Values.Keys)}) " +
+            $"VALUES ({string.Join(", ", insert.Values.Values.Select(Literal))})",
+        Update update => $"UPDATE {change.Table.Name} SET " +
+            $"{string.Join(", ", update.Values.Select(it => $"{it.Key} = {Literal(it.Value)}"))} " +
+            $"WHERE n = {change.Row}",
+        Total total => $"UPDATE ledger SET amount = {SumOf(total.Summed)} WHERE n = {change.Row}",
+        _ => $"DELETE FROM {change.Table.Name} WHERE n = {change.Row}",
+    };
+
+    private static string Literal(object? value) =>
+        value is string text ? $"'{text.Replace("'", "''", StringComparison.Ordinal)}'" : $"{value ?? "NULL"}";
+}

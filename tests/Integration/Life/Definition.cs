@@ -1,0 +1,57 @@
+using Millrace.Integration.Life.Databases;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>What the user has asked of the pipeline: its options, and what they make of the source's rows.</summary>
+internal sealed class Definition
+{
+    public const string OptionalColumn = "remark";
+
+    public HashSet<Table> Excluded { get; } = [];
+
+    /// <summary>The tables whose note is masked.</summary>
+    public HashSet<Table> Masked { get; } = [];
+
+    /// <summary>The tables whose optional column is excluded, each with a value that must stay in the source.</summary>
+    public Dictionary<Table, string> Narrowed { get; } = [];
+
+    public Dictionary<string, string> Policies { get; } = [];
+
+    public bool AllowsDrops { get; set; }
+
+    public bool HasTopics { get; set; } = true;
+
+    /// <summary>The options that take a list. An empty list is an empty text.</summary>
+    private Dictionary<string, string> Lists => new()
+    {
+        ["--exclude"] = string.Join(',', Excluded.Select(table => table.Name)),
+        ["--mask"] = string.Join(',', Masked.Select(table => $"{table.Name}.{table.Note}")),
+        ["--exclude-columns"] = string.Join(',', Narrowed.Keys.Select(table => $"{table.Name}.{OptionalColumn}")),
+    };
+
+    public IEnumerable<string> Options()
+    {
+        foreach (var (option, value) in Lists.Concat(Policies).Where(it => it.Value != ""))
+        {
+            yield return option;
+            yield return value;
+        }
+        if (AllowsDrops)
+            yield return "--allow-drops";
+        if (!HasTopics)
+            yield return "--no-topics";
+    }
+
+    public bool NamesColumnOf(Table table) => Masked.Contains(table) || Narrowed.ContainsKey(table);
+
+    /// <summary>The target may keep or drop a column that is no longer copied.</summary>
+    public bool Copies(Table table, string column) => column != OptionalColumn || !Narrowed.ContainsKey(table);
+
+    /// <summary>Turns the source's rows into those that a copy must have.</summary>
+    public List<Dictionary<string, string?>> Expected(Table table, List<Dictionary<string, string?>> rows)
+    {
+        if (Masked.Contains(table))
+            rows.ForEach(row => row[table.Note] = "***");
+        return rows;
+    }
+}

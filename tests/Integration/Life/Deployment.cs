@@ -1,0 +1,87 @@
+using Millrace.Integration.Chaos;
+using Millrace.Integration.Faults;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>The Millrace that runs the pipeline: one node, or a cluster of three.</summary>
+internal sealed class Deployment : IAsyncDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-");
+    private MillraceCluster? _cluster;
+    private Volume? _volume;
+    private int _daysAhead;
+
+    public IReadOnlyList<ClusterNode> Nodes { get; private set; } = [];
+
+    public string Http => Nodes[0].Http;
+
+    public string Bootstrap => string.Join(',', Nodes.Select(node => node.Bootstrap));
+
+    public bool MayHaveCompacted => _daysAhead > 0;
+
+    public async Task StartAsync(bool isCluster, bool hasSmallDisk)
+    {
+        _cluster = isCluster ? new MillraceCluster() : null;
+        _volume = hasSmallDisk ? await Volume.Create(megabytes: 512) : null;
+        Nodes = _cluster?.Nodes ?? [new ClusterNode(1, _volume?.Path ?? _folder.FullName)];
+        Nodes[0].Settings.TryAdd("listeners", $"PLAINTEXT://{Nodes[0].Bootstrap}");
+        await Task.WhenAll(Nodes.Select(node => node.Start()));
+    }
+
+    public static async Task KillAsync(ClusterNode node)
+    {
+        await node.Kill();
+        FakeClock.CleanUpAfter(node.Process.Id);
+    }
+
+    /// <summary>Restarts all nodes with their clocks further ahead, and has them apply retention at once.</summary>
+    public async Task SkipDaysAsync(int days)
+    {
+        _daysAhead += days;
+        foreach (var node in Nodes)
+        {
+            await KillAsync(node);
+            node.Launcher = [.. FakeClock.Launcher(FakeClock.Require()), $"FAKETIME=+{_daysAhead}d"];
+            node.Settings["log.retention.check.interval.ms"] = "1000";
+        }
+        await Task.WhenAll(Nodes.Select(node => node.Start()));
+    }
+
+    /// <summary>Leaves far less space than the node's reserve during an action.</summary>
+    public async Task WithFullDiskAsync(Func<Task> action)
+    {
+        Assert.NotNull(_volume);
+        var filler = Path.Combine(_volume.Path, "filler");
+        await ChildProcess.Run("", "fallocate", "-l", $"{_volume.Free - (4 << 20)}", filler);
+        await action();
+        File.Delete(filler);
+    }
+
+    /// <summary>Ends the nodes, and copies their logs and data directories.</summary>
+    public async Task SaveAsync(string folder)
+    {
+        await KillAllAsync();
+        foreach (var node in Nodes)
+        {
+            var copy = Path.Combine(folder, $"node{node.Id}");
+            await File.WriteAllTextAsync($"{copy}.log", node.AllErrors);
+            if (Directory.Exists(node.Data))
+                await ChildProcess.Run("", "cp", "-a", "--sparse=always", node.Data, copy);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAllAsync();
+        foreach (var node in Nodes)
+            await node.DisposeAsync();
+        if (_cluster is not null)
+            await _cluster.DisposeAsync();
+        if (_volume is not null)
+            await _volume.DisposeAsync();
+        _folder.Delete(recursive: true);
+    }
+
+    private Task KillAllAsync() => Task.WhenAll(Nodes.Where(node => node.IsRunning).Select(KillAsync));
+}

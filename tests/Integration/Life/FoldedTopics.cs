@@ -1,0 +1,81 @@
+using System.Text.Json;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Life.Databases;
+using MongoDB.Bson;
+using Row = System.Collections.Generic.Dictionary<string, string?>;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>The rows that a consumer has after applying each event of a table's topic by its key.</summary>
+internal static class FoldedTopics
+{
+    private const string Unchanged = "__debezium_unavailable_value";
+
+    public static Dictionary<string, List<Row>> Read(string bootstrap, IReadOnlyCollection<string> topics)
+    {
+        var records = TopicReader.Read(bootstrap, TopicReader.Topics(bootstrap, topics.Contains))
+            .ToLookup(record => record.Topic);
+        return topics.ToDictionary(topic => topic, topic => Fold(records[topic]));
+    }
+
+    /// <summary>
+    /// Removes the differences that a topic may have. An event keeps the columns of its time, and compaction can
+    /// remove the only event that has a large value.
+    /// </summary>
+    public static void Align(Table table, List<Row> expected, List<Row> folded, bool mayBeCompacted)
+    {
+        foreach (var row in folded)
+        {
+            if (expected.Find(it => it["n"] == row["n"]) is not { } source)
+                continue;
+            var note = row.Keys.FirstOrDefault(column => column.StartsWith("note", StringComparison.Ordinal));
+            if (note is not null && row.Remove(note, out var text))
+                row[table.Note] = text;
+            foreach (var dropped in row.Keys.Except(source.Keys).ToList())
+                row.Remove(dropped);
+            foreach (var added in table.Added)
+                row.TryAdd(added.Name, source[added.Name]);
+            if (mayBeCompacted && row.GetValueOrDefault("body") == Unchanged)
+                row["body"] = source["body"];
+        }
+    }
+
+    private static List<Row> Fold(IEnumerable<TopicRecord> records)
+    {
+        var rows = new Dictionary<string, Row>();
+        Row? lastDeleted = null; // a change of key is a delete and then a create
+        foreach (var record in records)
+        {
+            var key = record.Key ?? "";
+            var change = JsonElement.Parse(record.Value ?? """{"op": "d"}""");
+            if (change.TryGetProperty("payload", out var payload))
+                change = payload;
+            switch (change.GetProperty("op").GetString())
+            {
+                case "t":
+                    rows.Clear();
+                    break;
+                case "d" when rows.Remove(key, out var deleted):
+                    lastDeleted = deleted;
+                    break;
+                case "c" or "r" or "u" when RowOf(change.GetProperty("after")) is { } row:
+                    var isNewKey = record.Headers.Any(header => header.Name == "__debezium.oldkey");
+                    var before = isNewKey ? lastDeleted : rows.GetValueOrDefault(key);
+                    if (before is not null && row.GetValueOrDefault("body") == Unchanged)
+                        row["body"] = before["body"];
+                    rows[key] = row;
+                    break;
+            }
+        }
+        return [.. rows.Values];
+    }
+
+    /// <summary>Null for the update of a document that was deleted before MongoDB looked it up.</summary>
+    private static Row? RowOf(JsonElement after) => after.ValueKind switch
+    {
+        JsonValueKind.Null => null,
+        JsonValueKind.String => MongoDatabase.RowOf(BsonDocument.Parse(after.GetString())),
+        _ => after.EnumerateObject()
+            .ToDictionary(it => it.Name, it => it.Value.ValueKind == JsonValueKind.Null ? null : it.Value.ToString()),
+    };
+}

@@ -1,0 +1,95 @@
+namespace Millrace.Integration.Life;
+
+internal enum StepKind
+{
+    Replicate,
+    Migrate,
+    Resync,
+    AlterTables,
+    AlterMask,
+    AlterColumns,
+    AlterAddress,
+    AlterUser,
+    AlterPolicies,
+    KillMillrace,
+    KillSource,
+    KillTarget,
+    LoseLog,
+    SourceFailover,
+    TargetFailover,
+    PastSource,
+    PastTarget,
+    PastDirectory,
+    EmptySource,
+    EmptyTarget,
+    EmptyDirectory,
+    DamageTarget,
+    RefuseRow,
+    FreezeSource,
+    FreezeTarget,
+    FullDisk,
+    LongPause,
+}
+
+/// <summary>A step draws its details from its own seed when it runs, so that any subset of steps can run.</summary>
+internal sealed record Step(int Number, StepKind Kind, int Seed)
+{
+    /// <summary>What happens during the copy or repair that the step causes, if it causes one.</summary>
+    public StepKind? Strike { get; init; }
+
+    /// <summary>Whether the source gets no writes but the step's own, which could hide a stall.</summary>
+    public bool IsQuiet { get; init; }
+}
+
+/// <summary>What a seed stands for. The timing of the concurrent writes is not part of it.</summary>
+internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Steps)
+{
+    private static readonly string[] Products =
+        ["postgresql", "mysql", "postgresql", "mariadb", "postgresql", "mongodb"];
+
+    private static readonly StepKind[] Strikes =
+    [
+        StepKind.KillMillrace, StepKind.KillSource, StepKind.KillTarget, StepKind.LoseLog, StepKind.Migrate,
+        StepKind.FreezeSource, StepKind.FreezeTarget,
+    ];
+
+    public static History Of(int seed, LifeOptions options)
+    {
+        var random = new Random(seed);
+        var product = options.Product ?? Products[seed % Products.Length];
+        var possible = Enum.GetValues<StepKind>().Where(kind => IsPossible(kind, product, options)).ToList();
+        var kinds = options.Kinds?.Where(possible.Contains)
+            ?? [.. Enumerable.Range(0, random.Next(5, 10)).Select(_ => Draw(random, possible))];
+        var steps = kinds.Prepend(StepKind.Replicate).Select((kind, number) => new Step(number, kind, random.Next())
+        {
+            Strike = options.Kinds is null && random.OneIn(3) ? Draw(random, Strikes) : null,
+            IsQuiet = random.OneIn(5),
+        });
+        return new History(
+            seed, product, [.. steps.Where(step => step.Number == 0 || options.Steps?.Contains(step.Number) != false)]);
+    }
+
+    public bool Has(StepKind kind) => Steps.Any(step => step.Kind == kind);
+
+    private static StepKind Draw(Random random, IEnumerable<StepKind> kinds) =>
+        random.Pick(kinds.SelectMany(kind => Enumerable.Repeat(kind, WeightOf(kind))));
+
+    /// <summary>The accidents that take long are rare.</summary>
+    private static int WeightOf(StepKind kind) => kind switch
+    {
+        StepKind.Migrate => 14,
+        StepKind.KillMillrace or StepKind.LoseLog or StepKind.AlterTables or StepKind.RefuseRow => 6,
+        StepKind.FreezeSource or StepKind.FreezeTarget or StepKind.FullDisk or StepKind.LongPause => 1,
+        _ => 3,
+    };
+
+    private static bool IsPossible(StepKind kind, string product, LifeOptions options) => kind switch
+    {
+        StepKind.Replicate => false,
+        StepKind.AlterMask or StepKind.AlterColumns => !options.IsReleased && product != "mongodb",
+        StepKind.AlterTables or StepKind.AlterAddress or StepKind.AlterUser or StepKind.AlterPolicies =>
+            !options.IsReleased,
+        StepKind.FullDisk => !options.IsCluster,
+        _ => true,
+    };
+}

@@ -1,0 +1,152 @@
+using System.Data.Common;
+using System.Diagnostics;
+using Millrace.Integration.Life.Databases;
+using MongoDB.Driver;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>What only the target has after the source has gone back in time.</summary>
+/// <param name="Marker">A row of the ledger that the source has lost.</param>
+/// <param name="LastTick">The last transaction before the source went back.</param>
+internal sealed record LostPast(int Marker, long LastTick);
+
+/// <summary>Watches the pipeline during one step, and fails as soon as it breaks a promise.</summary>
+internal sealed class Judge(Scene scene)
+{
+    /// <summary>The status may rest on evidence that is 10 s old. The rest allows for a busy machine.</summary>
+    private static readonly TimeSpan MaxEvidenceAge = TimeSpan.FromSeconds(13);
+    private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(70);
+
+    private readonly Comparison _comparison = new(scene);
+
+    /// <summary>What a healthy status says about a difference.</summary>
+    private enum Promise
+    {
+        /// <summary>It is false whenever the difference is older than the status's evidence may be.</summary>
+        Current,
+
+        /// <summary>It is false if it lasts that long, because the pipeline must first notice a migration.</summary>
+        Equal,
+
+        /// <summary>Nothing, but the difference must go away.</summary>
+        Eventual,
+    }
+
+    /// <summary>An accident that happens once, when the status shows a copy.</summary>
+    public Func<Task>? Strike { get; set; }
+
+    public LostPast? LostPast { get; set; }
+
+    /// <summary>Waits until the pipeline has caught up under writes, and until the target equals the source.</summary>
+    public async Task SettleAsync(params IReadOnlyCollection<Table> damaged)
+    {
+        await CatchUpAsync();
+        await scene.Application.Writer.SuspendedAsync(() => UntilAsync(Promise.Equal,
+            async () => await LacksAsync(scene.Application.Tick) ?? await _comparison.OfTargetAsync(damaged)));
+    }
+
+    /// <summary>Ends a step: settles, stops the writer, and waits until the topics equal the source too.</summary>
+    public async Task ConcludeAsync()
+    {
+        await SettleAsync();
+        await scene.Application.Writer.StopAsync();
+        Strike = null;
+        await UntilAsync(Promise.Eventual, _comparison.OfTopicsAsync);
+    }
+
+    public Task CatchUpAsync()
+    {
+        var tick = scene.Application.Tick;
+        return UntilAsync(Promise.Current, () => LacksAsync(tick));
+    }
+
+    /// <summary>Waits until the background comparison has found the damage, and its fix has helped.</summary>
+    public Task UntilDamageIsFoundAsync() => scene.Application.Writer.SuspendedAsync(
+        () => UntilAsync(Promise.Eventual, () => _comparison.OfTargetAsync([])));
+
+    /// <summary>Waits until the status admits an obstruction, unless changes keep arriving despite it.</summary>
+    public async Task UntilStallIsReportedAsync()
+    {
+        var ticks = new Queue<(TimeSpan At, long Tick)>();
+        var end = scene.Age + (1.5 * MaxEvidenceAge);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (await pace.WaitForNextTickAsync() && scene.Age < end)
+        {
+            await scene.Application.WriteAsync(1);
+            var now = scene.Age;
+            ticks.Enqueue((now, scene.Application.Tick));
+            if (!(await scene.User.ReadStatusAsync()).IsHealthy)
+                return;
+            if (now - ticks.Peek().At > MaxEvidenceAge && await LacksAsync(ticks.Dequeue().Tick) is { } difference)
+                Assert.Fail($"The status is healthy, but {difference}");
+        }
+    }
+
+    private static async Task<string?> TryAsync(Func<Task<string?>> findDifference)
+    {
+        try
+        {
+            return await findDifference();
+        }
+        catch (Exception error) when (error is DbException or MongoException or Confluent.Kafka.KafkaException)
+        {
+            return $"the copy cannot be read: {error.Message}";
+        }
+    }
+
+    private async Task<string?> LacksAsync(long tick) =>
+        await scene.Target.LedgerAsync(Table.TickRow) is var found && found >= tick
+            ? null
+            : $"the target is at transaction {found ?? 0} and lacks transaction {tick}";
+
+    private async Task UntilAsync(Promise promise, Func<Task<string?>> findDifference)
+    {
+        var waited = Stopwatch.StartNew();
+        var suspected = Stopwatch.StartNew();
+        using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        do
+        {
+            var isOverdue = promise != Promise.Eventual && suspected.Elapsed > MaxEvidenceAge;
+            var status = await ObserveAsync();
+            var obstacle = scene.User.IsWaitingForCommand ? "the command has not succeeded" : $"it is {status.State}";
+            if (status.IsCopying && Strike is { } strike)
+            {
+                Strike = null;
+                scene.User.ExcuseCommand();
+                await strike();
+                waited.Restart();
+                suspected.Restart();
+            }
+            else if (status.IsHealthy && !scene.User.IsWaitingForCommand)
+            {
+                obstacle = await TryAsync(findDifference);
+                if (obstacle is null)
+                    return;
+                Assert.False(isOverdue, $"The status is healthy, but {obstacle}");
+            }
+            else
+            {
+                await scene.User.ReactAsync();
+                if (promise == Promise.Equal)
+                    suspected.Restart();
+            }
+            Assert.True(waited.Elapsed < StuckTimeout, $"The pipeline is stuck: {obstacle}");
+            // A copy of these tables is brief, so a strike needs frequent looks.
+            pace.Period = TimeSpan.FromMilliseconds(40) + (waited.Elapsed / (Strike is null ? 10 : 100));
+        }
+        while (await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken));
+    }
+
+    private async Task<Status> ObserveAsync()
+    {
+        var status = await scene.User.ReadStatusAsync();
+        scene.Reader.Excuse(scene.Copied.Append(Table.Ledger).Where(table => status.SetAside.Contains(table.Name)));
+        if (LostPast is { } past && !scene.User.HasConsented)
+        {
+            var isIntact = await scene.Target.LedgerAsync(past.Marker) is not null
+                && await scene.Target.LedgerAsync(Table.TickRow) <= past.LastTick;
+            Assert.True(isIntact, "A source from the past has changed the target without consent.");
+        }
+        return status;
+    }
+}

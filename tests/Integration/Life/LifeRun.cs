@@ -1,0 +1,136 @@
+using System.Diagnostics;
+using Xunit.Sdk;
+
+namespace Millrace.Integration.Life;
+
+/// <param name="Summary">One line.</param>
+/// <param name="Failure">The report of a seed that has failed.</param>
+internal sealed record Outcome(string Summary, string? Failure = null);
+
+/// <summary>Takes one pipeline through a history. After every step its copies must equal the source.</summary>
+internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
+{
+    private const int ShownLogLines = 15;
+
+    private readonly List<string> _begun = [];
+
+    public static async Task<Outcome> RunAsync(int seed, LifeOptions options)
+    {
+        var history = History.Of(seed, options);
+        await using var scene = new Scene(history);
+        return await new LifeRun(scene, history, options).RunAsync();
+    }
+
+    private async Task<Outcome> RunAsync()
+    {
+        try
+        {
+            await Task.WhenAll(scene.Source.StartAsync(), scene.Target.StartAsync(),
+                scene.Millrace.StartAsync(options.IsCluster, hasSmallDisk: history.Has(StepKind.FullDisk)));
+            await scene.Application.InstallAsync();
+            scene.Note($"source: create and fill {string.Join(", ", scene.Application.Tables)}");
+            foreach (var step in history.Steps)
+                await TakeAsync(step);
+            Assert.True(scene.Reader.Reads > 0, "The reader has never read the target.");
+            return new Outcome(Summary("passed"));
+        }
+        catch (Exception error) when (error is not SkipException)
+        {
+            return await ReportAsync(error is XunitException ? error.Message : $"{error}");
+        }
+    }
+
+    private async Task TakeAsync(Step step)
+    {
+        _begun.Add($"{step.Kind}");
+        scene.Note($"## step {step.Number}: {step.Kind}{(step.IsQuiet ? ", with a quiet source" : "")}");
+        var judge = new Judge(scene);
+        if (step.Strike is { } strike)
+            judge.Strike = () => StrikeAsync(strike, judge, new Random(step.Seed / 2));
+        scene.User.ForgetFixes();
+        scene.Reader.BeginStep();
+        if (!step.IsQuiet)
+            scene.Application.Writer.Start();
+        await ActAsync(step.Kind, judge, new Random(step.Seed));
+        if (!step.IsQuiet)
+            await scene.Application.WriteAsync();
+        await judge.ConcludeAsync();
+        await scene.Reader.EndStepAsync();
+        scene.Source.Proxy.CloseFrozen();
+        scene.Target.Proxy.CloseFrozen();
+    }
+
+    private async Task StrikeAsync(StepKind kind, Judge judge, Random random)
+    {
+        _begun[^1] += $"+{kind}";
+        scene.Note($"## during the copy: {kind}");
+        await scene.Application.WriteAsync(random.Next(10)); // varies how far the copy gets
+        await (kind == StepKind.Migrate
+            ? new SchemaChanges(scene, random).MigrateAsync(mayRename: false)
+            : ActAsync(kind, judge, random));
+    }
+
+    private Task ActAsync(StepKind kind, Judge judge, Random random)
+    {
+        var definition = new DefinitionChanges(scene, judge, random);
+        var accidents = new Accidents(scene, judge, random);
+        return kind switch
+        {
+            StepKind.Replicate => definition.ReplicateAsync(options.IsReleased),
+            StepKind.Migrate => MigrateAsync(random),
+            StepKind.Resync => scene.User.RunAsync("pipeline", "resync", User.Pipeline),
+            StepKind.AlterTables => definition.AlterTablesAsync(),
+            StepKind.AlterMask => definition.AlterMaskAsync(),
+            StepKind.AlterColumns => definition.AlterColumnsAsync(),
+            StepKind.AlterAddress => definition.AlterAddressAsync(),
+            StepKind.AlterUser => definition.AlterUserAsync(),
+            StepKind.AlterPolicies => definition.AlterPoliciesAsync(),
+            StepKind.KillMillrace => accidents.KillMillraceAsync(),
+            StepKind.KillSource => accidents.KillAsync(scene.Source),
+            StepKind.KillTarget => accidents.KillAsync(scene.Target),
+            StepKind.LoseLog => accidents.LoseLogAsync(),
+            StepKind.SourceFailover => accidents.FailOverAsync(scene.Source),
+            StepKind.TargetFailover => accidents.FailOverAsync(scene.Target),
+            StepKind.PastSource => accidents.RestoreSourceAsync(),
+            StepKind.PastTarget => accidents.RestoreTargetAsync(),
+            StepKind.PastDirectory => accidents.RestoreDirectoryAsync(),
+            StepKind.EmptySource => accidents.EmptySourceAsync(),
+            StepKind.EmptyTarget => accidents.EmptyTargetAsync(),
+            StepKind.EmptyDirectory => accidents.EmptyDirectoryAsync(),
+            StepKind.DamageTarget => new TargetDamage(scene, judge, random).DamageAsync(),
+            StepKind.RefuseRow => new TargetDamage(scene, judge, random).RefuseRowAsync(),
+            StepKind.FreezeSource => accidents.FreezeAsync(scene.Source),
+            StepKind.FreezeTarget => accidents.FreezeAsync(scene.Target),
+            StepKind.FullDisk => accidents.FillDiskAsync(),
+            StepKind.LongPause => accidents.PauseForWeeksAsync(),
+            _ => throw new UnreachableException(),
+        };
+    }
+
+    private async Task MigrateAsync(Random random)
+    {
+        for (var left = random.Next(1, 4); left > 0; left--)
+            await new SchemaChanges(scene, random).MigrateAsync(mayRename: true);
+    }
+
+    private string Summary(string verdict) =>
+        $"seed {history.Seed} {history.Product} {verdict} in {scene.Age.TotalSeconds:0} s: {string.Join(' ', _begun)}";
+
+    private async Task<Outcome> ReportAsync(string problem)
+    {
+        var folder = Directory.CreateTempSubdirectory($"life-{history.Seed}-").FullName;
+        var logs = scene.Millrace.Nodes.SelectMany(node =>
+            node.AllErrors.Split('\n').TakeLast(ShownLogLines).Prepend($"The log of node {node.Id} ends:"));
+        var report = $"""
+            {options.CommandFor(history)}
+            {scene.Script}
+            {problem}
+            Status: {scene.User.Status}
+            {string.Join('\n', logs)}
+            This report, the logs and the data directories are in {folder}
+            """;
+        await File.WriteAllTextAsync(Path.Combine(folder, "report.txt"), report);
+        await scene.Millrace.SaveAsync(folder);
+        return new Outcome($"{Summary("FAILED")} ({folder}): {problem.Split('\n')[0]}", report);
+    }
+}

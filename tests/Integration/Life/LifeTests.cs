@@ -1,0 +1,39 @@
+using System.Collections.Concurrent;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>A pipeline ends equal to its source after any history of writes, migrations and accidents.</summary>
+public sealed class LifeTests(ITestOutputHelper output)
+{
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task APipelineSurvivesItsHistory(int seed)
+    {
+        var outcome = await LifeRun.RunAsync(seed, new LifeOptions());
+        Assert.True(outcome.Failure is null, outcome.Failure);
+    }
+
+    /// <summary><c>./dev life</c>.</summary>
+    [Fact(Explicit = true)]
+    public async Task ChosenSeeds()
+    {
+        var options = LifeOptions.FromEnvironment();
+        var failures = new ConcurrentQueue<string>();
+        var parallel = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = options.Jobs,
+            CancellationToken = TestContext.Current.CancellationToken,
+        };
+        await Parallel.ForEachAsync(options.Seeds, parallel, async (seed, _) =>
+        {
+            var outcome = await LifeRun.RunAsync(seed, options);
+            output.WriteLine(outcome.Summary);
+            if (outcome.Failure is { } failure)
+                failures.Enqueue(failure);
+        });
+        Assert.True(failures.IsEmpty,
+            $"{failures.Count} of {options.Seeds.Count} seeds failed.\n\n{string.Join("\n\n", failures)}");
+    }
+}

@@ -1,0 +1,130 @@
+using Millrace.Integration.Life.Databases;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>Migrates the source, and the application's model of it.</summary>
+internal sealed class SchemaChanges(Scene scene, Random random)
+{
+    private Application Application => scene.Application;
+
+    private bool IsPostgres => scene.Source is PostgresDatabase;
+
+    /// <param name="mayRename">False where the log may be lost, without which a rename cannot be recognised.</param>
+    public Task MigrateAsync(bool mayRename) => Application.Writer.SuspendedAsync(async () =>
+    {
+        var table = random.Pick(scene.Copied);
+        List<Func<Table, Task>> choices = [AddColumnAsync, AddColumnAsync, _ => CreateTableAsync()];
+        if (table.Added.Count > 0)
+            choices.AddRange(DropColumnAsync, RewriteColumnAsync);
+        if (mayRename)
+            choices.Add(RenameNoteAsync);
+        if (scene.Source is SqlDatabase)
+            choices.AddRange(RelationalChoices(table, mayRename));
+        await random.Pick<Func<Table, Task>>(choices)(table);
+        await Application.WriteAsync(2);
+    });
+
+    private IEnumerable<Func<Table, Task>> RelationalChoices(Table table, bool mayRename)
+    {
+        yield return ToggleIndexAsync;
+        yield return WidenNoteAsync;
+        if (!Application.IsParent(table))
+            yield return TruncateAsync;
+        if (mayRename)
+            yield return RenameTableAsync;
+        var isNeeded = table == Application.Accounts || table == Application.Documents || Application.IsParent(table);
+        if (!isNeeded && !scene.Definition.NamesColumnOf(table))
+            yield return DropTableAsync;
+    }
+
+    private string NewName(string prefix) => $"{prefix}_{random.GetHexString(6, lowercase: true)}";
+
+    private async Task CreateTableAsync()
+    {
+        var parent = random.OneIn(3) ? Application.Accounts : null;
+        var table = Application.NewTable(NewName("added"), random.Pick(Enum.GetValues<KeyKind>()), random, parent);
+        scene.Note($"source: create and fill {table}");
+        scene.Reader.Excuse(table);
+        await Application.CreateAsync(table);
+        Application.Tables = [.. Application.Tables, table];
+    }
+
+    private Task DropTableAsync(Table table)
+    {
+        Application.Tables = [.. Application.Tables.Except([table])];
+        return RunAsync($"DROP TABLE {table.Name}");
+    }
+
+    private async Task RenameTableAsync(Table table)
+    {
+        var name = NewName("renamed");
+        await RunAsync($"ALTER TABLE {table.Name} RENAME TO {name}");
+        table.Name = name;
+    }
+
+    private async Task TruncateAsync(Table table)
+    {
+        await scene.Source.CommitAsync(new Update(Table.Ledger, table.Number, new() { ["amount"] = Table.UnknownSum }));
+        await RunAsync($"TRUNCATE TABLE {table.Name}");
+        await Application.CommitAsync(Application.NewRow(table, Application.NewNumber()));
+    }
+
+    private Task AddColumnAsync(Table table)
+    {
+        var computed = IsPostgres ? "int DEFAULT (random() * 1000)::int" : "int DEFAULT 3";
+        var column = new Column(NewName("extra"), random.Pick("int", "int NOT NULL DEFAULT 7", computed));
+        table.Added.Add(column);
+        return AlterAsync(table, $"ADD COLUMN {column.Name} {column.Type}", $"$set: {{{column.Name}: 7}}");
+    }
+
+    private Task DropColumnAsync(Table table)
+    {
+        var name = table.Added[0].Name;
+        table.Added.RemoveAt(0);
+        return AlterAsync(table, $"DROP COLUMN {name}", $"$unset: {{{name}: 1}}");
+    }
+
+    private Task RewriteColumnAsync(Table table)
+    {
+        var name = table.Added[0].Name;
+        table.Added[0] = new Column(name, "bigint");
+        var clause = IsPostgres ? $"ALTER {name} TYPE bigint USING {name} + n" : $"MODIFY {name} bigint";
+        return AlterAsync(table, clause, $"$inc: {{{name}: 1}}");
+    }
+
+    private Task RenameNoteAsync(Table table)
+    {
+        var old = table.Note;
+        table.Texts[0] = table.Texts[0] with { Name = NewName("note") };
+        return AlterAsync(table, $"RENAME COLUMN {old} TO {table.Note}", $"$rename: {{{old}: '{table.Note}'}}");
+    }
+
+    private Task WidenNoteAsync(Table table)
+    {
+        table.Texts[0] = table.Texts[0] with { Type = "text" };
+        var clause = IsPostgres ? $"ALTER {table.Note} TYPE text" : $"MODIFY {table.Note} text";
+        return RunAsync($"ALTER TABLE {table.Name} {clause}");
+    }
+
+    private Task ToggleIndexAsync(Table table)
+    {
+        table.HasAmountIndex = !table.HasAmountIndex;
+        return RunAsync(table.HasAmountIndex
+            ? SqlDatabase.CreateIndex(table)
+            : $"DROP INDEX amount{table.Number}{(IsPostgres ? "" : $" ON {table.Name}")}");
+    }
+
+    private Task AlterAsync(Table table, string clause, string documentUpdate)
+    {
+        if (scene.Source is not MongoDatabase mongo)
+            return RunAsync($"ALTER TABLE {table.Name} {clause}");
+        scene.Note($"source: db.{table.Name}.updateMany({{}}, {{{documentUpdate}}})");
+        return mongo.UpdateAllAsync(table, $"{{{documentUpdate}}}");
+    }
+
+    private async Task RunAsync(string sql)
+    {
+        scene.Note($"source: {sql}");
+        await ((SqlDatabase)scene.Source).QueryAsync(sql);
+    }
+}

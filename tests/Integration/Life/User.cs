@@ -1,0 +1,121 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Millrace.Integration.Commands;
+
+namespace Millrace.Integration.Life;
+
+/// <summary>Runs the history's commands, reads the status, and after a stop runs only what the message names.</summary>
+internal sealed partial class User(Deployment millrace, Action<string> note) : IDisposable
+{
+    public const string Pipeline = "shop";
+
+    private const int MaxRepeats = 3;
+
+    /// <summary>How long the status may still show a stop after its fix.</summary>
+    private static readonly TimeSpan FixDelay = TimeSpan.FromSeconds(5);
+
+    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(15) };
+    private readonly List<string> _fixes = [];
+    private readonly Stopwatch _sinceFix = new();
+    private RunningCommand? _command;
+
+    public Status Status { get; private set; } = Status.Unavailable("not requested yet");
+
+    /// <summary>Whether a message has asked for consent to overwrite the target in this step, and got it.</summary>
+    public bool HasConsented => _fixes.Exists(fix => fix.Contains("--overwrite-target", StringComparison.Ordinal));
+
+    public bool HasFixed => _fixes.Count > 0;
+
+    public bool IsWaitingForCommand => _command is not null;
+
+    public void ForgetFixes() => _fixes.Clear();
+
+    /// <summary>Starts a command, which must succeed unless an accident or a stop interrupts it.</summary>
+    public void Start(params string[] arguments) => _command = new RunningCommand(arguments, TryAsync(arguments));
+
+    public async Task RunAsync(params string[] arguments)
+    {
+        var failure = await TryAsync(arguments);
+        Assert.True(failure is null, $"The command failed: {failure}");
+    }
+
+    /// <summary>Lets the running command fail. It is then repeated once the pipeline is healthy.</summary>
+    public void ExcuseCommand() => _command = _command is null ? null : _command with { MayFail = true };
+
+    public async Task<Status> ReadStatusAsync()
+    {
+        var before = Status.State;
+        try
+        {
+            var text = await _http.GetStringAsync(new Uri($"http://{millrace.Http}/pipelines/{Pipeline}"));
+            Status = new Status(JsonNode.Parse(text)!);
+        }
+        catch (Exception error) when (error is HttpRequestException or TaskCanceledException)
+        {
+            Status = Status.Unavailable(error.Message);
+        }
+        if (Status.State != before)
+            note($"# {Status.State}");
+        return Status;
+    }
+
+    /// <summary>Reacts to the last status, and to the end of the running command.</summary>
+    public async Task ReactAsync()
+    {
+        if (Status.NeedsUser)
+        {
+            ExcuseCommand();
+            await FixAsync(Status.Message);
+            return;
+        }
+        if (_command is not { Failure.IsCompleted: true } command)
+            return;
+        if (await command.Failure is not { } failure)
+        {
+            _command = null;
+        }
+        else if (!command.MayFail)
+        {
+            await FixAsync(failure);
+            ExcuseCommand();
+        }
+        else if (Status.IsHealthy)
+        {
+            _command = null;
+            if (command.Arguments[0] != "replicate")
+                Start(command.Arguments);
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task FixAsync(string message)
+    {
+        var fix = NamedCommand().Match(message).Groups[1].Value;
+        Assert.True(fix != "", $"The message names no command: {message}");
+        if (_fixes.Contains(fix) && _sinceFix.Elapsed < FixDelay)
+            return;
+        Assert.True(_fixes.Count(it => it == fix) < MaxRepeats, $"The named command does not help: {message}");
+        note($"# {message}");
+        _fixes.Add(fix);
+        await TryAsync([.. fix.Split(' ').Select(word => word.Trim('"'))]);
+        _sinceFix.Restart();
+    }
+
+    /// <summary>Returns null, or the output of a command that has failed.</summary>
+    private async Task<string?> TryAsync(string[] arguments)
+    {
+        note($"millrace {string.Join(' ', arguments)}");
+        var (code, output, errors) = await InProcess.Try("", [.. arguments, "--http", millrace.Http]);
+        if (code == 0)
+            return null;
+        note($"# exit code {code}: {errors}{output}");
+        return errors + output;
+    }
+
+    [GeneratedRegex("Fix:.*?'millrace ([^']+)'")]
+    private static partial Regex NamedCommand();
+
+    private sealed record RunningCommand(string[] Arguments, Task<string?> Failure, bool MayFail = false);
+}
