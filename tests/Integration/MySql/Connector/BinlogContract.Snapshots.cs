@@ -28,7 +28,7 @@ public abstract partial class BinlogContract
         await using var view = await database.OpenViewAsync(2, null, Cancellation);
         await source.SqlAsync("DELETE FROM t");
 
-        var bounds = await view.SplitAsync(table with { Rows = 60 }, 4, Cancellation);
+        var bounds = await view.SplitAsync(0, table with { Rows = 60 }, 4, Cancellation);
         var (numbers, row) = (new List<int>(), new Row());
         Assert.Equal(3, bounds.Count);
         for (var i = 0; i <= bounds.Count; i++)
