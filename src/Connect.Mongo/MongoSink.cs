@@ -11,10 +11,6 @@ namespace Millrace.Connect.Mongo;
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
 public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITargetFactory
 {
-    /// <summary>Shutdowns, elections, killed sessions, lock timeouts and write conflicts.</summary>
-    private static readonly int[] TransientCodes =
-        [6, 7, 24, 50, 89, 91, 112, 189, 251, 262, 9001, 11600, 11601, 11602];
-
     public IEnumerable<ConfigDefinition> Properties => MongoProperties.Of(flavor);
 
     public bool IsFamily(string key) => key.StartsWith(MongoProperties.Override, StringComparison.Ordinal);
@@ -84,8 +80,8 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITar
         MongoConnectionException or MongoNotPrimaryException or MongoNodeIsRecoveringException
             or MongoConnectionPoolPausedException or MongoExecutionTimeoutException or MongoWriteConcernException
             or MongoCursorNotFoundException or MongoBulkWriteException { WriteConcernError: not null } => true,
-        MongoCommandException command when TransientCodes.Contains(command.Code) => true,
-        MongoBulkWriteException bulk when bulk.WriteErrors.Any(write => TransientCodes.Contains(write.Code)) => true,
+        MongoCommandException command when TransientErrors.OfMongo(command.Code) => true,
+        MongoBulkWriteException bulk when bulk.WriteErrors.Any(write => TransientErrors.OfMongo(write.Code)) => true,
         MongoException other => other.HasErrorLabel("TransientTransactionError")
             || other.HasErrorLabel("UnknownTransactionCommitResult"),
         _ => false,

@@ -64,8 +64,8 @@ internal sealed class MySqlKind(string product, string connectorClass) : Standar
     /// the next start reports the gap.
     /// </summary>
     public override bool IsRetriable(Exception error) => error is MySqlServerException server
-        ? server.Code is 1040 or 1047 or 1053 or 1152 or 1158 or 1159 or 1160 or 1161 or 1203 or 1205 or 1213 or 1226
-            or 1317 or 1927 or 3024 or 3169 or 4031 || (server.Code == Gaps.CannotSendBinlog && IsPurge(server.Message))
+        ? TransientErrors.OfMySql(server.Code, server.Message)
+            || (server.Code == Gaps.CannotSendBinlog && IsPurge(server.Message))
         : base.IsRetriable(error);
 
     private static bool HasSameId(MySqlServerException error) =>

@@ -20,7 +20,7 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config[PostgresProperties.SlotName];
-    private readonly StartHistory _history = new();
+    private readonly StartHistory _history = new() { WalLimit = new WalLimit(config) };
     private long _gapsWhenUndefined = -1;
 
     public override SourceSession NewSession(CaptureContext context)
@@ -31,7 +31,13 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     /// <summary>The slot retains WAL also while the connector rests, and the status shows how much.</summary>
     public override Task WatchAsync(bool isResting, CancellationToken cancellation) =>
-        new SlotWatch(config, progress, log) { IsPaused = isResting }.RunAsync(cancellation);
+        new SlotWatch(config, _history.WalLimit, progress, log) { IsPaused = isResting }.RunAsync(cancellation);
+
+    public override async Task<Probe> OpenProbeAsync(CancellationToken cancellation)
+    {
+        var sql = await ReplicationConnection.OpenAsync(_endpoint.Probe, $"millrace {config.Name} probe", cancellation);
+        return new Probe(sql, token => sql.QueryAsync("SELECT 1", token));
+    }
 
     public override ConnectorException? Explain(Exception error) =>
         PostgresErrors.Fatal(error, _history.Server ?? _endpoint, _slot);
@@ -41,6 +47,7 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     public override bool ChangesPlan(Exception error)
     {
+        _history.WasFrozen |= _endpoint.HasJournal && error.GetBaseException() is TimeoutException;
         _history.NeedsWholeTransactions |= error is MessageInDoubtException;
         return error is MessageInDoubtException;
     }

@@ -49,7 +49,6 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
 
     public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation)
     {
-        var settings = SqlServerProperties.ConnectionString(context.Config);
         var truststore = SqlServerProperties.TruststoreOf(context.Config);
         return new SqlServerSource(context, await ConnectAsync(cancellation), ConnectAsync)
         {
@@ -57,7 +56,8 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
         };
 
         Task<Session> ConnectAsync(CancellationToken token) =>
-            Session.OpenAsync(newDriver(), settings, truststore, token);
+            Session.OpenAsync(
+            newDriver(), SqlServerProperties.ConnectionString(context.Config.Fresh()), truststore, token);
     }
 
     /// <summary>A database that cannot be opened (4060, 911) may be starting or not yet created, so it is retried.

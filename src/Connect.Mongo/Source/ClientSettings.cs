@@ -11,6 +11,9 @@ internal static class ClientSettings
 {
     public const string Url = "mongodb.connection.string";
 
+    /// <summary>No wait of a pipeline is endless. This is the limit of a query in the other sources.</summary>
+    private static readonly TimeSpan PipelineTimeout = TimeSpan.FromMinutes(10);
+
     /// <exception cref="ConfigException">The connection string is invalid, or asks for what is not supported.
     /// </exception>
     public static MongoUrl UrlOf(ConnectorConfig config)
@@ -52,6 +55,8 @@ internal static class ClientSettings
             settings.Credential = MongoCredential.CreateCredential(source, user, config[SourceSettings.Password]);
         settings.ConnectTimeout = Time("connectTimeoutMS", settings.ConnectTimeout, SourceSettings.ConnectTimeoutMs);
         settings.SocketTimeout = Time("socketTimeoutMS", settings.SocketTimeout, SourceSettings.SocketTimeoutMs);
+        if (settings.SocketTimeout == TimeSpan.Zero && JournalProperties.HasJournal(config.All))
+            settings.SocketTimeout = PipelineTimeout;
         settings.HeartbeatInterval =
             Time("heartbeatFrequencyMS", settings.HeartbeatInterval, SourceSettings.HeartbeatFrequencyMs);
         settings.ServerSelectionTimeout =

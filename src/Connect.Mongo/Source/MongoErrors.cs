@@ -11,21 +11,12 @@ internal static class MongoErrors
     private const int Unauthorized = 13;
     private const int AtlasRefusal = 8000;
 
-    /// <summary>
-    /// Unreachable hosts, elections, shutdowns, timeouts, killed cursors and operations, and stale routing tables.
-    /// </summary>
-    private static readonly int[] Passing =
-    [
-        6, 7, 24, 43, 46, 50, 63, 89, 91, 133, 134, 136, 150, 175, 189, 211, 234, 237, 249, 262, 279, 9001, 10107,
-        11600, 11601, 11602, 13388, 13435, 13436,
-    ];
-
     public static bool IsRefusal(MongoCommandException error) => error.Code is Unauthorized or AtlasRefusal;
 
     public static bool IsRetriable(Exception error) => error switch
     {
         MongoAuthenticationException => error.InnerException is { } cause && IsRetriable(cause),
-        MongoCommandException command => Passing.Contains(command.Code)
+        MongoCommandException command => TransientErrors.OfMongo(command.Code)
             || command.HasErrorLabel("ResumableChangeStreamError"),
         _ => error is MongoConnectionException or MongoClientException or MongoCursorNotFoundException
             or MongoExecutionTimeoutException or TimeoutException or IOException or System.Net.Sockets.SocketException

@@ -41,7 +41,7 @@ internal sealed class MongoServer : IServerSelector, IDisposable
 
     public static async Task<MongoServer> OpenAsync(ConnectorConfig config, CancellationToken cancellation)
     {
-        var settings = ClientSettings.Of(config);
+        var settings = ClientSettings.Of(config.Fresh());
         var server = new MongoServer(settings, config.Context.Hosts);
         try
         {

@@ -40,6 +40,7 @@ internal static class ServerList
             Keystore = config[MySqlProperties.SslKeystore],
             KeystorePassword = config[MySqlProperties.SslKeystorePassword],
             ConnectTimeout = TimeSpan.FromMilliseconds(config[MySqlProperties.ConnectTimeoutMs]),
+            ForLogin = config.Reread is null ? null : () => Of(config.Fresh(), entry),
         };
     }
 }

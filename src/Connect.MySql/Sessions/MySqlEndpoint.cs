@@ -21,6 +21,9 @@ internal sealed record MySqlEndpoint(string Host, int Port, string User, string 
 
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Returns the endpoint with the present values of its secrets; null if they cannot change.</summary>
+    public Func<MySqlEndpoint>? ForLogin { get; init; }
+
     /// <summary>The address only, so that the passwords never reach a log.</summary>
     public override string ToString() => $"{Host}:{Port}";
 }

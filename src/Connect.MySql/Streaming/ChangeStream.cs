@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Binlog.Io;
 using Millrace.Connect.MySql.Config;
@@ -17,6 +18,8 @@ namespace Millrace.Connect.MySql.Streaming;
 /// </summary>
 internal sealed class ChangeStream : IDisposable
 {
+    private static readonly TimeSpan PipelineTimeout = TimeSpan.FromSeconds(30);
+
     private readonly Server _server;
     private readonly IChangeOutput _output;
     private readonly StreamTables _tables;
@@ -65,6 +68,8 @@ internal sealed class ChangeStream : IDisposable
         var id = _server.Context.Config[MySqlProperties.ServerId] is var given and > 0
             ? (uint)given : (uint)RandomNumberGenerator.GetInt32(1 << 30, int.MaxValue);
         var request = await _server.RequestAsync(_position, id, cancellation);
+        if (JournalProperties.HasJournal(_server.Context.Config.All))
+            request = request with { Timeout = PipelineTimeout };
         await using var stream = await BinlogStream.OpenAsync(_server.Endpoint, request, cancellation);
         var isFirst = true;
         do

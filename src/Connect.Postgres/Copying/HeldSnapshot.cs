@@ -45,7 +45,8 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
             await ImportAsync(holder, cancellation);
         else
             await holder.QueryAsync(Begin, cancellation);
-        var taken = (await holder.QueryAsync($"SELECT pg_export_snapshot(), {TransactionSnapshot.Sql}", cancellation))[0];
+        var taken =
+            (await holder.QueryAsync($"SELECT pg_export_snapshot(), {TransactionSnapshot.Sql}", cancellation))[0];
         BeginSql = BeginIn(taken[0]);
         Position = Position with { TransactionId = TransactionSnapshot.Parse(taken[1] ?? "").Next };
         _watching = WatchAsync(holder, _stop.Token);
@@ -88,9 +89,9 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         }
         catch (PostgresServerException e) when (e.SqlState is "53400" or "53300")
         {
-            throw new IOException("a copy needs a second replication slot and WAL sender for a moment, and PostgreSQL at "
-                + $"{endpoint.Address} has none free: {e.Message}. Drop an unused slot, or raise max_replication_slots "
-                + "and max_wal_senders", e);
+            throw new IOException("a copy needs a second replication slot and WAL sender for a moment, and PostgreSQL "
+                + $"at {endpoint.Address} has none free: {e.Message}. Drop an unused slot, or raise "
+                + "max_replication_slots and max_wal_senders", e);
         }
     }
 

@@ -9,6 +9,7 @@ using Millrace.Connect.Postgres.Migrations;
 using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
+using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Snapshots;
 using Millrace.Connect.Postgres.Tables;

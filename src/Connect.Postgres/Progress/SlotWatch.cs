@@ -8,6 +8,7 @@ using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Runtime;
+using Npgsql;
 
 namespace Millrace.Connect.Postgres.Progress;
 
@@ -17,12 +18,17 @@ namespace Millrace.Connect.Postgres.Progress;
 /// slot retains WAL during snapshots, retries, pauses and failures too. Uses its own connection and never stops the
 /// connector.
 /// </summary>
-internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress, Action<Notice> log)
+internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourceProgress progress, Action<Notice> log)
 {
+    private const int PollsPerCheck = 2;
+
+    private static readonly TimeSpan PipelineBackoff = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(10);
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config[PostgresProperties.SlotName];
+    private readonly CaptureWaits _waits = new(config);
+    private long _polls;
     private long _warnedAtBytes = long.MaxValue;
 
     /// <summary>
@@ -30,7 +36,7 @@ internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress,
     /// </summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>Runs until cancelled, or until a fatal error while not paused; the connector reports that.</summary>
+    /// <summary>Runs until cancelled, or until a plain connector that runs meets a fatal error.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
@@ -42,18 +48,21 @@ internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress,
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 progress.Watched(null); // The last sample is now stale.
-                if (!IsPaused && PostgresErrors.Fatal(e, _endpoint, _slot) is not null)
+                if (!IsPaused && !_endpoint.HasJournal && PostgresErrors.Fatal(e, _endpoint, _slot) is not null)
                     return;
             }
 
-            await Task.Delay(Backoff, cancellation);
+            var isUrgent = IsPaused ? limit.IsSet : _endpoint.HasJournal;
+            await Task.Delay(isUrgent ? PipelineBackoff : Backoff, cancellation);
         }
     }
 
     private async Task PollAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(Interval);
-        await using var sql = await SqlSession.OpenAsync(_endpoint, $"millrace {config.Name} watch", 30, cancellation);
+        var timeoutSeconds = _endpoint.HasJournal ? 15 : 30;
+        await using var sql =
+            await SqlSession.OpenAsync(_endpoint, $"millrace {config.Name} watch", timeoutSeconds, cancellation);
         do
         {
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
@@ -62,11 +71,27 @@ internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress,
             Show(seen);
             if (seen is not null)
                 Warn(seen);
+            if (_endpoint.HasJournal)
+                await GuardAsync(sql, slot, cancellation);
             if (progress.Unestimated is { } table)
                 progress.Estimated(table, await PostgresTables.RowsAsync(sql, table, cancellation));
         }
         while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
     }
+
+    /// <summary>Protects the source from a pipeline, and explains the capture's waits.</summary>
+    private async Task GuardAsync(NpgsqlConnection sql, ReplicationSlot? slot, CancellationToken cancellation)
+    {
+        Report(await limit.EnforceAsync(sql, slot, cancellation), WalLimit.Near, WalLimit.Reached);
+        if (_polls++ % PollsPerCheck != 0)
+            return;
+        Report(await _waits.FindAsync(sql, slot, cancellation), CaptureWaits.Name);
+        await using var abandoned = new NpgsqlCommand(ViewSessions.EndAbandonedSql, sql);
+        await abandoned.ExecuteNonQueryAsync(cancellation);
+    }
+
+    private void Report(Finding? found, params string[] names) => progress.Findings.Replace(
+        earlier => names.Contains(earlier.Name), found is null ? [] : [found with { Severity = Severity.Hint }], log);
 
     private void Show(SlotState? seen)
     {
@@ -77,7 +102,7 @@ internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress,
         }
         var retained = new RetainedLog(name, slot.RetainedBytes, slot.WalStatus)
         {
-            SafeBytes = slot.SafeWalSize,
+            SafeBytes = limit.SafeBytes(slot),
             PinnedBy = old.Names,
             PinnedSeconds = old.Seconds,
         };

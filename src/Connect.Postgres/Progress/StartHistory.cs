@@ -5,6 +5,12 @@ namespace Millrace.Connect.Postgres.Progress;
 /// <summary>State that one attempt of a connector passes to the next. Attempts run sequentially.</summary>
 internal sealed class StartHistory
 {
+    /// <summary>Knows whether the slot was given up.</summary>
+    public required WalLimit WalLimit { get; init; }
+
+    /// <summary>The server may not have noticed the end of an attempt, whose sessions then keep the slot.</summary>
+    public bool WasFrozen { get; set; }
+
     /// <summary>The connector has waited for a migration and has not started since. The migration may be half done, so
     /// missing keys and privileges are waited for too.</summary>
     public bool AwaitsMigration { get; set; }

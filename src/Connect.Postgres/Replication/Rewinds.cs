@@ -27,7 +27,7 @@ internal static class Rewinds
         if (position.Timeline != 0 && position.Timeline != server.Timeline)
         {
             if (server.SwitchPoint(position.Timeline) is not { } left)
-                return $"the source's history lacks timeline {position.Timeline}: it is a former primary, or {Restored}";
+                return $"the source lacks timeline {position.Timeline}: it is a former primary, or {Restored}";
             return left >= read ? null : $"the source left timeline {position.Timeline} at {left}, and transactions "
                 + $"were read up to {read}: a failover has lost them, or {Restored}";
         }

@@ -38,6 +38,12 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
 
     public bool IsProbe { get; private init; }
 
+    /// <summary>Whether it is a pipeline's, whose stream gives up a silent server sooner.</summary>
+    public bool HasJournal { get; private init; }
+
+    /// <summary>The properties, if their references are yet to be read for a login.</summary>
+    private ConnectorConfig? Referring { get; init; }
+
     public bool IsList => Host.Contains(',', StringComparison.Ordinal);
 
     public bool IsUnixSocket => !IsList && HostList.IsSocketDirectory(Host);
@@ -69,9 +75,20 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
             Authentication = AuthenticationPolicy.Of(config),
             TcpKeepAlive = config[PostgresProperties.TcpKeepAlive],
             ReceiveTimeoutMs = config[PostgresProperties.ReceiveTimeoutMs],
+            HasJournal = JournalProperties.HasJournal(config.All),
+            Referring = config.Reread is null ? null : config,
         };
         return endpoint.Servers() is [var only] ? only : endpoint;
     }
+
+    /// <summary>The endpoint with the present values of its secrets.</summary>
+    public PostgresEndpoint ForLogin() => Referring?.Fresh() is not { } now ? this : this with
+    {
+        User = now[PostgresProperties.User],
+        Password = now[PostgresProperties.Password],
+        SslPassword = now[PostgresProperties.SslPassword],
+        Referring = null,
+    };
 
     /// <summary>One endpoint for each entry of the host list.</summary>
     public List<PostgresEndpoint> Servers() =>

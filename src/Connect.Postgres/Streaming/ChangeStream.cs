@@ -77,6 +77,6 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
             progress.Delivered(new LsnPosition(frame.KeepaliveEnd));
         }
         if (frame.ReplyRequested)
-            await stream.SendStatusAsync(cancellation);
+            await stream.ReplyAsync(cancellation);
     }
 }

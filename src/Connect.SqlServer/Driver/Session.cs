@@ -50,11 +50,7 @@ internal sealed class SqlServerException(DriverResponse response) : DbException(
 
     public bool IsLost => response.IsLost;
 
-    /// <summary>A lost connection, a timeout, a lack of resources, a deadlock, a failover, or Azure's throttling.
-    /// </summary>
-    public override bool IsTransient => IsLost || Number is -2 or 601 or 701 or 922 or 927 or 942 or 976 or 978 or 983
-        or 1101 or 1105 or 1204 or 1205 or 1222 or 3960 or 3961 or 8645 or 8651 or 10928 or 10929 or 40197 or 40501
-        or 40613 or (>= 49918 and <= 49920);
+    public override bool IsTransient => IsLost || TransientErrors.OfSqlServer(Number);
 
     /// <summary>A table or column has gone since the catalog was read.</summary>
     public bool IsStale => Number is 207 or 208;

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Millrace.Connect.Config;
 
 /// <summary>
@@ -43,11 +45,15 @@ public sealed class ConfigProviders
     /// Whether the properties were stored by a version without references. An unresolvable one stays plain text.
     /// </param>
     /// <exception cref="ConfigException">Lists every invalid property.</exception>
-    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion = false)
+    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion = false) =>
+        Resolve(properties, isFromOlderVersion, new ConcurrentDictionary<string, string>(StringComparer.Ordinal));
+
+    /// <param name="references">Collects the values to redact, also those of later logins.</param>
+    private ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion,
+        ConcurrentDictionary<string, string> references)
     {
         var report = new ConfigReport();
         var resolved = new Dictionary<string, string>(properties, StringComparer.Ordinal);
-        var references = new Dictionary<string, string>(StringComparer.Ordinal);
         var refusals = new List<ConfigException>();
         foreach (var (key, text) in properties.Where(p => p.Value.Contains("${", StringComparison.Ordinal)))
         {
@@ -76,11 +82,13 @@ public sealed class ConfigProviders
                 report.Add(Quoting(problem, properties, resolved, references));
         }
         report.ThrowIfWrong();
+        if (properties.Any(given => given.Value != resolved[given.Key]))
+            config = config?.Rereading(() => Resolve(properties, isFromOlderVersion, references).Config);
         return new ResolvedConfig(config!, references) { Unresolved = [.. refusals.Select(r => r.Message)] };
     }
 
     private static ConfigException Quoting(ConfigException problem, IReadOnlyDictionary<string, string> given,
-        Dictionary<string, string> resolved, Dictionary<string, string> references)
+        Dictionary<string, string> resolved, ConcurrentDictionary<string, string> references)
     {
         var isResolved = given.TryGetValue(problem.Key, out var text) && text != resolved[problem.Key];
         return new ConfigException(problem.Key,
@@ -89,7 +97,7 @@ public sealed class ConfigProviders
     }
 
     private static string Remembered(
-        string key, ConfigReference reference, string value, Dictionary<string, string> references)
+        string key, ConfigReference reference, string value, ConcurrentDictionary<string, string> references)
     {
         // No message prints a secret property. Replacing its value would reveal that it equals another text.
         if (!Secrets.IsSecret(key) && value != reference.Text && value.Trim().Length > 0)

@@ -30,6 +30,9 @@ public sealed class ConnectorConfig : SettingValues
     /// <summary>The login to the server's own cluster; null if that needs none.</summary>
     internal (string BootstrapServers, IReadOnlyDictionary<string, string> Properties)? Login { get; init; }
 
+    /// <summary>Resolves the references again; null if there are none.</summary>
+    internal Func<ConnectorConfig>? Reread { get; private set; }
+
     /// <summary>The source of <see cref="Login"/>.</summary>
     private ConnectorLogin? Logins { get; init; }
 
@@ -104,6 +107,7 @@ public sealed class ConnectorConfig : SettingValues
         {
             Login = hasLogin ? (login!.BootstrapServers, properties!) : null,
             Logins = login,
+            Reread = Reread,
             Context = Context,
             Ignored = warning is null ? Ignored : [.. Ignored, warning],
         };
@@ -149,6 +153,33 @@ public sealed class ConnectorConfig : SettingValues
         var copy = With(_values);
         copy.Context = context;
         return copy;
+    }
+
+    /// <summary>Returns a copy that can read its references again.</summary>
+    /// <param name="reread">Resolves and validates the same properties; null if they have no references.</param>
+    public ConnectorConfig Rereading(Func<ConnectorConfig>? reread)
+    {
+        var copy = With(_values);
+        copy.Reread = reread;
+        return copy;
+    }
+
+    /// <summary>
+    /// For a login: returns a copy with the present values of the references in its secrets and users. The old values
+    /// stay if a reference cannot be read, as while its file is replaced.
+    /// </summary>
+    internal ConnectorConfig Fresh()
+    {
+        try
+        {
+            return Reread?.Invoke() is not { } now ? this : With(now._values
+                .Where(value => Secrets.IsSecret(value.Key) || value.Key.EndsWith(".user", StringComparison.Ordinal))
+                .UnionBy(_values, value => value.Key).ToDictionary());
+        }
+        catch (ConfigException)
+        {
+            return this;
+        }
     }
 
     /// <summary>Returns a copy with other values.</summary>

@@ -37,6 +37,9 @@ internal sealed class HostedConnector(
     /// </summary>
     public ConfigProviders? Providers { get; init; }
 
+    /// <summary>Resolves the references of a file's connector again, for its logins.</summary>
+    public Func<ConnectorConfig>? Reread { get; init; }
+
     /// <inheritdoc cref="StoredConnector.IsFromOlderVersion"/>
     public bool IsFromOlderVersion { get; private init; }
 
@@ -200,7 +203,7 @@ internal sealed class HostedConnector(
     /// <exception cref="ConfigException">It is wrong, or a reference cannot be resolved.</exception>
     public ConnectorConfig Config() => _config = Unreadable is not null
         ? throw new ConfigException("secrets", null, Unreadable.Message)
-        : (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config ?? host.Plugins.Validate(Properties);
+        : (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config ?? host.Plugins.Validate(Properties).Rereading(Reread);
 
     /// <summary>The message with references in place of their values, and without the connector's keys.</summary>
     public string Redact(string message) =>

@@ -21,6 +21,11 @@ internal sealed class GivenProperties : Dictionary<string, string>
     /// <summary>The settings of the server or worker, which may declare config providers.</summary>
     public IEnumerable<GivenValue> Host { get; init; } = [];
 
+    /// <summary>The properties whose values still come from references.</summary>
+    private IEnumerable<(string Key, GivenValue Given)> Referring => _origins
+        .Where(it => it.Value.Resolved != it.Value.Given.Text && this.GetValueOrDefault(it.Key) == it.Value.Resolved)
+        .Select(it => (it.Key, it.Value.Given));
+
     /// <exception cref="UsageException">The file cannot be read or parsed, or is a server's.</exception>
     public GivenProperties WithConnectorFile(string path)
     {
@@ -71,13 +76,24 @@ internal sealed class GivenProperties : Dictionary<string, string>
     {
         try
         {
-            return build(this);
+            var built = build(this);
+            return built is ConnectorConfig config && build is Func<GivenProperties, ConnectorConfig> validate
+                && Referring.Any() ? config.Rereading(() => validate(ResolvedAgain())) as T : built;
         }
         catch (ConfigException wrong)
         {
             _report.Problems.AddRange(wrong.Problems.Select(Describe));
             return null;
         }
+    }
+
+    /// <exception cref="ConfigException">A reference cannot be resolved.</exception>
+    private GivenProperties ResolvedAgain()
+    {
+        var again = new GivenProperties(this);
+        foreach (var (key, given) in Referring)
+            again[key] = given.References.Resolve(given.Key, given.Text);
+        return again;
     }
 
     /// <summary>The exception has the property's main name; the file may have an alias or a prefixed name.</summary>

@@ -58,7 +58,7 @@ internal sealed class ServerConnection : IAsyncDisposable
             await socket.ConnectAsync(endpoint.Host, endpoint.Port, deadline.Token);
             channel = new PacketChannel(new NetworkStream(socket));
             (var usual, channel.MaxMessage) = (channel.MaxMessage, MaxLoginMessage);
-            var login = new MySqlLogin(channel, endpoint);
+            var login = new MySqlLogin(channel, endpoint.ForLogin?.Invoke() ?? endpoint);
             await login.RunAsync(deadline.Token);
             channel.MaxMessage = usual;
             var connection = new ServerConnection(socket, channel, login);

@@ -64,6 +64,28 @@ internal sealed record ReplicationSlot(
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
+    /// <summary>Whether a standby can keep a copy of a slot, for which it needs a physical slot of its own.</summary>
+    public static async Task<bool> HasStandbyAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand("SELECT current_setting('synchronized_standby_slots') <> '' "
+            + "OR EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical')", connection);
+        return await command.ExecuteScalarAsync(cancellation) is true;
+    }
+
+    /// <summary>Ends the sessions of a connector's earlier attempts that may hold its slot or locks.</summary>
+    public static async Task EndEarlierAsync(
+        NpgsqlConnection connection, string applicationName, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand("""
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+            WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
+                AND (application_name = left($1, 63)
+                    OR (starts_with(application_name, $1 || ' ') AND state_change < now() - interval '15 seconds'))
+            """, connection);
+        command.Parameters.Add(new NpgsqlParameter { Value = applicationName });
+        await command.ExecuteNonQueryAsync(cancellation);
+    }
+
     /// <summary>Ends this user's session that streams from the slot, if it has the given application name.</summary>
     public static async Task DisconnectAsync(
         NpgsqlConnection connection, string name, string applicationName, CancellationToken cancellation)

@@ -30,7 +30,9 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private readonly SilenceWatch _silence;
     private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly CancellationTokenSource _stop = new();
-    private long _confirmed;
+    private readonly DelayedPositions? _delayed;
+    private long _stored;
+    private long _aged;
     private long _received;
     private bool _isServerLate;
     private Task _statusLoop = Task.CompletedTask;
@@ -45,14 +47,17 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _interval = timeout > TimeSpan.Zero && timeout / 4 < request.StatusInterval
             ? timeout / 4 + TimeSpan.FromMilliseconds(1) : request.StatusInterval;
         _confirms = request.Confirms;
-        _confirmed = request.Confirms ? (long)request.Start.Value : 0;
+        _delayed = request.ConfirmDelay > TimeSpan.Zero ? new DelayedPositions(request.ConfirmDelay) : null;
+        _stored = request.Confirms ? (long)request.Start.Value : 0;
         _received = (long)request.Start.Value;
     }
 
     /// <summary>The encoding of the text in its messages; null for UTF-8.</summary>
     public ServerEncoding? ServerEncoding => _connection.ServerEncoding;
 
-    public Lsn Confirmed => new((ulong)Volatile.Read(ref _confirmed));
+    public Lsn Confirmed => _delayed is null ? Stored : new((ulong)Volatile.Read(ref _aged));
+
+    private Lsn Stored => new((ulong)Volatile.Read(ref _stored));
 
     /// <summary>Starts streaming; takes over the connection. From version 14 on the server sends large transactions
     /// while they are in progress instead of keeping them.</summary>
@@ -64,6 +69,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
         var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
             : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
+        if (request.ConfirmDelay > TimeSpan.Zero && await MayDelayCommitsAsync(connection, cancellation))
+            request = request with { ConfirmDelay = TimeSpan.Zero };
         var timeout = await SilenceWatch.NegotiateTimeoutAsync(connection, cancellation);
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
@@ -122,20 +129,29 @@ internal sealed class ReplicationStream : IAsyncDisposable
     /// </summary>
     public void Confirm(Lsn lsn)
     {
-        if (_confirms && lsn > Confirmed)
-            Volatile.Write(ref _confirmed, (long)lsn.Value);
+        if (_confirms && lsn > Stored)
+            Volatile.Write(ref _stored, (long)lsn.Value);
     }
 
     /// <summary>Sends a standby status update with the received and confirmed positions.</summary>
     /// <param name="cancellation">Cancels the wait for the connection.</param>
     /// <param name="wantsKeepalive">Whether to request a keepalive with the server's position.</param>
-    public async Task SendStatusAsync(CancellationToken cancellation, bool wantsKeepalive = false)
+    public Task SendStatusAsync(CancellationToken cancellation, bool wantsKeepalive = false) =>
+        SendStatusAsync(Confirmed.Value, wantsKeepalive, cancellation);
+
+    /// <summary>
+    /// Answers the server's request. A server that shuts down waits until all is confirmed, or until all is received if
+    /// the reply confirms nothing. So a delayed confirmation is left out.
+    /// </summary>
+    public Task ReplyAsync(CancellationToken cancellation) =>
+        SendStatusAsync(_delayed is null ? Confirmed.Value : 0, wantsKeepalive: false, cancellation);
+
+    private async Task SendStatusAsync(ulong confirmed, bool wantsKeepalive, CancellationToken cancellation)
     {
-        var confirmed = Confirmed.Value;
         var message = new byte[34];
         message[0] = (byte)'r';
         BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(1),
-            Math.Max((ulong)Volatile.Read(ref _received), confirmed));
+            Math.Max((ulong)Volatile.Read(ref _received), Stored.Value));
         BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(9), confirmed);
         BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(17), confirmed);
         var now = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
@@ -178,6 +194,12 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _writing.Dispose();
     }
 
+    /// <summary>Whether the stream may count as a synchronous standby, whose confirmations commits wait for.</summary>
+    private static async Task<bool> MayDelayCommitsAsync(
+        ReplicationConnection connection, CancellationToken cancellation) =>
+        await connection.QueryAsync(
+            "SELECT current_setting('synchronous_standby_names') ~* '[*]|millrace'", cancellation) is [["t"]];
+
     /// <summary>Whether the walsender lags behind the commit. Both timestamps come from the server's clock.</summary>
     private static bool IsLate(ReadOnlySpan<byte> sent, ReadOnlySpan<byte> committed) =>
         BinaryPrimitives.ReadInt64BigEndian(sent) - BinaryPrimitives.ReadInt64BigEndian(committed) > LateMicros;
@@ -206,6 +228,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
         var silent = 0L;
         while (await timer.WaitForNextTickAsync(_stop.Token))
         {
+            if (_delayed is not null)
+                Volatile.Write(ref _aged, (long)_delayed.Next(Stored, Environment.TickCount64).Value);
             silent += timer.Period.Ticks;
             var wantsKeepalive = _silence.TakeReplyRequest();
             if (!wantsKeepalive && Confirmed == sent && silent < _interval.Ticks)
@@ -225,6 +249,9 @@ internal sealed record StreamRequest(string Slot, string Publication, Lsn Start,
 
     /// <summary>Whether the connector confirms positions. If false, only another client advances the slot.</summary>
     public bool Confirms { get; init; } = true;
+
+    /// <summary>How long a position has been stored before it is confirmed.</summary>
+    public TimeSpan ConfirmDelay { get; init; }
 
     /// <summary>Whether to disable streaming of in-progress transactions.</summary>
     public bool NeedsWholeTransactions { get; init; }

@@ -18,6 +18,7 @@ internal static class PostgresErrors
         (string Problem, string Remedy)? known = SqlState(error) switch
         {
             _ when IsSnapshotLost(error) => null,
+            "55000" when IsRetriable(error) => null,
             "28P01" => ($"PostgreSQL at {where} refused the password of user {endpoint.User}: {text}",
                 $"correct database.password, or: ALTER ROLE {user} PASSWORD '...';"),
             "28000" when text.Contains("client certificate", StringComparison.Ordinal) => (
@@ -80,7 +81,7 @@ internal static class PostgresErrors
 
     /// <summary>Whether the error is transient, as when the database is unreachable or busy.</summary>
     public static bool IsRetriable(Exception error) => SqlState(error) is { } state
-        ? IsRetriableState(state) || IsSnapshotLost(error)
+        ? IsRetriableState(state, error) || IsSnapshotLost(error)
         : Cause(error) is SocketException or IOException or TimeoutException or NpgsqlException;
 
     /// <summary>Whether a slot or a publication does not exist, or did not at the stream's position.</summary>
@@ -137,10 +138,9 @@ internal static class PostgresErrors
         && SqlState(error) is "22023" or "42704" or "55000";
 
     /// <summary>
-    /// Whether the SQLSTATE is transient: connection loss, lack of resources, operator intervention, a recovery
-    /// conflict, a slot in use (55006), or a timeout (25P03, 25P04, 55P03, 72000). A slot or publication dropped during
+    /// The source also retries a slot in use (55006) and an internal error. A slot or publication dropped during
     /// streaming (42704) counts too, because the next start detects and handles that gap.
     /// </summary>
-    private static bool IsRetriableState(string state) => state[..2] is "08" or "53" or "57" or "58" or "40"
-        || state is "55006" or "XX000" or "25006" or "42704" or "25P03" or "25P04" or "55P03" or "72000";
+    private static bool IsRetriableState(string state, Exception error) =>
+        TransientErrors.OfPostgres(state, error.Message) || state is "55006" or "XX000" or "42704";
 }

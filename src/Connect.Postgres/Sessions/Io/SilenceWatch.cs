@@ -9,6 +9,7 @@ namespace Millrace.Connect.Postgres.Sessions.Io;
 internal sealed class SilenceWatch(ReplicationConnection connection, TimeSpan timeout)
 {
     private const int MinAutomaticMs = 60_000;
+    private const int PipelineMs = 30_000;
     private const int TicksPerTimeout = 20;
     private int _needsReply;
 
@@ -20,7 +21,9 @@ internal sealed class SilenceWatch(ReplicationConnection connection, TimeSpan ti
         var rows = await connection.QueryAsync(
             "SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'", cancellation);
         var servers = int.Parse(rows[0][0]!, CultureInfo.InvariantCulture);
-        var ours = connection.Endpoint.ReceiveTimeoutMs is >= 0 and var set ? set : Math.Max(servers, MinAutomaticMs);
+        var automatic = connection.Endpoint.HasJournal && servers <= MinAutomaticMs
+            ? PipelineMs : Math.Max(servers, MinAutomaticMs);
+        var ours = connection.Endpoint.ReceiveTimeoutMs is >= 0 and var set ? set : automatic;
         if (ours != servers && servers != 0)
             await connection.QueryAsync($"SET wal_sender_timeout = {ours}", cancellation);
         return TimeSpan.FromMilliseconds(ours);

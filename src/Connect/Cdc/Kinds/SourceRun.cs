@@ -14,6 +14,9 @@ internal abstract class SourceRun
     /// <param name="cancellation">Ends the watch.</param>
     public abstract Task WatchAsync(bool isResting, CancellationToken cancellation);
 
+    /// <summary>Opens a connection for a request that the database answers at once.</summary>
+    public abstract Task<Probe> OpenProbeAsync(CancellationToken cancellation);
+
     /// <summary>Returns the problem and remedy of a driver's error that the user must fix; otherwise null.</summary>
     public abstract ConnectorException? Explain(Exception error);
 
@@ -39,3 +42,5 @@ internal abstract class SourceRun
     /// <summary>Removes what the database keeps for the connector, before its position is deleted.</summary>
     public virtual Task ForgetAsync(CancellationToken cancellation) => Task.CompletedTask;
 }
+
+internal sealed record Probe(IAsyncDisposable Connection, Func<CancellationToken, Task> Request);

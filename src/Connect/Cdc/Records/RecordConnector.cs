@@ -55,6 +55,6 @@ internal sealed class RecordConnector(
         await writer.OpenAsync(failed, cancellation);
         var stored = await writer.ReadPartitionsAsync(cancellation);
         Progress.Capture([], writer.Writer.Pending);
-        await source.RunAsync(new RecordOutput(Config, writer.Writer, stored, Own, Log), cancellation);
+        await source.RunAsync(new RecordOutput(Config.Fresh(), writer.Writer, stored, Own, Log), cancellation);
     }
 }

@@ -14,6 +14,7 @@ internal sealed class StandardRun(
     private const int WatchesPerCheck = 5;
 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan WatchBackoff = TimeSpan.FromSeconds(5);
 
     /// <summary>The gap at which the previous attempt's stream ended.</summary>
@@ -37,10 +38,12 @@ internal sealed class StandardRun(
                 await using var database = await kind.OpenAsync(kind.ContextOf(config), cancellation);
                 for (var count = 0L; ; await Task.Delay(WatchInterval, cancellation))
                 {
-                    progress.Watched(await database.EndAsync(cancellation));
+                    using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+                    deadline.CancelAfter(WatchTimeout);
+                    progress.Watched(await database.EndAsync(deadline.Token));
                     if (count++ % WatchesPerCheck == 0)
                         progress.Findings.Replace(finding => finding.Name == ISourceDatabase.ReplicaStopped,
-                            await database.CheckReplicationAsync(cancellation) is { } stopped ? [stopped] : [], log);
+                            await database.CheckReplicationAsync(deadline.Token) is { } stopped ? [stopped] : [], log);
                 }
             }
             catch (Exception) when (!cancellation.IsCancellationRequested)
@@ -50,6 +53,12 @@ internal sealed class StandardRun(
 
             await Task.Delay(WatchBackoff, cancellation);
         }
+    }
+
+    public override async Task<Probe> OpenProbeAsync(CancellationToken cancellation)
+    {
+        var database = await kind.OpenAsync(kind.ContextOf(config), cancellation);
+        return new Probe(database, database.EndAsync);
     }
 
     public override ConnectorException? Explain(Exception error) => kind.Explain(error, config);

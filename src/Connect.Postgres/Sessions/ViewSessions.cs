@@ -1,4 +1,4 @@
-namespace Millrace.Connect.Postgres.Copying;
+namespace Millrace.Connect.Postgres.Sessions;
 
 /// <summary>
 /// Finds the sessions of views by their application names: one holds a view's snapshot, and the others work for it.

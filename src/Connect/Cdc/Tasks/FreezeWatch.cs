@@ -1,0 +1,65 @@
+using Millrace.Connect.Cdc.Kinds;
+
+namespace Millrace.Connect.Cdc.Tasks;
+
+/// <summary>
+/// Ends an attempt whose connections are open but carry nothing, as behind a hung tunnel or pooler. Its own queries may
+/// rightly take minutes, so one more connection of the same age makes requests that never do.
+/// </summary>
+internal sealed class FreezeWatch(SourceRun run, string product)
+{
+    private const int MaxSilentSeconds = 20;
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+
+    /// <exception cref="TimeoutException">The attempt was cancelled, because the database did not respond.</exception>
+    public async Task RunAsync(Func<CancellationToken, Task> attempt, CancellationToken cancellation)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var frozen = UntilFrozenAsync(stop.Token);
+        var running = attempt(stop.Token);
+        await Task.WhenAny(frozen, running);
+        await stop.CancelAsync();
+        await Task.WhenAll(frozen, running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (frozen.IsCompletedSuccessfully)
+            throw new TimeoutException($"{product} has not responded on an open connection for {MaxSilentSeconds} s");
+        await running;
+    }
+
+    /// <summary>Counts ticks instead of reading the clock, so that a pause of this process is no silence.</summary>
+    private static async Task<bool> RespondsAsync(Func<CancellationToken, Task> request, CancellationToken cancellation)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var response = request(stop.Token);
+        for (var silent = 0; silent < MaxSilentSeconds && !response.IsCompleted; silent++)
+            await Task.Delay(Tick, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (response.IsCompleted || cancellation.IsCancellationRequested)
+        {
+            await response;
+            await Task.Delay(Tick, cancellation);
+            return true;
+        }
+        await stop.CancelAsync();
+        await response.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return false;
+    }
+
+    private async Task UntilFrozenAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                var probe = await run.OpenProbeAsync(cancellation);
+                await using var connection = probe.Connection;
+                for (var responds = true; responds;)
+                    responds = await RespondsAsync(probe.Request, cancellation);
+                return;
+            }
+            catch (Exception) when (!cancellation.IsCancellationRequested)
+            {
+                // The attempt meets and reports an error that concerns it.
+            }
+            await Task.Delay(Tick, cancellation);
+        }
+    }
+}
