@@ -64,6 +64,30 @@ public abstract class SourceContract(Servers servers)
     }
 
     [Fact]
+    public async Task TheRangesOfAViewHaveEachRowOnce()
+    {
+        await using var source = await SourceAsync("a");
+        await source.ApplyAsync([.. Enumerable.Range(0, 3000).Select(id => new Write("a", id, $"v{id}"))]);
+        await using var rig = Rig(source, "value.converter.schemas.enable=true");
+        await using var view = await rig.CopySource.OpenViewAsync(2, Cancellation);
+        var table = view.Tables.Single(it => it.Names.FullName == source.FullName("a"));
+        var described = Assert.Single(await view.DescribeAsync([table], Cancellation));
+
+        var ranges = await view.SplitAsync(table, 3, Cancellation);
+        var batches = await Task.WhenAll(
+            ranges.Select(range => view.ReadAsync(table, range, Cancellation).ToListAsync(Cancellation).AsTask()));
+
+        var records = batches.SelectMany(range => range.SelectMany(batch => batch)).Select(it => it.Record).ToList();
+        Assert.Equal(await source.RowsAsync("a"), records.ToDictionary(
+            record => source.IdOf(JsonNode.Parse(record.Key)!),
+            record => source.ValueOf(JsonNode.Parse(record.Value)!["payload"]!["after"]!)));
+        Assert.NotNull(records[0].ValueBytes.Prefix);
+        Assert.Equal(["id"], described.Key);
+        Assert.Equal(source.IsRelational, described.Row is not null);
+        Assert.Null(await rig.CopySource.FindRewindAsync(view.Position, Cancellation));
+    }
+
+    [Fact]
     public async Task GapIsReportedAndAResyncRepairsIt()
     {
         await using var source = await SourceAsync("a");
@@ -75,6 +99,7 @@ public abstract class SourceContract(Servers servers)
         await source.ApplyAsync([new("a", 1, null), new("a", 2, "changed"), new("a", 4, "four")]);
         await source.LoseLogAsync(rig.Name);
 
+        Assert.Null(await rig.FindRewindAsync());
         Assert.Contains(await rig.PreflightAsync(), finding => finding.Severity == Severity.Error
             && finding.Cure.Contains("gap.policy=resync", StringComparison.Ordinal));
         rig.Start();
@@ -106,6 +131,7 @@ public abstract class SourceContract(Servers servers)
         await source.KillAsync();
         await disk.TakeAsync();
         await source.BootAsync();
+        Assert.Null(await stopped.FindRewindAsync());
         await WriteAsync(3, "lost");
         Assert.Empty(stopped.Status.Gaps.Concat(running.Status.Gaps));
 
@@ -120,6 +146,7 @@ public abstract class SourceContract(Servers servers)
         await source.ApplyAsync([.. Enumerable.Range(0, 1000).Select(id => new Write("filler", id, "filler"))]);
         running.ReleaseRetries();
 
+        Assert.NotNull(await stopped.FindRewindAsync());
         Assert.Contains(await stopped.PreflightAsync(), finding => finding.Name == "history_changed");
         stopped.Start();
         await Poll.Until(() => stopped.Run.IsCompleted, () => $"{stopped.Status}");

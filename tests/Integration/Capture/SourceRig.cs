@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
@@ -41,12 +43,22 @@ internal sealed class SourceRig : IAsyncDisposable
 
     public ConnectorStatus Status => _connector!.Status;
 
+    public ICopySource CopySource =>
+        ((ICapturePlugin)_source.Plugin).CopySourceOf(_source.Plugin.Validate(Properties), _ => { });
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public void Set(params string[] properties)
     {
         foreach (var pair in properties.Select(property => property.Split('=', 2)))
             Properties[pair[0]] = pair[1];
+    }
+
+    /// <summary>Compares the stored position with the database's history.</summary>
+    public async Task<string?> FindRewindAsync()
+    {
+        var stored = await _source.Plugin.OffsetsAsync(_source.Plugin.Validate(Properties), _bootstrap, Cancellation);
+        return await CopySource.FindRewindAsync(CopySource.Parse($"{stored[0].Offset}"), Cancellation);
     }
 
     public string TopicOf(string table) => $"{Name}.{_source.FullName(table)}";
