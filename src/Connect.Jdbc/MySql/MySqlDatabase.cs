@@ -192,11 +192,10 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             1044 or 1045 or 1049 or 1130 or 1251 or 1524 or 1698 or 3159 => FailureKind.Login,
             1142 or 1143 or 1227 => FailureKind.Privilege,
             _ when e.InnerException is AuthenticationException { InnerException: null } => FailureKind.Login,
+            var code when TransientErrors.OfMySql(code, e.Message) => FailureKind.Transient,
 
-            // Lost or refused connections, shutdown, locks, a replica, a full disk, a table or column that has gone.
-            < 1000 or 1021 or 1037 or 1040 or 1041 or 1042 or 1047 or 1053 or 1054 or 1114 or 1146 or 1180 or 1203
-                or 1205 or 1213 or 1226 or 1290 or 1317 or 1412 or 1792 or 1836 or 1927 or 3024 or 4031 =>
-                FailureKind.Transient,
+            // The driver's own errors, a replica, a full disk, a table or column that has gone.
+            < 1000 or 1054 or 1114 or 1146 or 1180 or 1290 or 1412 or 1792 or 1836 => FailureKind.Transient,
             1118 or 1265 or 1364 or 1366 or 1367 or 1416 or 1525 or 1644 or 3037 or 3643 or 3819 or 3854 or 3988
                 or 4025 or MySqlDialect.OtherKey => FailureKind.Poison,
             _ => e.SqlState switch

@@ -81,14 +81,17 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
     {
         "42501" => error.Routine == "ExecWithCheckOptions" ? FailureKind.Poison : FailureKind.Privilege,
         ['2', '8', ..] or "3D000" => FailureKind.Login,
+        var state when TransientErrors.OfPostgres(state, error.MessageText) => FailureKind.Transient,
+
+        // A proxy, such as Neon's, ends a login with this when it cannot reach the server.
+        "XX000" when _connection is null => FailureKind.Transient,
 
         // The input functions of ltree and tsvector report a syntax error, those of PostGIS an internal one.
         ['2', '1' or '2' or '3', ..] or "44000" or "54000" or "54001" or ['P', '0', ..] or "42601" or "XX000" =>
             FailureKind.Poison,
 
         // A table or column that has gone is looked up again by the next session.
-        ['0', '8', ..] or ['4', '0', ..] or ['5', '3' or '7' or '8', ..] or "25006" or "25P03" or "25P04" or "55P03"
-            or "42P01" or "42703" or "42804" or "42P10" => FailureKind.Transient,
+        "42P01" or "42703" or "42804" or "42P10" => FailureKind.Transient,
         _ => FailureKind.Fatal,
     };
 

@@ -124,16 +124,17 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         : new Failure(
             response.Number switch
             {
-                // The database is recovering, being restored, offline, or on a replica that does not serve yet.
-                922 or 927 or 942 or 976 or 978 or 983 or 4060 => FailureKind.Transient,
+                var number when TransientErrors.OfSqlServer(number) => FailureKind.Transient,
+
+                // The database may be starting, or not created yet.
+                4060 => FailureKind.Transient,
                 18452 or 18456 or 18486 or 18487 or 18488 => FailureKind.Login,
                 _ when response.IsLost => error.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase)
                     ? FailureKind.Login : FailureKind.Transient,
                 229 or 230 or 262 or 1088 or 2760 => FailureKind.Privilege,
 
-                // Timeouts, a table or column that has gone, resources, locks, a replica, and Azure's throttling.
-                -2 or 207 or 208 or 701 or 1101 or 1105 or 1204 or 1205 or 1222 or 3906 or 3960 or 8645 or 8651 or 9002
-                    or 10928 or 10929 or 40197 or 40501 or 40613 or (>= 49918 and <= 49920) => FailureKind.Transient,
+                // A table or column that has gone, a replica, a full log.
+                207 or 208 or 3906 or 9002 => FailureKind.Transient,
 
                 // Conversions, overflows, lengths, constraints, geometries, XML, JSON, and the errors of triggers.
                 220 or 232 or 235 or (>= 241 and <= 248) or 295 or 511 or 515 or 547 or 550 or 1946 or 2601 or 2627

@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
@@ -20,6 +21,8 @@ internal sealed class JournalSlot(
     private readonly string _slot = context.Config[PostgresProperties.SlotName];
 
     public required ServerIdentity Server { get; init; }
+
+    public required WalLimit WalLimit { get; init; }
 
     /// <summary>Whether the previous attempt's stream has found the gaps.</summary>
     public bool AreGapsFromStream { get; init; }
@@ -67,7 +70,7 @@ internal sealed class JournalSlot(
         if (journal.KnownGap is { } known)
             gaps.Insert(0, new Gap(known.Name, known.Missing) { NeedsSlot = true });
         else if (Gaps.OfSlot(stored, slot, Server, _slot) is { } lost)
-            gaps.Insert(0, lost);
+            gaps.Insert(0, WalLimit.Explain(lost, stored.BytesTo(new LsnPosition(Server.WalEnd)) ?? 0));
         foreach (var gap in gaps)
             context.Progress.Found(gap.Name);
         await journal.PassAsync(gaps.ConvertAll(gap => new LogGap(gap.Name, gap.Missing)

@@ -33,6 +33,9 @@ namespace Millrace.Connect.Postgres.Streaming;
 /// </summary>
 internal sealed class PostgresSession(CaptureContext context, StartHistory history) : SourceSession
 {
+    /// <summary>The slot keeps what a target may lack, so that a lost journal can begin again at the target.</summary>
+    private static readonly TimeSpan JournalConfirmDelay = TimeSpan.FromSeconds(10);
+
     private readonly ConnectorConfig _config = context.Config;
     private readonly NpgsqlConnection _sql = new();
     private readonly TableFilter _filter = new(context.Config);
@@ -332,6 +335,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     {
         StatusInterval = TimeSpan.FromMilliseconds(_config[PostgresProperties.StatusUpdateIntervalMs]),
         Confirms = _config[PostgresProperties.LsnFlushMode] != "manual",
+        ConfirmDelay = context.Journal is null ? TimeSpan.Zero : JournalConfirmDelay,
         NeedsWholeTransactions = history.NeedsWholeTransactions,
         Options = StreamRequest.OptionsOf(_config),
     };

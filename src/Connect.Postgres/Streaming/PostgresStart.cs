@@ -71,6 +71,9 @@ internal sealed class PostgresStart(
             await ReplicationSlot.DisconnectAsync(sql, _slot, ApplicationName, cancellation);
         }
 
+        if (history.WasFrozen)
+            await ReplicationSlot.EndEarlierAsync(sql, ApplicationName, cancellation);
+        history.WasFrozen = false;
         foreach (var added in stored.Offset?.Queue.AddedTables ?? [])
             reads.Filter.Add(added);
         var publication = new PublicationStart(sql, _config, reads.Filter, context.Progress, history, context.Log)
@@ -92,6 +95,7 @@ internal sealed class PostgresStart(
             var prepared = await new JournalSlot(context, journal, sql, publication, slots)
             {
                 Server = _replication.Server,
+                WalLimit = history.WalLimit,
                 AreGapsFromStream = areGapsFromStream,
             }.RunAsync(stored, gaps, cancellation);
             await OpenTablesAsync(publication, gaps, cancellation);

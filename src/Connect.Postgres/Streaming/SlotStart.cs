@@ -123,7 +123,7 @@ internal sealed class SlotStart(
     /// <summary>Gives a slot that stays the options that the properties want.</summary>
     public async Task KeepAsync(ReplicationSlot? slot, CancellationToken cancellation)
     {
-        if (slot is { IsFailover: false } && FailsOver())
+        if (slot is { IsFailover: false } && await FailsOverAsync(cancellation))
             await replication.QueryAsync(
                 $"ALTER_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} (FAILOVER true)", cancellation);
     }
@@ -131,9 +131,10 @@ internal sealed class SlotStart(
     /// <summary>Creates the slot, and returns the position at which its stream begins.</summary>
     public async Task<LsnPosition> CreateAsync(ServerIdentity server, CancellationToken cancellation)
     {
+        var failsOver = await FailsOverAsync(cancellation);
         var creating = replication.QueryAsync(
             $"CREATE_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} LOGICAL pgoutput "
-                + (FailsOver() ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"), cancellation);
+                + (failsOver ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"), cancellation);
         while (await Task.WhenAny(creating, Task.Delay(WaitReport, cancellation)) != creating)
             await ReportWaitAsync(cancellation);
         var row = (await creating).Single();
@@ -187,8 +188,12 @@ internal sealed class SlotStart(
     private static string FixFor(List<Gap> gaps) => gaps.Exists(gap => gap.Risk == GapRisk.Certain) ? GapFix
         : $"if nothing was written in between, start with gap.policy=warn to continue; otherwise {GapFix}";
 
-    private bool FailsOver()
+    /// <summary>Unless its properties decide, a pipeline has a failover slot where there may be a standby.</summary>
+    private async Task<bool> FailsOverAsync(CancellationToken cancellation)
     {
+        if (JournalProperties.HasJournal(config.All) && !config.Given.ContainsKey(PostgresProperties.SlotFailover))
+            return sql.PostgreSqlVersion.Major >= FirstWithFailover
+                && (PostgresEndpoint.Of(config).IsList || await ReplicationSlot.HasStandbyAsync(sql, cancellation));
         if (!config[PostgresProperties.SlotFailover] || sql.PostgreSqlVersion.Major >= FirstWithFailover)
             return config[PostgresProperties.SlotFailover];
         log($"slot.failover has no effect before PostgreSQL {FirstWithFailover.As("first_with_failover")}");

@@ -22,6 +22,9 @@ internal sealed class SourceConnector : CaptureConnector
     private volatile SourceSession? _session;
     private Finding? _foreignRecord;
 
+    /// <summary>Whether this is a pipeline's capture with a position. It outlasts any error of its database.</summary>
+    private volatile bool _hasWorked;
+
     public SourceConnector(SourceKind kind, ConnectorConfig config, string bootstrapServers, Action<Notice> log)
         : base(config, bootstrapServers, new SourceProgress(), log)
     {
@@ -31,6 +34,8 @@ internal sealed class SourceConnector : CaptureConnector
     }
 
     private protected override OffsetKeys Keys => _kind.Keys(Config);
+
+    private bool HasJournal => JournalProperties.HasJournal(Config.All);
 
     /// <summary>Lets a new connector of this name start from scratch. The connector must not be running.</summary>
     public override async Task ForgetAsync(CancellationToken cancellation)
@@ -43,7 +48,11 @@ internal sealed class SourceConnector : CaptureConnector
     {
         try
         {
-            await WithWriterAsync(Committed, RunAsync, cancellation);
+            if (HasJournal)
+                await new FreezeWatch(_run, _kind.Product)
+                    .RunAsync(token => WithWriterAsync(Committed, RunAsync, token), cancellation);
+            else
+                await WithWriterAsync(Committed, RunAsync, cancellation);
         }
         finally
         {
@@ -54,7 +63,8 @@ internal sealed class SourceConnector : CaptureConnector
     private protected override Task WatchAsync(bool isResting, CancellationToken cancellation) =>
         _run.WatchAsync(isResting, cancellation);
 
-    private protected override bool IsRetriable(Exception error) => _run.IsRetriable(error);
+    private protected override bool IsRetriable(Exception error) =>
+        _run.IsRetriable(error) || (_hasWorked && error is not (ConnectorException or ConfigException));
 
     private protected override bool ChangesPlan(Exception error) =>
         error is TablesAddedException || _run.ChangesPlan(error);
@@ -67,9 +77,14 @@ internal sealed class SourceConnector : CaptureConnector
 
     private protected override Task StoppedAsync() => Lease?.IsLost == true ? Task.CompletedTask : _run.StoppedAsync();
 
-    private protected override Exception Translated(Exception error) =>
-        error is OperationCanceledException or ConnectorException ? error
-        : _run.Explain(error) ?? KafkaErrors.Translate(error, Config);
+    private protected override Exception Translated(Exception error)
+    {
+        if (error is OperationCanceledException or ConnectorException)
+            return error;
+        if (_run.Explain(error) is not { } refusal)
+            return KafkaErrors.Translate(error, Config);
+        return _hasWorked ? new IOException(refusal.Problem) : refusal;
+    }
 
     private void Committed(ISourceOffset committed, int transactions)
     {
@@ -102,12 +117,14 @@ internal sealed class SourceConnector : CaptureConnector
             Lease = Lease,
             Signals = Signals,
         };
-        var stored = JournalProperties.HasJournal(Config.All) ? await OpenJournalAsync(context, failed, cancellation)
+        var stored = HasJournal ? await OpenJournalAsync(context, failed, cancellation)
             : await output.OpenAsync(failed, cancellation);
+        _hasWorked |= HasJournal && stored.Position is not null;
         await using var session = _run.NewSession(context);
         _session = session;
         if (await session.StartAsync(stored, cancellation) is not { } start)
             return;
+        _hasWorked = HasJournal;
         if (_foreignRecord is not null)
             Progress.Findings.Add(_foreignRecord, Log);
         if (stored.Position.AsSpan().IndexOf("\"incremental_snapshot_collections\""u8) >= 0)
