@@ -61,7 +61,8 @@ internal sealed partial class ColumnDifference(
             if (column is null || isReordered)
             {
                 // MySQL fills a new NOT NULL column with its type's zero.
-                column ??= goal with { Id = FirstNewId + goal.Id, NotNull = goal is { NotNull: true, Clause: not null } };
+                column ??=
+                    goal with { Id = FirstNewId + goal.Id, NotNull = goal is { NotNull: true, Clause: not null } };
                 columns.Remove(column);
                 columns.Insert(place, column);
             }
@@ -83,7 +84,8 @@ internal sealed partial class ColumnDifference(
     private static ColumnDefinition Nullable(ColumnDefinition column)
     {
         var at = MySqlDefinitions.Blanked(column.Clause ?? "").IndexOf(" NOT NULL", StringComparison.Ordinal);
-        return column with { NotNull = false, Clause = at < 0 ? column.Clause : column.Clause?.Remove(at, " NOT".Length) };
+        var clause = at < 0 ? column.Clause : column.Clause?.Remove(at, " NOT".Length);
+        return column with { NotNull = false, Clause = clause };
     }
 
     /// <summary>The source's rows have no value for it.</summary>
@@ -104,7 +106,8 @@ internal sealed partial class ColumnDifference(
                 || IsTooLongForKey(present, goal));
         var keepsDefault = goal.Default is null ? old.Default == source.Default || present.Default is null
             : !IsTranslated ? present.Default == goal.Default
-            : PortableDefault.Of(dialect.Product, present.Default) == PortableDefault.Of(creation.Product, source.Default);
+            : PortableDefault.Of(dialect.Product, present.Default)
+                == PortableDefault.Of(creation.Product, source.Default);
         var isKey = wanted.Key.Contains(goal.Name);
         var fitted = present with
         {

@@ -41,7 +41,8 @@ internal sealed class Counters(Database database, ICopyView view)
     public async Task<AdvancedSequences?> AdvanceAsync(CancellationToken cancellation)
     {
         var described = await view.DescribeAsync(view.Tables, cancellation);
-        var wanted = await WantedTables.OfAsync(database, described, new Tables(database, _ => { }).NameOf, cancellation);
+        var wanted = await WantedTables.OfAsync(
+            database, described, new Tables(database, _ => { }).NameOf, cancellation);
         if (wanted.All.FindAll(table => table.Definition is not null) is not [var first, ..] tables)
             return null;
         if (IsPostgres && !first.IsTranslated)
@@ -111,12 +112,14 @@ internal sealed class Counters(Database database, ICopyView view)
     /// </summary>
     private async Task<int> AdvanceSequencesAsync(List<WantedTable> tables, CancellationToken cancellation)
     {
-        var theirs = (await view.QueryAsync(PostgresDefinitions.Session, Sequences, cancellation)).ConvertAll(Sequence.Of);
+        var theirs = (await view.QueryAsync(PostgresDefinitions.Session, Sequences, cancellation))
+            .ConvertAll(Sequence.Of);
         var sources = tables.ToDictionary(table => $"{table.Name}", table => table.FullName);
         var count = 0;
 
         // Applications also call sequences that no table names.
-        foreach (var free in theirs.Where(it => it.Table is null && tables.Exists(table => table.Name.Schema == it.Schema)))
+        foreach (var free in theirs.Where(
+            it => it.Table is null && tables.Exists(table => table.Name.Schema == it.Schema)))
             await database.QueryAsync($"CREATE SEQUENCE IF NOT EXISTS {free.Name} {free.Options}", cancellation);
         foreach (var own in (await _catalog.QueryAsync(Sequences, cancellation)).Select(Sequence.Of))
         {
@@ -129,7 +132,8 @@ internal sealed class Counters(Database database, ICopyView view)
                 await database.QueryAsync($"ALTER SEQUENCE {own.Name} {original.Options}", cancellation);
             var state = await view.QueryAsync("", $"SELECT last_value, is_called FROM {original.Name}", cancellation);
             var (last, isCalled) = (Postgres.Literal(state[0][0]!), Postgres.Literal(state[0][1]!));
-            await database.QueryAsync($"SELECT setval({Postgres.Literal(own.Name)}, {last}, {isCalled}) FROM {own.Name} "
+            await database.QueryAsync(
+                $"SELECT setval({Postgres.Literal(own.Name)}, {last}, {isCalled}) FROM {own.Name} "
                 + $"WHERE (({last}::numeric - last_value) * {own.Direction}, {isCalled}::boolean) > (0, is_called)",
                 cancellation);
             count++;

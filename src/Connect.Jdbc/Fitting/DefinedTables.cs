@@ -63,7 +63,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             return;
         _objects ??= await _catalog.ObjectsAsync(cancellation);
         List<MigrationStep> missing =
-            [.. table.Table.Prerequisites.Where(_objects.Add).Select(sql => new MigrationStep(sql) { IsOptional = true })];
+            [.. table.Table.Prerequisites.Where(_objects.Add)
+                .Select(sql => new MigrationStep(sql) { IsOptional = true })];
         if (missing.Count == 0)
             return;
 
@@ -122,7 +123,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
     /// <summary>Drops the foreign keys from and to some columns. The copy's end adds them again.</summary>
     private async Task UnlinkAsync(TableDifference table, HashSet<string> columns, CancellationToken cancellation)
     {
-        foreach (var other in all.Where(it => it == table || found.GetValueOrDefault(it.Name)?.AllParts.Any(Refers) == true))
+        foreach (var other in all.Where(
+            it => it == table || found.GetValueOrDefault(it.Name)?.AllParts.Any(Refers) == true))
         {
             var present = await ReadAsync(other, cancellation);
             var unlinking = other.Unlinking(present, key => (Refers(key) && columns.Overlaps(key.Parent?.Columns ?? []))

@@ -49,7 +49,8 @@ internal sealed class MissedTables(
         foreach (var gone in order.Dropped.Where(it => !remaining.Contains(nameOf(it.Schema, it.Name))))
         {
             var id = (await _followed.FindAsync(nameOf(gone.Schema, gone.Name), cancellation))?.Source.Id;
-            var renamed = order.Tables.Select(it => it.Creation?.Table).FirstOrDefault(it => id != null && it?.Id == id);
+            var renamed = order.Tables.Select(it => it.Creation?.Table)
+                .FirstOrDefault(it => id != null && it?.Id == id);
             var table = new TableDefinition(gone.Schema, gone.Name, [], []);
             await editor.AtomicallyAsync(
                 () => MoveAsync(table, renamed, foreign.Contains(gone.FullName), cancellation), cancellation);
@@ -64,7 +65,8 @@ internal sealed class MissedTables(
     {
         var marks = new List<string>();
         foreach (var move in moves)
-            marks.Add(Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(marks.LastOrDefault() + move.ToJson()))));
+            marks.Add(Convert.ToHexString(
+                SHA256.HashData(Encoding.UTF8.GetBytes(marks.LastOrDefault() + move.ToJson()))));
         return marks;
     }
 

@@ -31,7 +31,8 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
     /// <param name="retyped">The target's ids of the columns whose values may be lost.</param>
     public List<PartDefinition> Kept(TableDefinition present, IReadOnlySet<int> retyped)
     {
-        var masked = present.Columns.Where(it => wanted.Find(it.Name)?.IsMasked == true).Select(it => it.Id).ToHashSet();
+        var masked = present.Columns.Where(it => wanted.Find(it.Name)?.IsMasked == true)
+            .Select(it => it.Id).ToHashSet();
         return [.. present.AllParts.Where(part => IsPrimary(part) ? KeepsPrimary(present, part) : Keeps(part))];
 
         bool Keeps(PartDefinition part)

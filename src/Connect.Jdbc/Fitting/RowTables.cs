@@ -19,7 +19,8 @@ internal static class RowTables
 
     /// <summary>A sink that follows no migrations has no way to get consent, so it keeps a dropped column.</summary>
     /// <param name="former">See <see cref="Lineage"/>.</param>
-    public static Migration MigrationOf(Database database, TableDefinition former, TableDefinition source, Table? existing)
+    public static Migration MigrationOf(
+        Database database, TableDefinition former, TableDefinition source, Table? existing)
     {
         var present = (existing?.Columns ?? []).Select(column => column.Name).ToHashSet();
         var columns = former.Columns.Where(column => former.Key.Contains(column.Name)

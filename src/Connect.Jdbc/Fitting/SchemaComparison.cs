@@ -44,7 +44,8 @@ internal sealed record SchemaComparison(List<string> Differences, List<string> W
             if (present.Find(column.Name) is not { } other)
                 yield return $"the target lacks the column {table.Name}.{column.Name}, of type {column.Type}";
             else if (!ColumnDifference.Holds(other, column, dialect))
-                yield return $"{table.Name}.{column.Name} is {column.Type} in the source, but {other.Type} in the target";
+                yield return $"{table.Name}.{column.Name} is {column.Type} in the source, but {other.Type} "
+                    + "in the target";
         }
     }
 

@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
@@ -41,7 +42,8 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
                 continue;
             if (!step.IsOptional)
                 throw _runner.Stop(table, $"table {table} cannot be copied: {StepRunner.Refusal(step, refusal)}",
-                    $"remove the cause, and run {_runner.Command("resync", $"--tables {table}")}", refusal);
+                    $"remove the cause, and run {_runner.Command("resync", $"--tables {NameList.Argument(table)}")}",
+                    refusal);
             if (!StepRunner.IsDuplicate(refusal))
                 _runner.Warn(step, refusal);
         }

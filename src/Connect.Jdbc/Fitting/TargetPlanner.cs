@@ -28,8 +28,10 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     public async Task<SchemaPlan> PlanAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
     {
         // The checks of the source name the tables that cannot be copied.
-        var possible = tables.Where(it => it.Creation?.Problem is null && (it.Row is null || it.Key.Count > 0)).ToList();
-        var wanted = await WantedTables.OfAsync(database, possible, new Tables(database, _ => { }).NameOf, cancellation);
+        var possible = tables.Where(it => it.Creation?.Problem is null && (it.Row is null || it.Key.Count > 0))
+            .ToList();
+        var wanted = await WantedTables.OfAsync(
+            database, possible, new Tables(database, _ => { }).NameOf, cancellation);
         Checks.OfDefinitions(wanted);
         foreach (var table in wanted.All.Where(table => table.Definition is null))
             await PlanFromRowAsync(table, cancellation);
@@ -92,7 +94,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         if (present is null && IsPostgres)
             _rehearsed.AddRange([.. early, .. late]);
         else if (present is null && table.Table.IsTranslated)
-            _rehearsed.AddRange(early.Select(step => new MigrationStep(step.Sql.Insert("CREATE".Length, " TEMPORARY"))));
+            _rehearsed.AddRange(
+                early.Select(step => new MigrationStep(step.Sql.Insert("CREATE".Length, " TEMPORARY"))));
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
@@ -43,7 +44,8 @@ internal sealed class TargetSchema(
         var wanted = await WantedTables.OfAsync(
             database, [.. order.Tables, .. await OthersAsync(order, cancellation)], nameOf, cancellation);
         if (wanted.Collision(database.IgnoresCaseOfTables) is var (second, problem))
-            throw _editor.Refused(second, problem, "give one another name with --rename, or", $"--exclude {second}");
+            throw _editor.Refused(second, problem, "give one another name with --rename, or",
+                $"--exclude {NameList.Argument(second)}");
         await FollowMissedAsync(order, cancellation);
         var known = await Followed.ReadAsync(wanted.All.ConvertAll(table => table.Name), cancellation);
         foreach (var table in wanted.All.Where(IsForeign))

@@ -86,7 +86,7 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     /// <summary>Another product cannot compute a column whose values are not in the events.</summary>
     protected bool IsCopied(ColumnDefinition column) => IsSameProduct || column.Generated is null;
 
-    /// <summary>A remembered table does not say which columns its indexes have, so only the key limits a type.</summary>
+    /// <summary>A remembered table lacks the columns of its indexes, so only the key limits a type.</summary>
     protected string TypeOf(ColumnDefinition column, TableDefinition table) => IsSameProduct ? column.Type
         : CopiedColumns.TypeOf(migration.Product, table with { Parts = null }, column, dialect)?.Type ?? column.Type;
 

@@ -107,6 +107,7 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     private string Definition(ColumnDefinition column, bool isRequired)
     {
         var nulls = isRequired || Migration.Table.Key.Contains(column.Name) ? "NOT NULL" : "NULL";
-        return $"{Dialect.Quote(column.Name)} {(IsWhole ? column.Clause : $"{TypeOf(column, Migration.Table)} {nulls}")}";
+        var clause = IsWhole ? column.Clause : $"{TypeOf(column, Migration.Table)} {nulls}";
+        return $"{Dialect.Quote(column.Name)} {clause}";
     }
 }

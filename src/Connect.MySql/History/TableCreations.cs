@@ -27,6 +27,19 @@ internal static partial class TableCreations
         };
     }
 
+    /// <summary>Checks definitions that have changed in an unknown way.</summary>
+    /// <exception cref="ConnectorException">A hidden column may have got another name.</exception>
+    public static void RequireMasks(Server server, IEnumerable<DeclaredTable> before, IEnumerable<DeclaredTable> after)
+    {
+        var config = server.Context.Config;
+        new MaskCheck(config, new HiddenColumns(config, AliasesOf))
+            .RequireAfterGap([.. before.Select(NamesOf)], after.Select(NamesOf));
+
+        static TableDefinition NamesOf(DeclaredTable table) => new(table.Name.Database, table.Name.Table,
+            [.. table.Columns.Select((column, at) => new ColumnDefinition(at + 1, column.Name, column.Type))],
+            [.. table.Key().Select(at => table.Columns[at].Name)]);
+    }
+
     /// <summary>The rules of a table also hold for the copies that a schema-change tool makes of it.</summary>
     public static IEnumerable<string> AliasesOf(TableDefinition table) =>
         ToolCopies.OriginalsOf(new TableName(table.Schema, table.Name)).Select(original => original.ToString());

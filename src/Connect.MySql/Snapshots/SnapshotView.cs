@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
@@ -28,6 +29,13 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
     public LogPosition Position => _position;
 
     public ISourceOffset State => SchemaHistory.Of(_catalog, _definitions.Scope);
+
+    public void RequireMasks(JsonNode? known)
+    {
+        if (SchemaHistory.Parse(known) is { } history)
+            TableCreations.RequireMasks(
+                _server, history.Tables, _catalog.Tables.Where(table => _definitions.IsCaptured(table.Name)));
+    }
 
     /// <summary>Definitions are read after the lock is released. After DDL in between, the view starts again.</summary>
     public async Task OpenAsync(int readers, IReadOnlyList<TableName> captured, CancellationToken cancellation)

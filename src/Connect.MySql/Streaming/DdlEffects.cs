@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
+using Millrace.Connect.MySql.History;
 
 namespace Millrace.Connect.MySql.Streaming;
 
@@ -39,6 +40,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     /// <summary>Reports a stored definition that the server's has replaced.</summary>
     public void Replaced(DeclaredTable stored, DeclaredTable present)
     {
+        TableCreations.RequireMasks(schemas.Server, [stored], [present]);
         var (name, resyncs) = (present.Name.ToString(), _context.Config[SnapshotProperties.GapPolicy] == "resync");
         Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
             + "with sql_log_bin=0. The server's is used from now on, and earlier events may have wrong values",

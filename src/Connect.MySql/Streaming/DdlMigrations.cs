@@ -61,7 +61,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
             (await tables.Schemas.BuildAsync(table, cancellation)).Schema;
     }
 
-    public static TableDefinition DefinitionOf(DeclaredTable table) =>
+    private static TableDefinition DefinitionOf(DeclaredTable table) =>
         StateOf(table, table.Columns.Select((column, at) => StateOf(column, at + 1)));
 
     /// <summary>A generated column that the statement names may use each column that its expressions name.</summary>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Migrations;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
@@ -299,8 +300,12 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         }.NoteAsync(tables, _migrated, cancellation);
 
         // In another history the stored OIDs may be those of other tables.
-        if (journal.IsRewound)
+        if (journal.IsRewound && _migrated is { } former)
+        {
             await TrackAsync(null, tables, cancellation);
+            new MaskCheck(_config, new HiddenColumns(_config, TableStep.AliasesOf)).RequireAfterGap(
+                [.. former.Tables.Values.Select(it => it.State)], _migrated.Tables.Values.Select(it => it.State));
+        }
         return await journal.CommitAsync(start with { Stored = new(_migrated, selection.Current) }, cancellation);
     }
 

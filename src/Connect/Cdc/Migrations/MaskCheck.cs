@@ -84,7 +84,7 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
         if (HiddenOf(table).FirstOrDefault(column => table.Key.Contains(column.Name)) is { } column)
             throw new ConnectorException(
                 $"the hidden column {table.FullName}.{column.Name} has become part of the key, which cannot be masked",
-                _isOfPipeline ? $"run '{Alter} --exclude {table.FullName}'"
+                _isOfPipeline ? $"run '{Alter} --exclude {NameList.Argument(table.FullName)}'"
                     : $"leave the table out of connector {config.Name}, or remove the mask");
     }
 
@@ -109,7 +109,8 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
             || config[MigrationProperties.Unmasked].Contains(name))
             return;
         var takesMask = rule.Kind != ColumnRuleKind.Exclude && ColumnTypes.IsText(column.Type);
-        var hide = _isOfPipeline ? $"run '{Alter} {(takesMask ? "--mask" : "--exclude-columns")} {name}'"
+        var option = takesMask ? "--mask" : "--exclude-columns";
+        var hide = _isOfPipeline ? $"run '{Alter} {option} {NameList.Argument(name)}'"
             : "add the new name to that property";
         throw new ConnectorException(
             $"{rule.Property} hides {original.FullName}.{secret}, which {relation} {name} and would be published "

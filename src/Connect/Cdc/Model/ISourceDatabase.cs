@@ -88,6 +88,12 @@ internal interface ISnapshotView : IAsyncDisposable
     /// <summary>The source's state at that position, such as its tables' columns.</summary>
     ISourceOffset? State => null;
 
+    /// <summary>Throws if DDL that the stream has not seen may show a masked column under another name.</summary>
+    /// <param name="known">The source's state as the stream has left it.</param>
+    void RequireMasks(JsonNode? known)
+    {
+    }
+
     /// <summary>Sends the records that precede the rows of an initial snapshot, such as schema changes.</summary>
     ValueTask DescribeAsync(ChangePublisher publisher, CancellationToken cancellation) => default;
 

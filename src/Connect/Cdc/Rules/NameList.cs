@@ -1,7 +1,9 @@
+using System.Text.RegularExpressions;
+
 namespace Millrace.Connect.Cdc.Rules;
 
 /// <summary>Lists names in a message, and counts those beyond the first few.</summary>
-internal static class NameList
+internal static partial class NameList
 {
     private const int MaxNames = 20;
 
@@ -11,4 +13,11 @@ internal static class NameList
         return string.Join(", ", all.Take(MaxNames))
             + (all.Count > MaxNames ? $" and {all.Count - MaxNames} more" : "");
     }
+
+    /// <summary>A name in a command. It has * in the place of what a shell or a list would split.</summary>
+    public static string Argument(string name) =>
+        NeedsQuotes().IsMatch(name) ? $"\"{NeedsQuotes().Replace(name, "*")}\"" : name;
+
+    [GeneratedRegex(@"[^\w.-]+")]
+    private static partial Regex NeedsQuotes();
 }

@@ -24,7 +24,7 @@ internal sealed class StandardJournalStart(
             journal.Copy(null, "a snapshot was not finished");
         else
             NoteChanges(selection, stored);
-        var start = stored is null ? await EndOfLogAsync(SnapshotQueue.Empty, cancellation)
+        var start = stored is null ? await EndOfLogAsync(null, cancellation)
             : await ResumeAsync(stored, cancellation);
         return await journal.CommitAsync(
             start with { Stored = start.Stored with { Lists = selection.Current } }, cancellation);
@@ -42,14 +42,16 @@ internal sealed class StandardJournalStart(
 
         await journal.PassAsync(open, stored.Log, isFromStream: KnownGap is not null, cancellation);
         if (open.Exists(gap => gap.Tables is null))
-            return await EndOfLogAsync(stored.Queue, cancellation);
+            return await EndOfLogAsync(stored, cancellation);
         return gaps.LastOrDefault(gap => gap.State is not null) is { } passed
             ? stored with { Stored = stored.Stored with { Source = passed.State } } : stored;
     }
 
-    private async Task<CaptureOffset> EndOfLogAsync(SnapshotQueue queue, CancellationToken cancellation)
+    private async Task<CaptureOffset> EndOfLogAsync(CaptureOffset? stored, CancellationToken cancellation)
     {
         await using var view = await database.OpenViewAsync(0, null, cancellation);
+        view.RequireMasks(stored?.Start.State);
+        var queue = stored?.Queue ?? SnapshotQueue.Empty;
         return new CaptureOffset(view.Position, queue, new CaptureState(view.State, null));
     }
 

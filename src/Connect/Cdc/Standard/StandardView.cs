@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
@@ -37,8 +38,11 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
     }
 
     /// <summary>These logs have every table's changes, and any DDL at its place among them.</summary>
-    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
-        Task.FromResult(true);
+    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation)
+    {
+        View.RequireMasks(state is null ? null : JsonNode.Parse(state)?["source"]);
+        return Task.FromResult(true);
+    }
 
     public async Task<IReadOnlyList<DescribedTable>> DescribeAsync(
         IReadOnlyList<ViewTable> tables, CancellationToken cancellation)
