@@ -2,7 +2,7 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
-using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Config;
@@ -67,7 +67,7 @@ internal sealed class JdbcSettings
     public string Connector => _config.Name;
 
     /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
-    public bool IsPipeline => _config.Given.ContainsKey(PipelineProperties.Capture);
+    public bool IsPipeline => _config.Given.ContainsKey(PipelineSettings.CaptureProperty);
 
     public bool FollowsTransactions => IsPipeline || _config[SinkProperties.Transactions].Length > 0;
 
@@ -95,7 +95,7 @@ internal sealed class JdbcSettings
         _ when _config[SinkProperties.Transforms].Any(name =>
             _config.All.GetValueOrDefault($"transforms.{name}.type")?.Trim() == nameof(Transforms.DocumentToRow)) =>
             DocumentMode.Whole,
-        _ when _config.Given.GetValueOrDefault(PipelineProperties.From, "")
+        _ when _config.Given.GetValueOrDefault(PipelineSettings.FromProperty, "")
             .StartsWith("mongodb", StringComparison.Ordinal) => DocumentMode.Flattened,
         _ => DocumentMode.None,
     };

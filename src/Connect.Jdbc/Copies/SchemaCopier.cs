@@ -18,14 +18,6 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
     private static readonly string Begin =
         $"BEGIN; {TextSettings.ForWriting}; SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'";
 
-    public async Task<IReadOnlyList<SurveyedTable>> SurveyAsync(ConnectorConfig source, TableSelection selection,
-        IReadOnlyList<TableChoice>? listed, CancellationToken cancellation)
-    {
-        await using var database = await ConnectAsync("source", source, cancellation);
-        return listed is not null ? await SourceSurvey.OfListAsync(database, listed, selection, cancellation)
-            : await SourceSurvey.OfCatalogAsync(CatalogOf(database), selection, cancellation);
-    }
-
     public async Task<SchemaPlan> PlanAsync(DatabasePair pair, CancellationToken cancellation)
     {
         await using var source = await OpenAsync("source", pair.Source, cancellation);

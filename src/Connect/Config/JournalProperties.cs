@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Millrace.Base.Config;
 
 namespace Millrace.Connect.Config;
@@ -34,6 +35,13 @@ internal static class JournalProperties
 
     public static readonly StringSetting StartState = new(All, "journal.start.state", "",
         "Set by a pipeline: the capture's state at that position, compressed with Brotli, in Base64");
+
+    /// <summary>The properties that give a capture a journal of its own.</summary>
+    public static Dictionary<string, string> OfNew(string prefix) => new()
+    {
+        [Topic.Name] = $"{prefix}-journal",
+        [Secret.Name] = RandomNumberGenerator.GetHexString(stringLength: 64),
+    };
 
     /// <param name="properties">Those of any connector.</param>
     public static bool HasJournal(IReadOnlyDictionary<string, string> properties) =>

@@ -22,6 +22,27 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
             ? JsonSerializer.Deserialize<List<RepairRequest>>(text) ?? []
             : [];
 
+    /// <summary>The property's value after a patch, which adds its requests, so that no concurrent one is lost.</summary>
+    /// <exception cref="ConfigException">The patch is no list of requests.</exception>
+    public static string Append(IReadOnlyDictionary<string, string> capture, string patch)
+    {
+        try
+        {
+            var all = AllOf(capture);
+            var known = all.Select(request => Encode([request])).ToHashSet();
+            foreach (var request in JsonSerializer.Deserialize<List<RepairRequest?>>(patch) ?? [])
+            {
+                if (request is not null && !known.Contains(Encode([request])))
+                    all.Add(request with { Id = Math.Max(request.Id, all is [.., var last] ? last.Id + 1 : 0) });
+            }
+            return Encode(all);
+        }
+        catch (JsonException)
+        {
+            throw new ConfigException(JournalProperties.Repairs.Name, null, "is set by 'millrace pipeline resync'");
+        }
+    }
+
     /// <summary>The property's value. The oldest request that is kept stands for those that are not.</summary>
     public static string Encode(IReadOnlyList<RepairRequest> requests)
     {

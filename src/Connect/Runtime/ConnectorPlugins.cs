@@ -94,7 +94,14 @@ public sealed record InstalledPlugin(string Class, string Keyword, Func<IConnect
     /// <summary>What the console calls the plugin.</summary>
     public string Title { get => field ?? Class[(Class.LastIndexOf('.') + 1)..]; init; }
 
+    /// <summary>Null if no pipeline can name the plugin's databases.</summary>
+    public PluginUrls? Urls { get; private init; }
+
     internal IEnumerable<string> Names => Aliases.Prepend(Class);
+
+    /// <inheritdoc cref="PluginUrls"/>
+    public InstalledPlugin WithUrls(IReadOnlyList<string> schemes, Func<string, IUrlScheme> load) =>
+        this with { Urls = new PluginUrls(schemes, load) };
 
     public static InstalledPlugin Sink(string name, Func<IConnectorPlugin> load, params string[] aliases) =>
         new(name, "", load) { Type = ConnectorType.Sink, Aliases = aliases };

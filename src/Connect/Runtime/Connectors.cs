@@ -95,7 +95,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         if (JournalProperties.HasJournal(before) && JournalProperties.HasJournal(changed))
             changed.Remove(JournalProperties.Secret.Name);
         foreach (var (key, value) in Secrets.Restore(before, changed))
-            given[key] = value;
+            given[key] = key == JournalProperties.Repairs.Name ? RepairRequest.Append(before, value) : value;
         return await StoreAsync(connector, given, null, warnings);
     });
 

@@ -32,18 +32,24 @@ internal static class Plugins
     /// <summary>Each plugin is named only inside a lambda, so that its assembly loads when it is first used.</summary>
     public static ConnectorPlugins All { get; } = new(
     [
-        new("io.debezium.connector.postgresql.PostgresConnector", "postgres", () => new PostgresPlugin()),
-        new(MySqlPlugin.MySqlClass, "mysql", () => MySqlPlugin.ForMySql()) { Title = "MySQL" },
-        new(MySqlPlugin.MariaDbClass, "mariadb", () => MySqlPlugin.ForMariaDb()) { Title = "MariaDB" },
-        new("io.debezium.connector.mongodb.MongoDbConnector", "mongodb", () => MongoSource.Create())
+        new InstalledPlugin("io.debezium.connector.postgresql.PostgresConnector", "postgres",
+            () => new PostgresPlugin()).WithUrls(["postgresql", "postgres"], _ => new PostgresScheme()),
+        new InstalledPlugin(MySqlPlugin.MySqlClass, "mysql", () => MySqlPlugin.ForMySql()) { Title = "MySQL" }
+            .WithUrls(["mysql"], name => new MySqlScheme(name)),
+        new InstalledPlugin(MySqlPlugin.MariaDbClass, "mariadb", () => MySqlPlugin.ForMariaDb()) { Title = "MariaDB" }
+            .WithUrls(["mariadb"], name => new MySqlScheme(name)),
+        new InstalledPlugin("io.debezium.connector.mongodb.MongoDbConnector", "mongodb", () => MongoSource.Create())
         {
             Title = "MongoDB",
-        },
-        new("io.debezium.connector.sqlserver.SqlServerConnector", "sqlserver", () => SqlServerPlugin.Create()),
+        }.WithUrls(["mongodb", "mongodb+srv"], name => new MongoSourceScheme(name)),
+        new InstalledPlugin("io.debezium.connector.sqlserver.SqlServerConnector", "sqlserver",
+            () => SqlServerPlugin.Create()).WithUrls(["sqlserver"], _ => new SqlServerScheme()),
         new(NativeSource.Class, "", () => NativeSource.Create()) { Title = "MongoDB's own source" },
         new(JdbcSource.Class, "", () => JdbcSource.Create()) { Title = "JDBC polling" },
         InstalledPlugin.Sink("io.debezium.connector.jdbc.JdbcSinkConnector",
-            () => new SinkPlugin(new JdbcSink(JdbcFlavor.Debezium))),
+            () => new SinkPlugin(new JdbcSink(JdbcFlavor.Debezium)))
+            .WithUrls(
+                ["postgresql", "postgres", "mysql", "mariadb", "sqlserver", "redshift"], name => new JdbcScheme(name)),
         InstalledPlugin.Sink("io.confluent.connect.jdbc.JdbcSinkConnector",
             () => new SinkPlugin(new JdbcSink(JdbcFlavor.Confluent)), "io.aiven.connect.jdbc.JdbcSinkConnector"),
         InstalledPlugin.Sink("io.confluent.connect.http.HttpSinkConnector", () => new SinkPlugin(new HttpSink())),
@@ -54,9 +60,11 @@ internal static class Plugins
         InstalledPlugin.Sink("org.apache.kafka.connect.mirror.MirrorCheckpointConnector",
             () => new SinkPlugin(new CheckpointSink())),
         InstalledPlugin.Sink("com.wepay.kafka.connect.bigquery.BigQuerySinkConnector",
-            () => new SinkPlugin(new BigQuerySink())),
+            () => new SinkPlugin(new BigQuerySink()))
+            .WithUrls(["bigquery"], _ => new BigQueryScheme()),
         InstalledPlugin.Sink("com.snowflake.kafka.connector.SnowflakeSinkConnector",
-            () => new SinkPlugin(new SnowflakeSink(isClassic: true))),
+            () => new SinkPlugin(new SnowflakeSink(isClassic: true)))
+            .WithUrls(["snowflake"], _ => new SnowflakeScheme()),
         InstalledPlugin.Sink("com.snowflake.kafka.connector.SnowflakeStreamingSinkConnector",
             () => new SinkPlugin(new SnowflakeSink(isClassic: false))),
         InstalledPlugin.Sink("io.confluent.connect.s3.S3SinkConnector", () => new SinkPlugin(new S3Sink())),
@@ -65,20 +73,24 @@ internal static class Plugins
         InstalledPlugin.Sink("io.confluent.connect.gcs.GcsSinkConnector", () => new SinkPlugin(new GcsSink())),
         InstalledPlugin.Sink("io.millrace.connect.file.FileSinkConnector", () => new SinkPlugin(new FileSink())),
         InstalledPlugin.Sink("org.apache.iceberg.connect.IcebergSinkConnector", () => new SinkPlugin(new IcebergSink()),
-            "io.tabular.iceberg.connect.IcebergSinkConnector"),
+            "io.tabular.iceberg.connect.IcebergSinkConnector")
+            .WithUrls(["iceberg"], _ => new IcebergScheme()),
         InstalledPlugin.Sink("io.confluent.connect.aws.redshift.RedshiftSinkConnector",
             () => new SinkPlugin(new JdbcSink(JdbcFlavor.ConfluentRedshift))),
         InstalledPlugin.Sink("com.redis.kafka.connect.RedisSinkConnector",
-            () => new SinkPlugin(new RedisSink(RedisFlavor.Redis))),
+            () => new SinkPlugin(new RedisSink(RedisFlavor.Redis)))
+            .WithUrls(["redis", "rediss"], name => new RedisScheme(name)),
         InstalledPlugin.Sink("com.github.jcustenborder.kafka.connect.redis.RedisSinkConnector",
             () => new SinkPlugin(new RedisSink(RedisFlavor.Confluent))),
         InstalledPlugin.Sink("io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-            () => new SinkPlugin(new SearchSink())),
+            () => new SinkPlugin(new SearchSink()))
+            .WithUrls(["opensearch", "elasticsearch"], name => new SearchScheme(name)),
         InstalledPlugin.Sink("io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
             () => new SinkPlugin(new SearchSink(SearchFlavor.Aiven)),
             "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector"),
         InstalledPlugin.Sink("com.mongodb.kafka.connect.MongoSinkConnector",
-            () => new SinkPlugin(new MongoSink(MongoFlavor.MongoDb))),
+            () => new SinkPlugin(new MongoSink(MongoFlavor.MongoDb)))
+            .WithUrls(["mongodb", "mongodb+srv"], name => new MongoTargetScheme(name)),
         InstalledPlugin.Sink("io.debezium.connector.mongodb.MongoDbSinkConnector",
             () => new SinkPlugin(new MongoSink(MongoFlavor.Debezium))),
     ]);

@@ -2,7 +2,9 @@ using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using static Millrace.Pipelines.Control.PipelineProperties;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;
 
@@ -28,7 +30,7 @@ public sealed class CaptureControl(IConnectors connectors)
             .Select(it => it.Name);
 
         bool IsPipeline(ConnectorReport sink) =>
-            connectors.Properties(sink.Name)?.GetValueOrDefault(Capture) == capture;
+            connectors.Properties(sink.Name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture;
     }
 
     /// <param name="name">The source's name, from which that of a new capture is derived.</param>
@@ -36,11 +38,12 @@ public sealed class CaptureControl(IConnectors connectors)
     /// <param name="cancellation">Cancels the checks.</param>
     public async Task<CapturePlan> PlanAsync(string name, PipelineRequest request, CancellationToken cancellation)
     {
-        var url = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
+        var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source ?? "", request.SourcePassword);
+        var scheme = (SourceScheme)url.Scheme;
         var setup = new CaptureSetup(connectors, url, request, CaptureReader.Sql);
-        var shared = await setup.FindSharedAsync(needsCascades: !request.IgnoreCascades, cancellation);
+        var shared = await setup.FindSharedAsync(cancellation);
         var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
-        var properties = OfSource(prefix, url, request);
+        var properties = SourceProperties.Of(connectors.Plugins, prefix, url, request);
         var marks = PropertiesForSql(url);
         foreach (var (property, value) in marks)
             properties[property] = value!;
@@ -56,19 +59,24 @@ public sealed class CaptureControl(IConnectors connectors)
             throw new ConnectorException("the database has no table to capture that its user can see",
                 "check the database's name and the list of tables, and grant SELECT on the tables");
         var tables = await new CaptureProbe(connectors, config).TablesAsync(cancellation);
-        var columns = tables.SelectMany(table => table.Row?.Fields ?? [], (table, it) => $"{table.FullName}.{it.Name}");
+        var checks = new CaptureChecks(connectors, config)
+        {
+            Reader = CaptureReader.Sql,
+            IgnoresCascades = request.IgnoreCascades == true,
+            LacksKey = tables.Exists(it => it.Key.Count == 0),
+        };
         if (request.Mask.Count > 0)
             CheckMasks(request, url, new TableSelection(config), tables);
 
-        // A pipeline whose target repeats MySQL's cascades has accepted them, but views would lack them.
-        if (shared is not null && (await setup.CheckSharedAsync(config, cancellation))
+        // A pipeline whose target repeats the source's cascades has accepted them, but views would lack them.
+        if (shared is not null && (await checks.OfSharedAsync(cancellation))
             .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
             throw new ConnectorException(cascades);
-        var leftOut = url.IsPostgres ? await GeneratedColumnsAsync(setup, config, columns, cancellation) : [];
+        var leftOut = scheme.OmitsGeneratedColumns ? await GeneratedColumnsAsync(config, cancellation) : [];
         if (shared is not null)
             return new CapturePlan(
                 shared.Name, url, Exists: true, tables, leftOut, () => PatchAsync(shared.Name, marks));
-        var findings = await setup.CheckAsync(config, tables.Exists(it => it.Key.Count == 0), cancellation);
+        var findings = await checks.OfNewAsync(cancellation);
         if (findings.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
             throw new ConnectorException(errors);
         return new CapturePlan(config.Name, url, Exists: false, tables, [.. findings, .. leftOut], async () =>
@@ -89,7 +97,7 @@ public sealed class CaptureControl(IConnectors connectors)
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
-        await new PipelineControl(connectors).DeleteCaptureAsync(source);
+        await new PipelineRemoval(connectors).DeleteCaptureAsync(source, pipeline: null);
     }
 
     private static void CheckMasks(
@@ -103,25 +111,23 @@ public sealed class CaptureControl(IConnectors connectors)
             from table in tables
             from column in table.Key
             where selection.Masks(NameOf(table), column)
-            select SourceFindings.MaskedKey(NameOf(table), column, "leave the table out");
+            select SourceSurvey.MaskedKey(NameOf(table), column, "leave the table out");
         if (maskedKeys.ToList() is [_, ..] errors)
             throw new ConnectorException(errors);
 
-        // SQL Server's full names begin with the database, which a mask does not name.
-        string NameOf(TableShape table) =>
-            url.HasCatalog ? table.FullName : table.FullName[(url.Database.Length + 1)..];
+        // A full name may begin with the database, which a mask does not name.
+        string NameOf(TableShape table) => url.Scheme is SourceScheme { NamesDatabase: true }
+            ? table.FullName[(url.Database.Length + 1)..]
+            : table.FullName;
     }
 
-    /// <param name="captured">The columns of the events, each after its table's full name.</param>
-    private static async Task<List<Finding>> GeneratedColumnsAsync(
-        CaptureSetup setup, ConnectorConfig source, IEnumerable<string> captured, CancellationToken cancellation)
+    private async Task<List<Finding>> GeneratedColumnsAsync(ConnectorConfig source, CancellationToken cancellation)
     {
-        var published = captured.ToHashSet();
         var generated =
-            from table in (await setup.SurveyAsync(source, cancellation)).Selected
+            from table in await new SourceSurvey(connectors.Plugins, source).TablesAsync(cancellation)
             from column in table.Columns
-            where column.IsComputed && !published.Contains($"{table.FullName}.{column.Name}")
-            select (table.FullName, column.Name);
+            where column is { IsGenerated: true, IsInEvents: false }
+            select (table.Listed, column.Name);
         return [.. ColumnCaveats.OfGenerated(generated).Select(it => it with { Cure = "compute them in a view" })];
     }
 
@@ -129,7 +135,7 @@ public sealed class CaptureControl(IConnectors connectors)
     private static Dictionary<string, string?> PropertiesForSql(DatabaseUrl source)
     {
         var properties = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = "true" };
-        if (source.HasCatalog)
+        if (source.Scheme.HasDefinitions)
         {
             properties[MigrationProperties.Provide.Name] = "true";
             properties[MigrationProperties.Backfill.Name] = "always";

@@ -9,6 +9,7 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Schemas.Data;
 
@@ -36,8 +37,7 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
         && source.All.GetValueOrDefault(SnapshotProperties.Mode) != "initial_only";
 
-    /// <summary>Whether the database is PostgreSQL, for a connector that a pipeline or SQL has created.</summary>
-    public bool IsPostgres => PipelineProperties.SchemeOf(source.Given) == "postgresql";
+    public SourceScheme Scheme => connectors.Plugins.SourceOf(source);
 
     /// <summary>Whether a connector in this state needs nobody's help, so that it is worth a wait.</summary>
     public static bool ContinuesByItself(string state) => state is "RUNNING" or "UNASSIGNED" or "RESTARTING";
@@ -88,7 +88,8 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
                 var queue = SnapshotQueue.FromJson(stored["incremental_snapshot"] as JsonObject);
                 if (queue is { IsPaused: true, Tables.Count: > 0 })
                     return $"connector {source.Name} has paused a snapshot";
-                hasRows = PipelinePosition.HasReadAllRows(stored);
+                hasRows = stored["snapshot_completed"]?.GetValue<bool>() != false && stored["resync"] is null
+                    && queue.Tables.Count == 0;
                 if (hasRows && Covers(stored.ToJsonString()))
                     return null;
             }

@@ -10,7 +10,7 @@ internal sealed record CaptureReader(
         Copy: "the target",
         RenameRemedy: "give another --name",
         CascadeRemedy: "if those actions never run, give --ignore-cascades. Otherwise the target would keep those rows "
-            + "unchanged: let the pipeline create these tables and their parents in PostgreSQL, MySQL or MariaDB, "
+            + "unchanged: let the pipeline create these tables and their parents in a target with foreign keys, "
             + "remove the actions from the foreign keys, or leave the table out with --exclude",
         AlsoChecks: []);
 

@@ -13,12 +13,12 @@ public static class ColumnCaveats
             "none is needed unless such a value occurs. It then stops the pipeline, and is never changed silently")
         { Severity = Severity.Hint });
 
-    /// <summary>The warning about PostgreSQL's generated columns, if there are any.</summary>
+    /// <summary>The warning about generated columns that the log lacks, if there are any.</summary>
     public static IEnumerable<Finding> OfGenerated(IEnumerable<(string Table, string Column)> columns)
     {
         if (Names(columns) is { Length: > 0 } names)
             yield return new Finding("column_left_out",
-                $"generated columns are left out, because PostgreSQL does not publish their values: {names}",
+                $"generated columns are left out, because the source does not publish their values: {names}",
                 "compute them in the target")
             { Severity = Severity.Hint };
     }

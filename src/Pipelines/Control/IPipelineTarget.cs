@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
 
 namespace Millrace.Pipelines.Control;
 
@@ -30,14 +30,6 @@ public interface ISchemaCopier
 /// <summary>What a pipeline does in relational databases besides that.</summary>
 public interface IRelationalCopier : ISchemaCopier
 {
-    /// <summary>Lists all tables of a source, with the columns of the selected ones.</summary>
-    /// <param name="source">The source.</param>
-    /// <param name="selection">The tables that are copied.</param>
-    /// <param name="listed">The tables of a product whose definitions cannot be read; otherwise null.</param>
-    /// <param name="cancellation">Cancels the queries.</param>
-    Task<IReadOnlyList<SurveyedTable>> SurveyAsync(ConnectorConfig source, TableSelection selection,
-        IReadOnlyList<TableChoice>? listed, CancellationToken cancellation);
-
     /// <summary>Compares the tables' columns, and their rows by checksums, while both databases change.</summary>
     Task<Comparison> CompareAsync(DatabasePair pair, IPipelineFlow flow, bool repairs, CancellationToken cancellation);
 
@@ -90,7 +82,7 @@ public sealed record DatabasePair(ConnectorConfig Source, ConnectorConfig Target
 {
     /// <summary>A table's name in a target of another product.</summary>
     public string NameOf(string? schema, string table) =>
-        Target.Given[PipelineProperties.TableFormat] == PipelineProperties.WithSchema ? $"{schema}_{table}" : table;
+        Target.Given["collection.name.format"] == "${source.schema}_${source.table}" ? $"{schema}_{table}" : table;
 }
 
 public sealed partial class SchemaPlan
@@ -105,6 +97,9 @@ public sealed partial class SchemaPlan
 
     /// <summary>How many foreign keys of the source's selected tables cascade.</summary>
     public int SourceCascades { get; set; }
+
+    /// <summary>Whether the target gets each of those keys.</summary>
+    public bool HasAllCascades => SourceCascades > 0 && After.Count(HasCascade) == SourceCascades;
 
     /// <summary>Whether a statement adds a foreign key with CASCADE or SET NULL.</summary>
     public static bool HasCascade(string sql) => Cascade().IsMatch(sql);

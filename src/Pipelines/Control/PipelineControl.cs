@@ -1,8 +1,11 @@
 using Millrace.Connect;
-using Millrace.Connect.Config;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Status;
-using static Millrace.Pipelines.Control.PipelineProperties;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Pipelines.Control;
 
@@ -15,11 +18,34 @@ public sealed class PipelineControl(IConnectors connectors)
     /// <summary>Names a SQL object that reads a source connector's topics; null in a process without SQL.</summary>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
-    /// <summary>Creates the pipeline, unless it exists, a finding is an error, or this is a dry run.</summary>
+    /// <summary>Creates the pipeline, or changes the one of that name or those databases. Nothing is changed if a
+    /// finding is an error.</summary>
     public Task<PipelinePlan> CreateAsync(PipelineRequest request, bool isDryRun, CancellationToken cancellation) =>
-        new PipelineSetup(connectors, request).RunAsync(isDryRun, cancellation);
+        new PipelineSetup(connectors, request, cancellation).RunAsync(isDryRun);
+
+    /// <summary>Changes a pipeline and restarts what has failed, unless a finding is an error.</summary>
+    public Task<PipelinePlan> AlterAsync(
+        string name, PipelineRequest request, bool isDryRun, CancellationToken cancellation)
+    {
+        if (request.Name is not null && request.Name != name)
+            throw new ConnectorException("a pipeline's name cannot be changed", "leave it out");
+        if (request is { Source: null, SourcePassword: not null } or { Target: null, TargetPassword: not null })
+            throw new ConnectorException("a password has no effect without its URL", "give --source or --target too");
+        if (request is { Source: null, OverwriteTarget: true })
+            throw new ConnectorException("--overwrite-target has no effect without --source",
+                $"run 'millrace pipeline resync {name} --overwrite-target'");
+        return new PipelineChange(connectors, new(connectors, name), request, cancellation).RunAsync(isDryRun);
+    }
 
     public PipelineStatus Status(string name) => new PipelineStates(connectors).Of(name);
+
+    /// <summary>Returns the status once the target has what the source has now, or the pipeline cannot get there.
+    /// </summary>
+    public async Task<PipelineStatus> CatchUpAsync(string name, CancellationToken cancellation)
+    {
+        await new PipelineWait(connectors, name).CatchUpAsync(cancellation);
+        return Status(name);
+    }
 
     /// <summary>The capture continues, so that the source need not retain its log.</summary>
     public async Task PauseAsync(string name) =>
@@ -29,100 +55,48 @@ public sealed class PipelineControl(IConnectors connectors)
     public async Task ResumeAsync(string name)
     {
         var capture = Status(name).Capture;
-        if (connectors.Properties(name)?.ContainsKey(Refused) == true)
-            PipelineException.ThrowIf(
-                await connectors.PatchAsync(name, new Dictionary<string, string?> { [Refused] = null }, []));
+        await PipelineRepairs.RestartFailedAsync(connectors, name);
         foreach (var report in connectors.States.Where(it => it.Name == name || it.Name == capture))
-        {
-            PipelineException.ThrowIf(report.State == "FAILED" ? await connectors.RestartAsync(report.Name)
-                : await connectors.TargetAsync(report.Name, TargetState.Started));
-        }
+            PipelineException.ThrowIf(await connectors.TargetAsync(report.Name, TargetState.Started));
     }
 
-    /// <summary>Has the source read tables again, while it follows their changes.</summary>
-    /// <param name="name">The pipeline.</param>
-    /// <param name="tables">As in <see cref="PipelineRequest.Tables"/>; empty for all.</param>
-    public Task ResyncAsync(string name, IReadOnlyList<string> tables) => PipelineVerification.SnapshotAsync(
-        connectors, Status(name).Capture, tables.DefaultIfEmpty("*").Select(it => TableSelection.Expression(it, 2)));
+    /// <summary>Copies tables again, in any state.</summary>
+    /// <param name="tables">As in <see cref="PipelineOptions.Tables"/>; empty for all.</param>
+    /// <param name="overwritesTarget">Accepts a source that has gone back in time.</param>
+    public async Task ResyncAsync(string name, IReadOnlyList<string> tables, bool overwritesTarget = false)
+    {
+        PipelineOptions.CheckList("tables", tables);
+        if (overwritesTarget && tables.Count > 0)
+            throw new ConnectorException("--overwrite-target copies all tables", "remove --tables");
+        var named = tables.Count == 0 ? null : await FullNamesAsync(Status(name), tables);
+        await PipelineRepairs.RequestAsync(connectors, name, named, overwritesTarget);
+    }
 
     /// <summary>Compares the target's tables and rows with the source's, while both may change.</summary>
     public Task<PipelineVerdict> VerifyAsync(string name, CancellationToken cancellation) =>
-        new PipelineVerification(connectors, Status(name)).RunAsync(repairs: false, cancellation);
+        new PipelineVerification(connectors, name).RunAsync(repairs: false, cancellation);
 
-    /// <summary>Like <see cref="VerifyAsync"/>, and repairs the rows that differ. The verdict is about the result.
-    /// </summary>
+    /// <summary>Like <see cref="VerifyAsync"/>, and repairs what differs. The verdict is about the result.</summary>
     public Task<PipelineVerdict> RepairAsync(string name, CancellationToken cancellation) =>
-        new PipelineVerification(connectors, Status(name)).RunAsync(repairs: true, cancellation);
+        new PipelineVerification(connectors, name).RunAsync(repairs: true, cancellation);
 
     /// <summary>If the target can take the source's place, advances its sequences.</summary>
-    public async Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation)
-    {
-        var status = Status(name);
-        if (status.State != "following")
-            throw new PipelineException(RefusalKind.Conflict, $"pipeline {name} is {status.State}",
-                "a cutover needs a pipeline that is following its source");
-        var source = await connectors.ConfigAsync(status.Capture, cancellation);
-        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        var position = new PipelinePosition(connectors, name, status.Capture);
-
-        // Changes that were committed before the request reach the topics first, so any later record is a new write.
-        await position.AwaitTopicsAsync(cancellation);
-        var (verdict, isQuiet) = await CompareAsync();
-        if (!isQuiet) // The marker of the last transaction can follow its position.
-            (verdict, isQuiet) = await CompareAsync();
-        if (!isQuiet || !verdict.IsEqual)
-            return new PipelineVerdict(false, [.. verdict.Report, isQuiet ? "Do not switch: the target differs."
-                : "Do not switch: the source is still being written. Stop its writers, and run the cutover again."]);
-        if (source.Given.ContainsKey(TableSelection.MaskProperty))
-            return new PipelineVerdict(false, [.. verdict.Report, "Do not switch: the target has masked columns."]);
-        var sink = await connectors.ConfigAsync(name, cancellation);
-        var sequences = !HasCatalogs(sink.Given) ? null : await RelationalCopierOf(connectors.Plugins, sink)
-            .AdvanceSequencesAsync(PairOf(connectors.Plugins, source, sink), cancellation);
-        List<string> report =
-        [
-            .. verdict.Report,
-            .. Status(name).Warnings.Select(warning => $"warning: {warning}"),
-            "not copied: views, triggers, procedures and grants; between products, also PostgreSQL's generated "
-                + "columns, and the defaults, indexes and constraints that migrations have added",
-            sequences is null ? "sequences are not copied between these databases"
-                : $"sequences advanced: {sequences.Count}",
-            .. (sequences?.Missing ?? []).Select(column => $"the target does not count {column}. "
-                + "Fix: make it an identity or AUTO_INCREMENT column"),
-        ];
-        if (sequences is { Missing.Count: > 0 })
-            return new PipelineVerdict(false, [.. report, "Do not switch: inserts would fail in the target."]);
-        var mayLackCounters = sequences is null && DatabaseUrl.IsRelationalOf(status.Source)
-            && DatabaseUrl.IsRelationalOf(status.Target);
-        if (mayLackCounters)
-            return new PipelineVerdict(true, [.. report, "The target has every row of the source. Before you switch, "
-                + "give it the source's identities and sequences, and advance them past the copied values."]);
-        return new PipelineVerdict(true, [.. report, "It is safe to switch: the target has every row of the source."]);
-
-        async Task<(PipelineVerdict, bool)> CompareAsync()
-        {
-            var before = await topics.EndsAsync(cancellation);
-            var compared = await VerifyAsync(name, cancellation);
-            await position.AwaitTopicsAsync(cancellation);
-            return (compared, !(await topics.EndsAsync(cancellation)).Except(before).Any());
-        }
-    }
+    public Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation) =>
+        new PipelineCutover(connectors, name).RunAsync(cancellation);
 
     /// <summary>
     /// Deletes the sink. With the last pipeline of a capture that SQL does not use, it also deletes the source
-    /// connector, its slot, its publication and its topics. The target keeps its tables.
+    /// connector, its topics and what the source keeps for it. The target keeps its tables.
     /// </summary>
-    /// <param name="name">The pipeline.</param>
     /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
-    /// <param name="cancellation">Cancels the reading of the connectors.</param>
     public async Task DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
     {
-        var capture = Status(name).Capture;
-        var isShared = connectors.States.Any(other => other.Name != name && other.Type == ConnectorType.Sink
-            && connectors.Properties(other.Name)?.GetValueOrDefault(Capture) == capture);
-        var isUnused = connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) == false;
-        if (keepsCapture || isShared || !isUnused)
+        var stored = new StoredPipeline(connectors, name);
+        var capture = stored.Status.Capture;
+        var removal = new PipelineRemoval(connectors);
+        if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
-            await DeleteSinkAsync();
+            await removal.DeleteReaderAsync(name, capture);
             return;
         }
         if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
@@ -131,36 +105,28 @@ public sealed class PipelineControl(IConnectors connectors)
         if (SqlReaderOf is not null && await SqlReaderOf(capture, cancellation) is { } relation)
             throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
                 "drop it first, or give --keep-capture");
-        await DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), DeleteSinkAsync);
-
-        // A target that is gone must not keep its pipeline alive.
-        async Task DeleteSinkAsync()
-        {
-            if (await connectors.DeleteAsync(name, dropSlot: true) is not null)
-                PipelineException.ThrowIf(await connectors.DeleteAsync(name, dropSlot: false));
-        }
+        await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name);
     }
 
-    /// <summary>
-    /// Deletes a source connector with its publication, slot and topics. What the database may refuse comes first, so
-    /// that the request can be repeated.
-    /// </summary>
-    /// <param name="deleteReader">Runs while the topics still exist.</param>
-    internal async Task DeleteCaptureAsync(ConnectorConfig source, Func<Task>? deleteReader = null)
+    /// <summary>The source may have dropped a table of the pipeline, and a pipeline that starts lists none.</summary>
+    private async Task<List<string>> FullNamesAsync(PipelineStatus status, IReadOnlyList<string> names)
     {
-        IEnumerable<string> schemas = [SourceUrl(source.Given).Database];
-        if (source.Given.TryGetValue("publication.name", out var publication))
+        var known = status.Tables.Select(table => table.Name).ToList();
+        if (names.All(known.Contains))
+            return [.. names];
+        var capture = await connectors.ConfigAsync(status.Capture, CancellationToken.None);
+        var selected = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(CancellationToken.None);
+        var tables = selected.Select(it => (it.FullName, Listed: SurveyedTable.ListedNameOf(it)))
+            .Concat(known.Concat(selected.Select(it => it.FullName)).Select(it => (FullName: it, Listed: it))).ToList();
+        return [.. names.SelectMany(Matching).Distinct()];
+
+        IEnumerable<string> Matching(string name)
         {
-            var tables = await connectors.Plugins.Of(source.Given).TablesAsync(source, CancellationToken.None);
-            schemas = tables.Select(table => table.Name.Split('.')[0]).Append("public").Distinct();
-            var session = SessionOf(connectors.Plugins, source);
-            PipelineException.ThrowIf(await connectors.TargetAsync(source.Name, TargetState.Stopped));
-            await RelationalCopierOf(connectors.Plugins, session)
-                .DropPublicationAsync(session, publication, CancellationToken.None);
+            var pattern = TableSelection.PatternOf(name, TableSelection.TableParts);
+            return tables.FindAll(table => pattern.IsMatch(table.Listed)) is [_, ..] found
+                ? found.Select(table => table.FullName)
+                : throw new PipelineException(RefusalKind.NotFound, $"'{name}' matches no table of pipeline {status.Name}",
+                    $"name one of {NameList.Of(selected.Select(SurveyedTable.ListedNameOf))}");
         }
-        PipelineException.ThrowIf(await connectors.DeleteAsync(source.Name, dropSlot: true));
-        await (deleteReader?.Invoke() ?? Task.CompletedTask);
-        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        await topics.DeleteAsync(await topics.OwnAsync(schemas, CancellationToken.None), CancellationToken.None);
     }
 }

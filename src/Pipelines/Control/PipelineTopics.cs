@@ -3,6 +3,8 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Status;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
@@ -17,29 +19,32 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
     private readonly string _prefix = source.Given[CaptureProperties.TopicPrefix] + ".";
 
+    /// <summary>The topics that exist, of those that the source could write.</summary>
     public async Task<List<string>> NamesAsync(CancellationToken cancellation) =>
-        [.. (await PartitionsAsync(cancellation)).Select(partition => partition.Topic).Distinct()];
-
-    /// <summary>The ends of the tables' topics, with the records of a transaction that is being committed.</summary>
-    public async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation) =>
-        (await _router.AllOffsetsAsync(
-            (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0),
-            OffsetSpec.Latest, cancellation)).ToDictionary();
+    [
+        .. (await _router.MetadataAsync(null, cancellation)).Topics.Select(topic => topic.Name).OfType<string>()
+            .Where(topic => topic.StartsWith(_prefix, StringComparison.Ordinal) || IsInternal(topic)),
+    ];
 
     /// <summary>Whether a table's topic has records that are old enough for compaction.</summary>
     public async Task<bool> MayBeCompactedAsync(CancellationToken cancellation)
     {
-        var written = (await EndsAsync(cancellation)).Where(end => end.Value > 0).Select(end => end.Key).ToList();
+        var ofTables = (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0);
+        var written = (await _router.AllOffsetsAsync(ofTables, OffsetSpec.Latest, cancellation))
+            .Where(end => end.Value > 0).Select(end => end.Key).ToList();
         var recent = OffsetSpec.At(DateTimeOffset.UtcNow - Uncompacted);
         return (await _router.AllOffsetsAsync(written, recent, cancellation)).Any(first => first.Value != 0);
     }
 
     /// <summary>The topics that the source has written. Those of applications may have its prefix too.</summary>
     /// <param name="schemas">The names that follow the prefix in the topics of its tables.</param>
-    public async Task<List<string>> OwnAsync(IEnumerable<string> schemas, CancellationToken cancellation)
+    /// <param name="written">The topics that its connector reports.</param>
+    public async Task<List<string>> OwnAsync(
+        IEnumerable<string> schemas, IReadOnlyList<string> written, CancellationToken cancellation)
     {
         var starts = schemas.Select(schema => TopicCharacters.Sanitised($"{_prefix}{schema}.")).ToList();
-        return (await NamesAsync(cancellation)).FindAll(topic => topic[_prefix.Length..] is "transaction" or "message"
+        return (await NamesAsync(cancellation)).FindAll(topic => IsInternal(topic) || written.Contains(topic)
+            || topic[_prefix.Length..] is "transaction" or "message"
             || starts.Exists(start => topic.StartsWith(start, StringComparison.Ordinal)));
     }
 
@@ -55,6 +60,16 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     }
 
     public void Dispose() => _router.Dispose();
+
+    /// <summary>A capture that began without a journal keeps its position in a topic that others share.</summary>
+    private bool IsInternal(string topic)
+    {
+        var name = source[CaptureProperties.TopicPrefix];
+        var isOffsets = topic == SourceProperties.OffsetsTopicOf(name) && topic == source[KafkaProperties.OffsetStorageTopic]
+            && topic != KafkaProperties.OffsetStorageTopic.Default;
+        return JournalProperties.HasJournal(source.Given)
+            && (isOffsets || topic == source[JournalProperties.Topic] || topic == StateTopic.NameOf(name));
+    }
 
     private async Task<List<TopicPartition>> PartitionsAsync(CancellationToken cancellation) =>
     [

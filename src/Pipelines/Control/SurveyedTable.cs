@@ -1,32 +1,54 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
 
 /// <summary>A table or collection of a pipeline's source.</summary>
-/// <param name="FullName">As SCHEMA.TABLE, with the database for a product without schemas.</param>
-/// <param name="EstimatedRows">The database's estimate.</param>
-/// <param name="HasKey">Whether its records have a key.</param>
-public sealed record SurveyedTable(string FullName, long EstimatedRows, bool HasKey)
+/// <param name="Whole">As the database has it.</param>
+/// <param name="Published">With the capture's masks, and without its excluded columns.</param>
+internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Published)
 {
-    /// <summary>The name in the source's statements.</summary>
-    public string Quoted { get; init; } = FullName;
+    public JournalTable Names => Whole.Table.Names;
+
+    /// <inheritdoc cref="ListedNameOf"/>
+    public string Listed => ListedNameOf(Names);
+
+    /// <summary>A document always has one.</summary>
+    public bool HasKey => Whole.Key.Count > 0 || Whole is { Row: null, Creation: null };
 
     /// <summary>Why the table cannot be copied; null if it can.</summary>
-    public string? Obstacle { get; init; }
+    public string? Obstacle => Whole.Creation?.Problem;
 
-    /// <summary>Empty for a collection, and for a table that is not selected.</summary>
-    public IReadOnlyList<SurveyedColumn> Columns { get; init; } = [];
+    /// <summary>Empty for a collection.</summary>
+    public IEnumerable<SurveyedColumn> Columns
+    {
+        get
+        {
+            var fields = (Whole.Row?.Fields ?? []).ToDictionary(it => it.Name, it => it.Schema);
+            var defined = (Whole.Creation?.Table.Columns ?? []).ToDictionary(it => it.Name);
+            return fields.Keys.Union(defined.Keys).Select(name =>
+                new SurveyedColumn(name, DataType.Of(fields.GetValueOrDefault(name)))
+                {
+                    IsKey = Whole.Key.Contains(name),
+                    IsInEvents = fields.ContainsKey(name),
+                    IsGenerated = defined.GetValueOrDefault(name)?.Generated is not null,
+                    IsRestricted = defined.GetValueOrDefault(name)?.BaseType is not null,
+                });
+        }
+    }
 
-    internal string Schema => FullName.Split('.', 2)[0];
-
-    internal string Name => FullName.Split('.', 2)[^1];
+    /// <summary>The name that lists match: SCHEMA.TABLE, with the database for a product without schemas.</summary>
+    public static string ListedNameOf(JournalTable table) => $"{table.Schema}.{table.Name}";
 }
 
-public sealed record SurveyedColumn(string Name, DataType Type)
+internal sealed record SurveyedColumn(string Name, DataType Type)
 {
     public bool IsKey { get; init; }
 
-    public bool IsComputed { get; init; }
+    public bool IsInEvents { get; init; }
+
+    public bool IsGenerated { get; init; }
 
     /// <summary>Whether the type allows fewer values than its limits say, as a domain can.</summary>
     public bool IsRestricted { get; init; }

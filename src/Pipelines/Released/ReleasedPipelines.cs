@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Millrace.Client.Routing;
 using Millrace.Connect;
 using Millrace.Connect.Config;
@@ -14,7 +13,6 @@ internal static class ReleasedPipelines
     /// <summary>The property of a released sink that has got a definition, perhaps before its handover.</summary>
     public const string Mark = "pipeline.released";
     private const string Definition = "pipeline.definition";
-    private const int SecretBytes = 32;
 
     /// <summary>Whether a pipeline's sink began by reading the tables' topics.</summary>
     public static bool IsReleased(IReadOnlyDictionary<string, string> sink) =>
@@ -42,11 +40,7 @@ internal static class ReleasedPipelines
             await RequireRightsAsync(config, connectors.BootstrapServers, user, cancellation);
 
         // If two pipelines do this at once, the worker keeps the first secret.
-        var changes = new Dictionary<string, string?>
-        {
-            [JournalProperties.Topic.Name] = $"{prefix}-journal",
-            [JournalProperties.Secret.Name] = Convert.ToHexString(RandomNumberGenerator.GetBytes(SecretBytes)),
-        };
+        var changes = JournalProperties.OfNew(prefix).ToDictionary(it => it.Key, string? (it) => it.Value);
         if (await connectors.PatchAsync(capture, changes, []) is not { } refusal)
             return;
         var problem = $"connector {capture} cannot be given a journal: {refusal.Message}";

@@ -35,7 +35,7 @@ internal static class PipelineRepairs
         var capture = reports.Status.Capture;
         if (HasFailed(capture) || reports.Capture.Topics?.Phase == RunPhase.Failed)
             PipelineException.ThrowIf(await connectors.RestartAsync(capture));
-        if (HasFailed(pipeline))
+        if (HasFailed(pipeline) || reports.Run.Tables.Any(table => table.State == PipelineTable.SetAside))
             PipelineException.ThrowIf(await connectors.RestartAsync(pipeline));
 
         bool HasFailed(string connector) => connectors.States.Any(it => it.Name == connector && it.State == "FAILED");

@@ -2,6 +2,7 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
+using Millrace.Pipelines.Status;
 using static Millrace.Core.Authorization.AclOperation;
 
 namespace Millrace.Web.Access;
@@ -16,6 +17,8 @@ namespace Millrace.Web.Access;
 internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) : IConnectors
 {
     private const string Principal = ConnectorLogin.Property;
+    private const string Capture = "pipeline.source", Definition = "pipeline.definition";
+    private const string Journal = "journal.topic", Repairs = "journal.repairs";
 
     public ConnectorPlugins Plugins => all.Plugins;
 
@@ -60,14 +63,21 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public Task<ConnectorRefusal?> PatchAsync(
         string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings)
     {
+        // A request to copy tables again changes no setting, so it needs the rights of a signal.
+        if (changes.Count == 1 && changes.GetValueOrDefault(Repairs) is { } request
+            && !ConfigProviders.ReferencesIn(request).Any())
+            return ChangeAsync("RepairPipeline", connector, Steering(Alter, connector),
+                () => all.PatchAsync(connector, changes, warnings), request);
         var kept = all.Properties(connector)?.Where(property => !changes.ContainsKey(property.Key)) ?? [];
         var after = WithPrincipal(kept.Concat(changes.Where(change => change.Value is not null)
             .Select(change => KeyValuePair.Create(change.Key, change.Value!))).ToDictionary());
         var own = new Dictionary<string, string?>(changes);
         if (after.TryGetValue(Principal, out var principal))
             own[Principal] = principal;
-        return ChangeAsync("AlterConnector", connector, Steering(AlterConfigs, connector).Concat(NeedsOf(after)),
-            () => all.PatchAsync(connector, own, warnings), Summary(after));
+        var definition = changes.GetValueOrDefault(Definition);
+        return ChangeAsync(definition is null ? "AlterConnector" : "AlterPipeline", connector,
+            Steering(AlterConfigs, connector).Concat(NeedsOf(after)), () => all.PatchAsync(connector, own, warnings),
+            definition is null ? Summary(after) : $"{definition}; {Summary(after)}");
     }
 
     public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) => ChangeAsync(
@@ -148,19 +158,22 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         }
     }
 
-    /// <summary>Until a sink has found its topics, they are those that it names.</summary>
+    /// <summary>Until a sink has found its topics, they are those that it names, or its pipeline's journal.</summary>
     private IEnumerable<string> TopicsOfSink(string connector) =>
         all.States.FirstOrDefault(it => it.Name == connector && it.Type == ConnectorType.Sink) switch
         {
             null => [],
             { Topics.Count: > 0 } sink => sink.ActiveTopics,
+            _ when all.Properties(connector)?.GetValueOrDefault(Capture) is { } capture =>
+                ConfigText.Items(all.Properties(capture)?.GetValueOrDefault(Journal) ?? ""),
             _ => ConfigText.Items(all.Properties(connector)?.GetValueOrDefault("topics") ?? ""),
         };
 
-    /// <summary>Hides the traces of a sink that may quote a record which the caller may not read.</summary>
+    /// <summary>Hides the texts of a sink that may quote a record which the caller may not read.</summary>
     private ConnectorReport WithoutRecords(ConnectorReport connector)
     {
-        if (connector.Type != ConnectorType.Sink || !connector.Tasks.Any(MayQuoteRecord))
+        var hasHistory = connector.Detail is not null || connector.Tasks.Any(task => task.Detail is not null);
+        if (connector.Type != ConnectorType.Sink || !(hasHistory || connector.Tasks.Any(MayQuoteRecord)))
             return connector;
         var needs = Reading(TopicsOfSink(connector.Name)).DefaultIfEmpty(("", Permission.Administer));
         if (Denial(needs, Caller.Explain) is not var (_, denial))
@@ -168,8 +181,13 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         var hidden = $"The cause may quote a record, and {denial}";
         return connector with
         {
-            Trace = connector.Trace is null ? null : hidden,
-            Tasks = [.. connector.Tasks.Select(task => MayQuoteRecord(task) ? task with { Trace = hidden } : task)],
+            Trace = connector.Trace is not null && connector.Tasks.Any(MayQuoteRecord) ? hidden : connector.Trace,
+            Detail = RunDetails.Hide(connector.Detail, hidden),
+            Tasks = [.. connector.Tasks.Select(task => task with
+            {
+                Trace = MayQuoteRecord(task) ? hidden : task.Trace,
+                Detail = RunDetails.Hide(task.Detail, hidden),
+            })],
         };
 
         static bool MayQuoteRecord(TaskReport task) => task is { Trace: not null, QuotesNoRecord: false };
@@ -196,7 +214,14 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     private IEnumerable<(string Key, Permission Needed)> NeedsOf(IReadOnlyDictionary<string, string> properties) =>
         Caller.Security.IsRequired
             ? ActingAs(Principal, properties).Concat(ConnectorNeeds.Of(properties, Plugins))
+                .Concat(properties.Where(it => it.Key.Trim() == Capture).SelectMany(it => UsingCapture(it.Value)))
             : [];
+
+    /// <summary>A pipeline's sink reads the source with its capture's login. A reference could name any capture.
+    /// </summary>
+    private IEnumerable<(string Key, Permission Needed)> UsingCapture(string capture) =>
+        ConfigProviders.ReferencesIn(capture).Any() ? [(Capture, Permission.Administer)]
+        : Steering(Alter, capture).Union(Steering(Alter, capture.Trim())).Select(need => (Capture, need.Needed));
 
     /// <summary>A connector without a principal has the server's own rights.</summary>
     private (string Key, Permission Needed)[] ActingAs(string key, IReadOnlyDictionary<string, string> properties) =>

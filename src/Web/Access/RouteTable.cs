@@ -68,6 +68,7 @@ public static class RouteTable
         ("GET", "/pipelines", LoggedIn),
         ("POST", "/pipelines", LoggedIn),
         ("GET", "/pipelines/{name}", OnConnector(DescribeConfigs)), // A pipeline has the name of its sink.
+        ("PATCH", "/pipelines/{name}", OnConnector(AlterConfigs)),
         ("DELETE", "/pipelines/{name}", OnConnector(Delete)),
         ("PUT", "/pipelines/{name}/pause", OnConnector(Alter)),
         ("PUT", "/pipelines/{name}/resume", OnConnector(Alter)),

@@ -9,6 +9,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using static Millrace.Web.Rest.RestBodies;
 
@@ -18,21 +19,27 @@ namespace Millrace.Web.Rest;
 internal static class PipelineRoutes
 {
     private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
-        + "may also have name, source_password, target_password, ignore_cascades, allow_drops, "
-        + "and the lists tables, exclude, mask and skip_migrations";
+        + "may also have name, source_password, target_password, source_password_file, target_password_file, on_gap, "
+        + "on_error, jobs, max_source_wal_bytes, verify_every_ms, the flags no_topics, adopt, ignore_cascades, "
+        + "allow_drops and allow_source_code, and the lists tables, exclude, exclude_columns, mask and skip_migrations. "
+        + "A change needs no URL, and may also have overwrite_target, and the lists include, include_columns and unmask";
 
     public static void Map(IEndpointRouteBuilder routes, IConnectors connectors, WorkerInfo worker)
     {
         var control = new PipelineControl(connectors) { SqlReaderOf = worker.SqlReaderOf };
         routes.MapRead("/pipelines", () => Json(new PipelineStates(connectors).All()));
         routes.MapPost("/pipelines", (HttpRequest request) =>
-            WithObjectAsync(request, body => GuardAsync(() => CreateAsync(control, body, request))));
-        routes.MapRead("/pipelines/{name}", (string name) =>
-            GuardAsync(() => Task.FromResult(Json(control.Status(name)))));
+            WithObjectAsync(request, body => GuardAsync(() => DefineAsync(control, name: null, body, request))));
+        routes.MapPatch("/pipelines/{name}", (string name, HttpRequest request) =>
+            WithObjectAsync(request, body => GuardAsync(() => DefineAsync(control, name, body, request))));
+        routes.MapRead("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
+            GuardAsync(async () =>
+                Json(Flag(request, "wait") ? await control.CatchUpAsync(name, aborted) : control.Status(name))));
         routes.MapPut("/pipelines/{name}/pause", (string name) => ChangeAsync(() => control.PauseAsync(name)));
         routes.MapPut("/pipelines/{name}/resume", (string name) => ChangeAsync(() => control.ResumeAsync(name)));
         routes.MapPost("/pipelines/{name}/resync", (string name, HttpRequest request) =>
-            ChangeAsync(() => control.ResyncAsync(name, [.. request.Query["table"].OfType<string>()])));
+            ChangeAsync(() => control.ResyncAsync(
+                name, [.. request.Query["table"].OfType<string>()], Flag(request, "overwrite_target"))));
         routes.MapPost("/pipelines/{name}/verify", (string name, HttpRequest request, CancellationToken aborted) =>
             GuardAsync(async () => Json(await (Flag(request, "repair") ? control.RepairAsync(name, aborted)
                 : control.VerifyAsync(name, aborted)))));
@@ -42,18 +49,22 @@ internal static class PipelineRoutes
             ChangeAsync(() => control.DeleteAsync(name, Flag(request, "keep_capture"), aborted)));
     }
 
-    private static async Task<IResult> CreateAsync(PipelineControl control, JsonObject body, HttpRequest request)
+    /// <param name="name">The pipeline to change; null for a request that may create one.</param>
+    private static async Task<IResult> DefineAsync(
+        PipelineControl control, string? name, JsonObject body, HttpRequest request)
     {
         // A misspelt value must not turn a dry run into a real one.
         if (!bool.TryParse((string?)request.Query["dry_run"] ?? "false", out var isDryRun))
             return Refused((400, "dry_run: must be true or false"));
-        if (RequestOf(body) is not { } wanted)
+        if (RequestOf(body) is not { } wanted || (name is null && wanted is { Source: null } or { Target: null }))
             return Refused((400, Form));
-        var plan = await control.CreateAsync(wanted, isDryRun, request.HttpContext.RequestAborted);
+        var aborted = request.HttpContext.RequestAborted;
+        var plan = await (name is null ? control.CreateAsync(wanted, isDryRun, aborted)
+            : control.AlterAsync(name, wanted, isDryRun, aborted));
         var errors = plan.Findings.Where(it => it.IsError).Select(it => $"{it.Problem}\n  Fix: {it.Fix}").ToList();
-        return isDryRun || plan.Exists ? Json(plan)
-            : errors.Count > 0 ? Refused((400, string.Join('\n', errors.Append("Nothing was changed."))))
-            : Json(plan, StatusCodes.Status201Created);
+        if (errors.Count > 0 && !isDryRun)
+            return Refused((400, string.Join('\n', errors.Append("Nothing was changed."))));
+        return isDryRun || plan.Exists ? Json(plan) : Json(plan, StatusCodes.Status201Created);
     }
 
     private static PipelineRequest? RequestOf(JsonObject body)
@@ -61,8 +72,8 @@ internal static class PipelineRoutes
         try
         {
             var request = body.Deserialize<PipelineRequest>(Bodies.Strict)!;
-            return request.Tables.Concat(request.Exclude).Concat(request.Mask).Any(string.IsNullOrEmpty)
-                ? null : request;
+            return request.Tables.Concat(request.Exclude).Concat(request.Mask).Concat(request.ExcludeColumns)
+                .Any(string.IsNullOrEmpty) ? null : request;
         }
         catch (JsonException)
         {

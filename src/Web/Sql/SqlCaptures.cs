@@ -25,8 +25,8 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
         TranslatedAsync(async () =>
         {
             var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
-            var tables = TablesOf(await probe.TablesAsync(cancellation), probe.IsPostgres);
-            return probe.IsPostgres ? await PublishedAsync(connector, tables) : tables;
+            var tables = TablesOf(await probe.TablesAsync(cancellation), IsPostgres(probe.Scheme));
+            return IsPostgres(probe.Scheme) ? await PublishedAsync(connector, tables) : tables;
         });
 
     public async Task ResyncAsync(string connector, IReadOnlyList<string> tables)
@@ -44,6 +44,8 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
             var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
             return probe.ReadsLog ? await probe.AwaitAsync(report, cancellation) : null;
         });
+
+    internal static bool IsPostgres(IUrlScheme scheme) => scheme.Name == "postgresql";
 
     /// <summary>Only PostgreSQL folds unquoted names as SQL here does. A collection has only its key for certain.
     /// </summary>
@@ -70,7 +72,7 @@ internal sealed class SqlCaptures(IConnectors connectors) : ICaptures
     internal static IEnumerable<string> WarningsOfCase(CapturePlan plan)
     {
         const string Difference = "Here text is compared by its bytes, so use lower() in conditions, joins and groups";
-        if (plan.Database is { IsPostgres: false, IsMongo: false })
+        if (!IsPostgres(plan.Database.Scheme) && !plan.Database.Scheme.HasDocuments)
             return [$"the database's collations may ignore case, accents and trailing spaces. {Difference}"];
         return from table in plan.Tables
                from column in table.Row?.Fields ?? []

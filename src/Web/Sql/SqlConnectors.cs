@@ -2,6 +2,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
@@ -40,7 +41,7 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
     public Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation) =>
         SqlCaptures.TranslatedAsync(async () =>
         {
-            var request = new PipelineRequest(order.Url, Target: "")
+            var request = new PipelineRequest(order.Url)
             {
                 SourcePassword = order.Password,
                 Tables = order.Tables,
@@ -53,7 +54,7 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
                 throw new SqlException(SqlState.DuplicateTable, $"connector {plan.Connector} already exists");
             return new PlannedCapture(plan.Connector, $"{plan.Database}", plan.Exists)
             {
-                Tables = SqlCaptures.TablesOf(plan.Tables, plan.Database.IsPostgres),
+                Tables = SqlCaptures.TablesOf(plan.Tables, SqlCaptures.IsPostgres(plan.Database.Scheme)),
                 Warnings =
                 [
                     .. plan.Warnings.Select(it => $"{it.Problem}. Fix: {it.Cure}"), .. SqlCaptures.WarningsOfCase(plan),

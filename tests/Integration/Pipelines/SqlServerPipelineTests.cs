@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Admin.Connectors;
+using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;
@@ -11,6 +12,7 @@ using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Hosting;
 using Millrace.Shared;
 using Millrace.Testing;
@@ -111,7 +113,7 @@ public sealed class SqlServerPipelineTests(Servers servers)
         await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
         var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
         var plugins = new ConnectorPlugins(
-            [source, InstalledPlugin.Sink(SqlTarget.Debezium, () => new SinkPlugin(sink))]);
+            [WithUrls(source), WithUrls(InstalledPlugin.Sink(SqlTarget.Debezium, () => new SinkPlugin(sink)))]);
         var pipelines = new PipelineHost();
         var host = new ConnectorHost(plugins, broker.BootstrapServers, notice => _log.Enqueue(notice.Text))
         {
@@ -122,6 +124,9 @@ public sealed class SqlServerPipelineTests(Servers servers)
         pipelines.Connectors = worker;
         await use(new PipelineControl(worker));
     }
+
+    private static InstalledPlugin WithUrls(InstalledPlugin standIn) =>
+        Plugins.All.Named(standIn.Class)! with { Load = standIn.Load };
 
     private Task UntilAsync(Func<Task<bool>> condition) =>
         Poll.Until(condition, () => string.Join('\n', _log));

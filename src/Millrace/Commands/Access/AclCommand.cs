@@ -151,7 +151,7 @@ internal static class AclCommand
     private static Option<string?> Principal(string option, string description) =>
         new(option) { Description = description, HelpName = "User:NAME" };
 
-    private static object Row(Acl acl) => new
+    public static object Row(Acl acl) => new
     {
         acl.Principal,
         acl.Permission,

@@ -1,25 +1,28 @@
 using System.Diagnostics;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Commands.Pipelines;
 
 /// <summary>Shows a pipeline's progress: in place on a terminal, and as a line for each change of state.</summary>
-internal sealed class PipelineProgress(RestCall call, string name)
+internal sealed class PipelineProgress(PipelineCall call, string name)
 {
+    private const string StillCaptured = "Changes are still captured. Run the fix in another terminal.";
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     private readonly HashSet<string> _warnings = [];
     private (string State, string? Problem) _shown;
+    private string? _waiting;
     private (long Rows, long At)? _first;
+
+    private int Code => _shown.State == PipelineStatus.Failed ? ExitCode.Failure : ExitCode.Success;
 
     public static string Line(PipelineStatus status, double rowsPerSecond)
     {
         if (status is not { State: "copying", CopiedRows: { } rows })
             return status.State == "indexing" ? "indexing: creating indexes and foreign keys"
-                : status.State + (status.LagSeconds is { } lag ? $", lag {lag:0.0} s" : "")
+                : $"{status.State}, lag {status.LagSeconds:0.0} s"
                     + (status.Snapshot is { } snapshot ? $", reading {snapshot}" : "");
         var left = (status.EstimatedRows ?? 0) - rows;
         var time = TimeSpan.FromSeconds(rowsPerSecond >= 1 && left > 0 ? left / rowsPerSecond : 0);
@@ -28,24 +31,50 @@ internal sealed class PipelineProgress(RestCall call, string name)
             + (time > TimeSpan.Zero ? $", {(int)time.TotalHours}:{time:mm\\:ss} left" : "");
     }
 
-    /// <summary>Returns when the pipeline has failed, and otherwise as the argument says.</summary>
-    /// <param name="untilCopied">Whether to return once the initial copy is over.</param>
-    /// <param name="stopped">Cancels it.</param>
-    public async Task<int> WatchAsync(bool untilCopied, CancellationToken stopped)
+    /// <summary>Returns when the target has what the source had after the copy, or the pipeline has failed.</summary>
+    public async Task<int> UntilCurrentAsync()
     {
         using var line = new ProgressLine();
         using var timer = new PeriodicTimer(Interval);
         do
         {
-            var status = await PipelineCommand.SendAsync<PipelineStatus>(call, HttpMethod.Get, $"pipelines/{name}");
-            Show(status, line);
-            if (status.State == "failed")
-                return ExitCode.Failure;
-            if (untilCopied && status.State == "following")
-                break;
+            var status = await call.StatusAsync(name);
+            Show(status.State == PipelineStatus.Following ? await call.StatusAsync(name, waits: true) : status, line);
         }
-        while (await timer.WaitForNextTickAsync(stopped));
-        return ExitCode.Success;
+        while (_shown.State is not (PipelineStatus.Following or PipelineStatus.Failed) && await timer.WaitForNextTickAsync());
+        return Code;
+    }
+
+    /// <summary>Returns when the server is stopped, or the pipeline has failed.</summary>
+    /// <param name="outlivesTarget">Whether only a failure of the capture counts.</param>
+    public async Task<int> UntilStoppedAsync(bool outlivesTarget, CancellationToken stopped)
+    {
+        using var line = new ProgressLine();
+        using var timer = new PeriodicTimer(Interval);
+        try
+        {
+            do
+            {
+                var status = await call.StatusAsync(name);
+                var hasFailed = status.State == PipelineStatus.Failed;
+                var captures = hasFailed && outlivesTarget && await IsRunningAsync(status.Capture);
+                Show(captures ? status with { Problem = $"{status.Problem}\n{StillCaptured}" } : status, line);
+                if (hasFailed && !captures)
+                    break;
+            }
+            while (await timer.WaitForNextTickAsync(stopped));
+        }
+        catch (OperationCanceledException) when (stopped.IsCancellationRequested)
+        {
+            // The user has ended the command.
+        }
+        return Code;
+    }
+
+    private async Task<bool> IsRunningAsync(string connector)
+    {
+        var status = await call.Rest.SendAsync(HttpMethod.Get, $"{RestCall.PathOf(connector)}/status");
+        return status["tasks"]?.AsArray().Append(status["connector"]).All(it => $"{it?["state"]}" != "FAILED") == true;
     }
 
     private void Show(PipelineStatus status, ProgressLine line)
@@ -54,6 +83,9 @@ internal sealed class PipelineProgress(RestCall call, string name)
         var isChange = _shown != (status.State, status.Problem);
         _shown = (status.State, status.Problem);
         var notes = status.Warnings.Where(_warnings.Add).Select(warning => $"warning: {warning}").ToList();
+        if (status.Waiting is { } reason && reason != _waiting && reason != status.Problem)
+            notes.Add($"waiting: {reason}");
+        _waiting = status.Waiting;
         if (isChange)
             notes.InsertRange(0, [text, .. status.Problem?.Split('\n') ?? []]);
         if (notes.Count > 0)

@@ -5,6 +5,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
 using Millrace.Logging;
+using Millrace.Pipelines.Definitions;
 
 namespace Millrace.Commands.Pipelines;
 
@@ -14,8 +15,9 @@ namespace Millrace.Commands.Pipelines;
 /// </summary>
 internal sealed class PipelineServer
 {
-    public const string AddressFile = "replicate.http";
+    private const string AddressFile = "replicate.http";
     private const string LockFile = "replicate.lock";
+    private const string PathsFile = "replicate.files";
     private const string LogFile = "replicate.log";
 
     private readonly Option<AnswerForm> _output = Answer.Option();
@@ -33,10 +35,18 @@ internal sealed class PipelineServer
         command.Add(_output);
     }
 
-    /// <param name="result">The command line.</param>
+    /// <summary>Like <see cref="RunAsync"/>, for a command that creates no data directory.</summary>
+    public Task<int> RunOnExistingAsync(ParseResult result, PipelineRequest? request, Func<PipelineCall, Task<int>> action)
+    {
+        var data = result.GetValue(Data);
+        return data is null || File.Exists(Path.Combine(data, AddressFile)) ? RunAsync(result, data, request, action)
+            : Task.FromResult(Failure.Usage($"--data {data}: 'millrace replicate' has not run in this directory."));
+    }
+
     /// <param name="data">The data directory; null for the server at --http.</param>
-    /// <param name="action">Gets the embedded server, if it runs in this process.</param>
-    public Task<int> RunAsync(ParseResult result, string? data, Func<RestCall, EmbeddedServer?, Task<int>> action) =>
+    /// <param name="request">Names the files of passwords that an embedded server may read from now on.</param>
+    public Task<int> RunAsync(
+        ParseResult result, string? data, PipelineRequest? request, Func<PipelineCall, Task<int>> action) =>
         Failure.RunAsync(async () =>
         {
             if (data is null)
@@ -53,7 +63,7 @@ internal sealed class PipelineServer
             Log.Output = TextWriter.Synchronized(log);
             try
             {
-                return ServerCommand.Embed(data, async server =>
+                return ServerCommand.Embed(data, AllowPasswordFiles(data, request), async server =>
                 {
                     await File.WriteAllTextAsync(address, server.Http);
                     return await CallAsync(result, server.Http, server, action);
@@ -65,6 +75,23 @@ internal sealed class PipelineServer
                 await File.WriteAllTextAsync(address, "");
             }
         });
+
+    /// <summary>Returns the files of passwords that commands have named for a directory.</summary>
+    private static string[] AllowPasswordFiles(string data, PipelineRequest? request)
+    {
+        var list = Path.Combine(data, PathsFile);
+        var known = File.Exists(list) ? File.ReadAllLines(list) : [];
+        string?[] given = [request?.SourcePasswordFile, request?.TargetPasswordFile];
+        var added = given.OfType<string>().Except(known).Where(CanBeReadAgain).ToList();
+        if (added.Count > 0)
+            File.AppendAllLines(list, added);
+        return [.. known, .. added];
+
+        // A pipe has no length, a descriptor ends with this process, and a comma would divide the setting's path.
+        static bool CanBeReadAgain(string path) => !path.AsSpan().ContainsAny(",\n")
+            && path.Split('/') is not (["", "dev", "fd" or "stdin", ..] or ["", "proc", ..])
+            && new FileInfo(path) is { Exists: true, Length: > 0 };
+    }
 
     /// <summary>The directory has the databases' passwords and rows.</summary>
     private static void CreatePrivateDirectory(string path) => _ = OperatingSystem.IsWindows()
@@ -84,7 +111,7 @@ internal sealed class PipelineServer
     }
 
     private async Task<int> CallAsync(
-        ParseResult result, string? http, EmbeddedServer? server, Func<RestCall, EmbeddedServer?, Task<int>> action)
+        ParseResult result, string? http, EmbeddedServer? server, Func<PipelineCall, Task<int>> action)
     {
         if (http is "")
             throw new IOException("Another command is starting or stopping the server of this directory. Try again.");
@@ -94,11 +121,11 @@ internal sealed class PipelineServer
         try
         {
             var answer = new Answer(result.GetValue(_output), Console.Out);
-            return await action(new RestCall(result, client, answer, stopped), server);
+            return await action(new(new RestCall(result, client, answer, stopped), result.GetValue(Data), server));
         }
         catch (RefusedException refused)
         {
-            return Failure.Lines(refused.Message, refused.Code);
+            return Failure.Lines(PipelineCall.Runnable(refused.Message, result.GetValue(Data)), refused.Code);
         }
         catch (HttpRequestException away)
         {

@@ -65,14 +65,19 @@ internal static class ServerCommand
 
     /// <summary>Runs a server on free loopback ports for as long as a command's work takes.</summary>
     /// <exception cref="UsageException">The directory or a setting in the environment cannot be used.</exception>
-    public static int Embed(string data, Func<EmbeddedServer, Task<int>> work)
+    public static int Embed(string data, IReadOnlyList<string> secretFiles, Func<EmbeddedServer, Task<int>> work)
     {
         var (options, command) = (new ServerOptions(), new Command("server"));
         options.AddTo(command);
         try
         {
-            var given = command.Parse(["--data", data, "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
-            return Serve(options.Read(given), work);
+            const string AllowedPaths = $"{ConfigProviders.Setting}.file.param.allowed.paths";
+            string[] given = ["--data", data, "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+            var settings = options.Read(command.Parse(given));
+            var paths = settings.Given.Where(it => it.Key == AllowedPaths).Select(it => it.Text).Concat(secretFiles);
+            if (secretFiles.Count > 0)
+                settings = options.Read(command.Parse([.. given, "--set", $"{AllowedPaths}={string.Join(',', paths)}"]));
+            return Serve(settings, work);
         }
         catch (Exception wrong) when (wrong is DataDirectoryException or InvalidConfigException)
         {

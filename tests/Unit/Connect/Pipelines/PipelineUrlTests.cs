@@ -3,7 +3,8 @@ using System.Text.Json;
 using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
 using Millrace.Web.Access;
 
 namespace Millrace.Unit.Connect.Pipelines;
@@ -18,6 +19,7 @@ public sealed class PipelineUrlTests
         $"postgres://{Server}/shop?sslmode=require", $"mysql://{Server}/shop", $"mariadb://{Server}:3307/my%20shop",
         $"sqlserver://{Server}/shop?sslmode=require", $"mongodb://{Server},127.0.0.1:27018/shop?replicaSet=rs0",
         $"postgres://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslkey=/key&sslpassword=hunter2",
+        $"postgres://{Server},[::1]:5433/shop",
         $"mysql://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslpassword=hunter2",
     ];
 
@@ -30,19 +32,24 @@ public sealed class PipelineUrlTests
             new { type = "service_account", client_email = "a@example.com", private_key = key });
         DatabaseUrl[] targets =
         [
-            .. Sources.Select(url => DatabaseUrl.Parse("target", url)),
+            .. Sources.Select(url => DatabaseUrl.OfTarget(Plugins.All, url)),
             .. ((string[])[$"redshift://{Server}/dev", "redis://127.0.0.1", "rediss://:hunter2@127.0.0.1/3",
                 $"opensearch://{Server}", $"elasticsearch://{Server}/shop?sslmode=disable",
                 $"iceberg://{Server}:8181/api/lake?iceberg.catalog.warehouse=w"])
-                .Select(url => DatabaseUrl.Parse("target", url)),
-            DatabaseUrl.Parse("target", "bigquery://project/shop", account),
-            DatabaseUrl.Parse("target", "snowflake://app@127.0.0.1/shop/raw", key),
+                .Select(url => DatabaseUrl.OfTarget(Plugins.All, url)),
+            DatabaseUrl.OfTarget(Plugins.All, "bigquery://project/shop", account),
+            DatabaseUrl.OfTarget(Plugins.All, "snowflake://app@127.0.0.1/shop/raw", key),
         ];
-        foreach (var source in Sources.Select(url => DatabaseUrl.Parse("source", url)))
+        foreach (var source in Sources.Select(url => DatabaseUrl.OfSource(Plugins.All, url)))
         {
-            Check(PipelineProperties.OfSource("shop", source, new PipelineRequest("", "")));
+            Check(SourceProperties.Of(Plugins.All, "shop", source, new PipelineRequest()));
             foreach (var target in targets)
-                Check(PipelineProperties.OfSink("shop", "shop", source, target, hasSchemas: true));
+            {
+                var pair = new TargetProperties((SourceScheme)source.Scheme, (TargetScheme)target.Scheme);
+                var definition = new PipelineDefinition(KnownDatabase.Of(source), KnownDatabase.Of(target));
+                Check(pair.OfSession(Plugins.All, "shop", target).With(pair.OfReader("shop", target, hasSchemas: true))
+                    .With(TargetProperties.OfDefinition(definition)));
+            }
         }
 
         static void Check(Dictionary<string, string> properties)
@@ -55,14 +62,15 @@ public sealed class PipelineUrlTests
     }
 
     [Fact]
-    public void ASourceConnectorLeadsBackToItsDatabase()
+    public void ADefinitionIsReadBackFromItsMaskedConnector()
     {
-        foreach (var url in Sources.Select(text => DatabaseUrl.Parse("source", text)))
+        foreach (var url in Sources.Select(text => DatabaseUrl.OfSource(Plugins.All, text)))
         {
-            var back = PipelineProperties.SourceUrl(PipelineProperties.OfSource("shop", url, new("", "")));
-            Assert.Equal(
-                ($"{url}", "app", "hunter2", url.TlsMode), ($"{back}", back.User, back.Password, back.TlsMode));
-            Assert.Equal(PipelineProperties.OfSession("shop", url), PipelineProperties.OfSession("shop", back));
+            var database = KnownDatabase.Of(url) with { User = "app@example" };
+            var stored = new PipelineDefinition(database, database) { Tables = ["private_key", "${env:A}"], Jobs = 2 };
+            var sink = Secrets.Hide(TargetProperties.OfDefinition(stored));
+            Assert.Empty(ConfigProviders.ReferencesIn(stored.Encode()));
+            Assert.Equal(stored.Encode(), PipelineDefinition.Of(sink, new Dictionary<string, string>()).Encode());
         }
     }
 
@@ -85,7 +93,8 @@ public sealed class PipelineUrlTests
     public void AWrongUrlIsNamedWithoutItsPassword(string url, string expected)
     {
         var refusal = Assert.Throws<ConnectorException>(
-            () => PipelineProperties.OfSession("shop", DatabaseUrl.Parse("target", url)));
+            () => new TargetProperties(Plugins.All.SourceOf(Sources[0]), Plugins.All.TargetOf(url))
+                .OfUrl(DatabaseUrl.OfTarget(Plugins.All, url)));
         Assert.Contains(expected, refusal.Message);
         Assert.DoesNotContain("hunter2", refusal.Message);
     }

@@ -1,4 +1,4 @@
-namespace Millrace.Pipelines.Control;
+namespace Millrace.Pipelines.Products;
 
 /// <summary>The certificates and keys that a URL names, as files on the server. An empty text is not given.</summary>
 /// <param name="Authority">The certificates that verify the server; empty for the system's.</param>
@@ -11,11 +11,15 @@ public sealed record TlsFiles(string Authority, string Certificate = "", string 
     internal const string AuthorityName = "sslrootcert", CertificateName = "sslcert", KeyName = "sslkey",
         PasswordName = "sslpassword";
 
-    /// <summary>MySQL's connectors have a password for each of the two stores.</summary>
-    internal string AuthorityPassword { get; init; } = Authority.Length == 0 ? "" : Password;
+    internal static string[] StoreNames => [AuthorityName, CertificateName, PasswordName];
+
+    internal static string[] NamesWithKey => [.. StoreNames, KeyName];
+
+    /// <summary>Some connectors have a password for each of the two stores.</summary>
+    internal string AuthorityPassword => Authority.Length == 0 ? "" : Password;
 
     /// <inheritdoc cref="AuthorityPassword"/>
-    internal string CertificatePassword { get; init; } = Certificate.Length == 0 ? "" : Password;
+    internal string CertificatePassword => Certificate.Length == 0 ? "" : Password;
 
     /// <summary>A record would print the password.</summary>
     public override string ToString() => nameof(TlsFiles);

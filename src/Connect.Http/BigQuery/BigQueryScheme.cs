@@ -1,0 +1,33 @@
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Http.BigQuery;
+
+/// <summary>BigQuery as a pipeline's target. The password is a service account's key, as JSON.</summary>
+public sealed class BigQueryScheme() : TargetScheme("bigquery")
+{
+    internal override UrlForm Form => new("PROJECT/DATASET", 0) { Tls = null, Others = OtherParameters.OfSink };
+
+    internal override IReadOnlyList<string> PasswordProperties => ["keyfile", "keySource"];
+
+    internal override int? MaxDigits => 76;
+
+    internal override bool HasOnlyMicroseconds => true;
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        ["project"] = url.Server.Host,
+        ["defaultDataset"] = url.Database,
+        ["keySource"] = url.Password.Length == 0 ? "" : "JSON",
+        ["keyfile"] = url.Password,
+    };
+
+    internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()
+    {
+        ["sanitizeTopics"] = "true",
+        ["allowNewBigQueryFields"] = "true",
+        ["allowBigQueryRequiredFieldRelaxation"] = "true",
+        ["upsertEnabled"] = "true",
+        ["deleteEnabled"] = "true",
+        ["kafkaKeyFieldName"] = "kafka_key",
+    };
+}

@@ -1,0 +1,24 @@
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Http.Search;
+
+/// <summary>OpenSearch or Elasticsearch as a pipeline's target.</summary>
+public sealed class SearchScheme(string name) : TargetScheme(name)
+{
+    internal override UrlForm Form => new("[USER:PASSWORD@]HOST[:PORT][/PREFIX]", 9200)
+    {
+        Path = "[a-z0-9_-]*",
+        Tls = "verify-full",
+        Others = OtherParameters.OfSink,
+    };
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        ["connection.url"] = HttpUrlOf(url, takesAuthority: true),
+        ["connection.username"] = url.User,
+        ["connection.password"] = url.Password,
+        ["elastic.https.ssl.truststore.location"] = url.Files.Authority,
+    };
+
+    internal override string PrefixOf(DatabaseUrl url) => url.Database.Length > 0 ? $"{url.Database}_" : "";
+}

@@ -1,0 +1,102 @@
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Jdbc;
+
+/// <summary>A relational database as a pipeline's target.</summary>
+public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? Postgres : name)
+{
+    private const string Postgres = "postgresql", SqlServer = "sqlserver", Redshift = "redshift";
+
+    internal override UrlForm Form => Name switch
+    {
+        Postgres => new(UrlForm.LoginToAny, 5432) { Files = TlsFiles.NamesWithKey },
+        SqlServer => new(UrlForm.Login, 1433) { Tls = "verify-full" },
+        Redshift => new(UrlForm.Login, 5439) { Tls = "verify-ca", Others = OtherParameters.OfSink },
+
+        // The driver takes the first server that answers, which may be a replica.
+        _ => new(UrlForm.Login, 3306) { Files = TlsFiles.StoreNames },
+    };
+
+    internal override bool IsRelational => true;
+
+    internal override bool HasDefinitions => Name == Postgres || IsMySql;
+
+    internal override bool KeepsSchemas => Name == Postgres;
+
+    internal override int? MaxDigits => Name switch { Postgres => null, SqlServer or Redshift => 38, _ => 65 };
+
+    internal override bool HasOnlyMicroseconds => Name != SqlServer;
+
+    private bool IsMySql => Name is "mysql" or "mariadb";
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        ["connection.url"] = Name switch
+        {
+            SqlServer => SqlServerUrl(url),
+            Postgres or Redshift => PostgresUrl(url),
+            _ => MySqlUrl(url),
+        },
+        ["connection.username"] = url.User,
+        ["connection.password"] = url.Password,
+
+        // Within the URL, the value of a reference would be decoded.
+        ["connection.sslpassword"] = IsMySql ? "" : url.Files.Password,
+        ["connection.trustStorePassword"] = IsMySql ? url.Files.AuthorityPassword : "",
+        ["connection.keyStorePassword"] = IsMySql ? url.Files.CertificatePassword : "",
+    };
+
+    internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()
+    {
+        ["insert.mode"] = "upsert",
+        ["primary.key.mode"] = "record_key",
+        ["delete.enabled"] = "true",
+        ["truncate.enabled"] = "true",
+        ["quote.identifiers"] = "true",
+        ["schema.evolution"] = "basic",
+    };
+
+    internal override IEnumerable<Finding> CaveatsFor(SourceScheme source)
+    {
+        yield return new Finding("tables_from_records", "the target's tables get no defaults, indexes and foreign keys",
+            "to choose those, create the empty tables first");
+        if (source.HasDocuments && !HasDefinitions)
+            yield return new Finding("documents_flattened", "in this target a removed field keeps its value, a value "
+                + "is converted to its column's type, and the key replaces a field named id",
+                "for whole documents, copy to PostgreSQL, MySQL, MariaDB or MongoDB");
+    }
+
+    private static string PostgresUrl(DatabaseUrl url) =>
+        $"jdbc:{url}?sslmode={url.TlsMode}" + FileParameter(TlsFiles.AuthorityName, url.Files.Authority)
+        + FileParameter(TlsFiles.CertificateName, url.Files.Certificate)
+        + FileParameter(TlsFiles.KeyName, url.Files.Key);
+
+    /// <summary>The source has applied its foreign keys, and the target gets their effects as rows.</summary>
+    private static string MySqlUrl(DatabaseUrl url)
+    {
+        var mode = url.TlsMode switch
+        {
+            "disable" => "disabled",
+            "prefer" => "preferred",
+            "require" => "required",
+            "verify-ca" => "verify_ca",
+            _ => "verify_identity",
+        };
+        return $"jdbc:{url}?sslMode={mode}&allowPublicKeyRetrieval=true"
+            + FileParameter("serverSslCert", url.Files.Authority) + FileParameter("keyStore", url.Files.Certificate)
+            + "&sessionVariables=foreign_key_checks=0";
+    }
+
+    private static string SqlServerUrl(DatabaseUrl url)
+    {
+        return $"jdbc:sqlserver://{url.Server};databaseName={Braced(url.Database)}"
+            + $";encrypt={(url.TlsMode == "disable" ? "false" : "true")}"
+            + $";trustServerCertificate={(url.VerifiesServer ? "false" : "true")}"
+            + (url.Files.Authority.Length == 0 ? "" : $";serverCertificate={Braced(url.Files.Authority)}");
+
+        static string Braced(string text) => "{" + text.Replace("}", "}}", StringComparison.Ordinal) + "}";
+    }
+
+    private static string FileParameter(string parameter, string path) =>
+        path.Length == 0 ? "" : $"&{parameter}={Uri.EscapeDataString(path)}";
+}

@@ -1,0 +1,79 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Mongo;
+
+/// <summary>MongoDB as a pipeline's source.</summary>
+public sealed class MongoSourceScheme(string name) : SourceScheme(name)
+{
+    private const string Database = "capture.target", Databases = "database.include.list";
+
+    public override bool HasDocuments => true;
+
+    internal override UrlForm Form => MongoUrls.FormOf(Name);
+
+    internal override IReadOnlyList<string> PasswordProperties => ["mongodb.password"];
+
+    internal override string Flattening => "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState";
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        ["mongodb.connection.string"] = MongoUrls.TextOf(url, login: ""),
+        ["mongodb.user"] = url.User,
+        ["mongodb.password"] = url.User.Length == 0 ? "" : url.Password,
+        ["mongodb.authsource"] = url.User.Length == 0 ? "" : AuthSourceOf(url),
+        ["capture.scope"] = "database",
+        [Database] = url.Database,
+        [Databases] = ConnectorConfig.Join(Databases, [Regex.Escape(url.Database)]),
+    };
+
+    internal override string DatabaseOf(ConnectorConfig capture) => capture.Given.GetValueOrDefault(Database, "");
+
+    /// <summary>As for MongoDB's drivers, a user belongs to the URL's database unless authSource names another.
+    /// </summary>
+    private string AuthSourceOf(DatabaseUrl url) =>
+        url.Parameters.LastOrDefault(it => it.Key.Equals("authSource", StringComparison.OrdinalIgnoreCase)).Value
+        ?? (Name == MongoUrls.Plain ? url.Database : "admin");
+}
+
+/// <summary>MongoDB as a pipeline's target.</summary>
+public sealed class MongoTargetScheme(string name) : TargetScheme(name)
+{
+    public override bool HasDocuments => true;
+
+    internal override UrlForm Form => MongoUrls.FormOf(Name);
+
+    internal override IReadOnlyList<string> PasswordProperties => ["connection.uri"];
+
+    internal override int? MaxDigits => 34;
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        ["connection.uri"] = MongoUrls.TextOf(
+            url, url.User.Length == 0 ? "" : $"{Uri.EscapeDataString(url.User)}:{Uri.EscapeDataString(url.Password)}@"),
+        ["database"] = url.Database,
+    };
+
+    internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()
+    {
+        ["change.data.capture.handler"] = "com.mongodb.kafka.connect.sink.cdc.debezium."
+            + (source.HasDocuments ? "mongodb.ChangeStreamHandler" : "rdbms.RdbmsHandler"),
+    };
+}
+
+internal static class MongoUrls
+{
+    public const string Plain = "mongodb";
+
+    public static UrlForm FormOf(string scheme)
+    {
+        var form = scheme == Plain ? new UrlForm("[USER:PASSWORD@]HOST[:PORT][,...]/DATABASE", 27017)
+            : new UrlForm("[USER:PASSWORD@]HOST/DATABASE", 0);
+        return form with { Tls = null, Others = OtherParameters.OfDriver };
+    }
+
+    public static string TextOf(DatabaseUrl url, string login) =>
+        $"{url.Scheme.Name}://{login}{url.Servers}/{Uri.EscapeDataString(url.Database)}" + string.Concat(
+            url.Parameters.Select((it, i) => $"{(i == 0 ? '?' : '&')}{it.Key}={Uri.EscapeDataString(it.Value)}"));
+}

@@ -1,0 +1,61 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
+using Millrace.Connect.MySql.Config;
+using Millrace.Connect.MySql.Sessions.Io;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.MySql;
+
+/// <summary>MySQL or MariaDB as a pipeline's source.</summary>
+public sealed class MySqlScheme(string name) : SourceScheme(name)
+{
+    private const string Databases = "database.include.list";
+
+    internal override UrlForm Form => new(UrlForm.LoginToAny, 3306) { Files = TlsFiles.StoreNames };
+
+    internal override bool HasDefinitions => true;
+
+    internal override bool HidesCascades => true;
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
+    {
+        [Databases] = ConnectorConfig.Join(Databases, [Regex.Escape(url.Database)]),
+        ["database.ssl.mode"] = url.TlsMode switch
+        {
+            "disable" => "disabled",
+            "prefer" => "preferred",
+            "require" => "required",
+            "verify-ca" => "verify_ca",
+            _ => "verify_identity",
+        },
+        ["database.ssl.truststore"] = url.Files.Authority,
+        ["database.ssl.truststore.password"] = url.Files.AuthorityPassword,
+        ["database.ssl.keystore"] = url.Files.Certificate,
+        ["database.ssl.keystore.password"] = url.Files.CertificatePassword,
+    };
+
+    internal override Dictionary<string, string> PropertiesOf(string prefix) =>
+        new() { ["include.schema.changes"] = "false" };
+
+    internal override string DatabaseOf(ConnectorConfig capture) =>
+        Regex.Unescape(capture.Given.GetValueOrDefault(Databases, ""));
+
+    internal override string? SpecialValuesOf(DataType type) =>
+        type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp
+            ? "zero dates and invalid dates, such as 0000-00-00"
+            : null;
+
+    /// <summary>Servers often have equal ids and names, but only one has a given lock.</summary>
+    internal override async Task<bool> AreOneAsync(
+        ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation)
+    {
+        if (DatabaseOf(one) != DatabaseOf(other))
+            return false;
+        var mark = $"'millrace {Guid.NewGuid():N}'";
+        await using var holder = await ServerConnection.OpenAsync(ServerList.Of(one)[0], cancellation);
+        await using var observer = await ServerConnection.OpenAsync(ServerList.Of(other)[0], cancellation);
+        await holder.QueryAsync($"SELECT GET_LOCK({mark}, 0)", cancellation);
+        return await observer.QueryAsync($"SELECT IS_USED_LOCK({mark})", cancellation) is [[not null]];
+    }
+}

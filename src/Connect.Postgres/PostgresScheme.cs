@@ -1,0 +1,100 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Types;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres;
+
+/// <summary>PostgreSQL as a pipeline's source.</summary>
+public sealed class PostgresScheme() : SourceScheme("postgresql")
+{
+    private const string Publication = "publication.name";
+
+    public override bool RetainsLog => true;
+
+    internal override UrlForm Form => new(UrlForm.LoginToAny, 5432) { Files = TlsFiles.NamesWithKey };
+
+    internal override bool HasDefinitions => true;
+
+    internal override bool KeepsSchemas => true;
+
+    internal override bool OmitsGeneratedColumns => true;
+
+    internal override bool OmitsUnchangedValues => true;
+
+    internal override bool CarriesCode => true;
+
+    /// <summary>A new table has no rows in the target until this check.</summary>
+    internal override Dictionary<string, string> PipelineProperties => new() { ["gap.check.interval.ms"] = "2000" };
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
+    {
+        ["database.dbname"] = url.Database,
+        ["database.sslmode"] = url.TlsMode,
+        ["database.sslrootcert"] = url.Files.Authority,
+        ["database.sslcert"] = url.Files.Certificate,
+        ["database.sslkey"] = url.Files.Key,
+        ["database.sslpassword"] = url.Files.Password,
+    };
+
+    internal override Dictionary<string, string> PropertiesOf(string prefix)
+    {
+        var name = $"millrace_{prefix.Replace('-', '_')}";
+        return new()
+        {
+            [PostgresProperties.SlotName.Name] = name,
+            [Publication] = name,
+            ["publish.via.partition.root"] = "true",
+        };
+    }
+
+    internal override string DatabaseOf(ConnectorConfig capture) => capture.Given["database.dbname"];
+
+    internal override string? SpecialValuesOf(DataType type) => type.Kind switch
+    {
+        LogicalKind.Decimal => "NaN and infinite decimals",
+        LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => "infinite or very distant dates",
+        _ => null,
+    };
+
+    internal override string? RemedyForLeftover(Finding finding, ConnectorConfig capture) =>
+        finding.Name is "slot_in_use" or "slot_of_another" or "slot_without_position"
+            ? "If what made the slot is gone, run "
+                + $"SELECT pg_drop_replication_slot('{capture[PostgresProperties.SlotName]}'); in the database"
+            : null;
+
+    internal override async Task<string[]> UnloggedAsync(ConnectorConfig capture, CancellationToken cancellation)
+    {
+        const string Names = """
+            SELECT array_agg(nspname || '.' || relname) FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+            WHERE relkind IN ('r', 'p') AND relpersistence = 'u' AND NOT relispartition
+            """;
+        return await QueryAsync(capture, Names, cancellation) as string[] ?? [];
+    }
+
+    internal override async Task<bool> AreOneAsync(
+        ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation)
+    {
+        const string Instance = "SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()";
+        return Equals(await QueryAsync(one, Instance, cancellation), await QueryAsync(other, Instance, cancellation));
+    }
+
+    internal override async Task RemoveAsync(ConnectorConfig capture, bool isRehearsal, CancellationToken cancellation)
+    {
+        if (!capture.Given.TryGetValue(Publication, out var name))
+            return;
+        var drop = $"DROP PUBLICATION IF EXISTS {PostgresEndpoint.Quoted(name)}";
+        await QueryAsync(capture, $"BEGIN READ WRITE; {drop}; {(isRehearsal ? "ROLLBACK" : "COMMIT")}", cancellation);
+    }
+
+    private static async Task<object?> QueryAsync(ConnectorConfig config, string sql, CancellationToken cancellation)
+    {
+        await using var session =
+            await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace", timeoutSeconds: 30, cancellation);
+        await using var command = new NpgsqlCommand(sql, session);
+        return await command.ExecuteScalarAsync(cancellation);
+    }
+}

@@ -1,0 +1,22 @@
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Redis;
+
+/// <summary>Redis as a pipeline's target.</summary>
+public sealed class RedisScheme(string name) : TargetScheme(name)
+{
+    internal override UrlForm Form => new("[[USER]:PASSWORD@]HOST[:PORT][/NUMBER]", 6379)
+    {
+        Path = "[0-9]{0,5}",
+        Tls = null,
+        Others = OtherParameters.OfSink,
+    };
+
+    internal override IReadOnlyList<string> PasswordProperties => ["redis.password"];
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) =>
+        new() { ["redis.uri"] = $"{url}", ["redis.username"] = url.User, ["redis.password"] = url.Password };
+
+    internal override Dictionary<string, string> PropertiesFor(SourceScheme source) =>
+        new() { ["redis.type"] = "HASH" };
+}

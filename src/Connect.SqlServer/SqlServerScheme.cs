@@ -1,0 +1,24 @@
+using Millrace.Connect.Config;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.SqlServer;
+
+/// <summary>SQL Server as a pipeline's source.</summary>
+public sealed class SqlServerScheme() : SourceScheme("sqlserver")
+{
+    private const string Databases = "database.names";
+
+    internal override UrlForm Form => new(UrlForm.Login, 1433) { Tls = "verify-full" };
+
+    internal override bool NamesDatabase => true;
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
+    {
+        [Databases] = url.Database,
+        ["database.encrypt"] = url.TlsMode == "disable" ? "false" : "true",
+        ["database.trustServerCertificate"] = url.VerifiesServer ? "false" : "true",
+        ["database.serverCertificate"] = url.Files.Authority,
+    };
+
+    internal override string DatabaseOf(ConnectorConfig capture) => capture.Given.GetValueOrDefault(Databases, "");
+}

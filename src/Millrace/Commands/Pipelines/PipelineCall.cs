@@ -1,0 +1,93 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Millrace.Commands.Answers;
+using Millrace.Commands.ConnectApi;
+using Millrace.Commands.Server;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Commands.Pipelines;
+
+/// <summary>One run of a command about pipelines.</summary>
+/// <param name="Data">The data directory; null for the server at --http.</param>
+/// <param name="Embedded">The server, if it runs in this process and so ends with the command.</param>
+internal sealed partial record PipelineCall(RestCall Rest, string? Data, EmbeddedServer? Embedded)
+{
+    public const string Stopped = "stopped";
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromMilliseconds(100);
+
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+
+    public Answer Answer => Rest.Answer;
+
+    public static string PathOf(string pipeline) => "pipelines/" + RestCall.PathOf(pipeline).Split('/')[1];
+
+    /// <summary>Adds --data to each quoted command of a text, so that it runs as it is printed.</summary>
+    public static string Runnable(string text, string? data) => data is null ? text : QuotedCommand().Replace(text,
+        command => $"{command.Value} --data {(PlainWord().IsMatch(data) ? data : $"\"{Special().Replace(data, @"\$0")}\"")}");
+
+    public string Runnable(string text) => Runnable(text, Data);
+
+    public async Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null) =>
+        (await Rest.SendJsonAsync(method, path, body)).Deserialize<T>(Answer.Json)!;
+
+    /// <param name="waits">Whether the target first gets what the source has now, if it can.</param>
+    public async Task<PipelineStatus> StatusAsync(string name, bool waits = false)
+    {
+        var status = await SendAsync<PipelineStatus>(HttpMethod.Get, PathOf(name) + (waits ? "?wait=true" : ""));
+        return status with
+        {
+            Problem = status.Problem is null ? null : Runnable(status.Problem),
+            Warnings = [.. status.Warnings.Select(Runnable)],
+            Tables = [.. status.Tables.Select(it => it.Reason is null ? it : it with { Reason = Runnable(it.Reason) })],
+        };
+    }
+
+    /// <summary>The status that holds after this command. A pipeline that ends with it gets a moment to fail.</summary>
+    public async Task<PipelineStatus> LastingStatusAsync(string name)
+    {
+        var status = await StatusAsync(name);
+        if (Embedded is null)
+            return status;
+        using var timer = new PeriodicTimer(Interval);
+        while (status.State is not (PipelineStatus.Failed or PipelineStatus.Paused or PipelineStatus.Following)
+            && Stopwatch.GetElapsedTime(_startedAt) < StartTimeout && await timer.WaitForNextTickAsync(Embedded.Stopped))
+            status = await StatusAsync(name);
+        if (status.State == PipelineStatus.Following && status.History is [.., { Kind: "failure" }])
+            status = await StatusAsync(name, waits: true);
+        var idle = $"nothing runs in {Data}. To continue, run the command millrace replicate again";
+        return status with
+        {
+            State = status.State == PipelineStatus.Failed ? status.State : Stopped,
+            IsHealthy = false,
+            Problem = status.Problem is null ? idle : $"{status.Problem}\n{idle}",
+            Tables = [.. status.Tables.Select(
+                table => table.State == PipelineTable.SetAside ? table : table with { State = Stopped })],
+        };
+    }
+
+    /// <summary>With --data, waits for the result of a request, and returns the exit code that it gives.</summary>
+    public async Task<int> FinishAsync(string name)
+    {
+        if (Data is null)
+            return ExitCode.Success;
+        var status = await StatusAsync(name, waits: true);
+        if (status.State is PipelineStatus.Failed or PipelineStatus.Retrying)
+            return Failure.Lines($"{status.State}: {status.Problem}", ExitCode.Failure);
+        var outcome = status.State == PipelineStatus.Paused
+            ? Runnable($"The pipeline is paused. The request takes effect after 'millrace pipeline resume {name}'.")
+            : status.Problem ?? "The target is up to date.";
+        return Failure.Lines(
+            Embedded is null ? outcome : $"{outcome}\nTo follow the source, run the command millrace replicate again.",
+            ExitCode.Success);
+    }
+
+    [GeneratedRegex("(?<=')millrace pipeline [^']+(?=')")]
+    private static partial Regex QuotedCommand();
+
+    [GeneratedRegex(@"\A[\w./:@+-]+\z")]
+    private static partial Regex PlainWord();
+
+    [GeneratedRegex(@"[""$`\\]")]
+    private static partial Regex Special();
+}

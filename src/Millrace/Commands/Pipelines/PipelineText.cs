@@ -1,0 +1,101 @@
+using System.Text.Json;
+using Millrace.Commands.Answers;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Commands.Pipelines;
+
+/// <summary>Prints plans and statuses for people.</summary>
+internal static class PipelineText
+{
+    private const int MaxTables = 50, MaxEvents = 10;
+
+    /// <summary>Shows a plan, and returns the exit code that its findings give.</summary>
+    public static int Show(Answer answer, PipelinePlan plan, bool isDryRun)
+    {
+        answer.Show(plan, text =>
+        {
+            Write(plan, text);
+            if (isDryRun)
+                WriteDetails(plan, text);
+        });
+        return plan.Findings.Any(finding => finding.IsError) ? ExitCode.Usage : ExitCode.Success;
+    }
+
+    public static void Write(PipelineStatus status, TextWriter text)
+    {
+        text.WriteLine($"{status.Name}: {status.Source} -> {status.Target}");
+        text.WriteLine(PipelineProgress.Line(status, rowsPerSecond: 0));
+        foreach (var line in status.Problem?.Split('\n') ?? [])
+            text.WriteLine(line);
+        if (status.Waiting is { } reason && reason != status.Problem)
+            text.WriteLine($"waiting: {reason}");
+        if (status.EstimatedEnd is { } end)
+            text.WriteLine($"estimated end: {end:u}");
+        if (status.RetainedWalBytes is { } bytes)
+            text.WriteLine($"WAL retained in the source: {TextTable.Size(bytes)}");
+        if (status.VerifiedAt is { } verified)
+            text.WriteLine($"last compared: {verified:u}");
+        foreach (var warning in status.Warnings)
+            text.WriteLine($"warning: {warning}");
+        WriteTable(text, status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables).Select(it => new
+        {
+            Table = it.Name,
+            it.State,
+            Rows = it.CopiedRows ?? it.WrittenRows,
+            OfAbout = it.EstimatedRows,
+            EstimatedEnd = $"{it.EstimatedEnd:u}",
+            Reason = it.Reason?.Split('\n')[0],
+        }));
+        if (status.Tables.Count > MaxTables)
+            text.WriteLine($"and {status.Tables.Count - MaxTables} more tables, which -o json lists");
+        WriteTable(text, status.History.TakeLast(MaxEvents)
+            .Select(it => new { Time = $"{it.Time:u}", Event = it.Kind, Text = it.Text.Split('\n')[0] }));
+    }
+
+    private static void WriteTable<T>(TextWriter text, IEnumerable<T> rows)
+    {
+        if (rows.ToList() is not [_, ..] all)
+            return;
+        text.WriteLine();
+        new TextTable(text).Write(JsonSerializer.SerializeToNode(all, Answer.Json));
+    }
+
+    private static void Write(PipelinePlan plan, TextWriter text)
+    {
+        foreach (var finding in plan.Findings.OrderBy(finding => !finding.IsError))
+        {
+            text.WriteLine($"{(finding.IsError ? "error" : "warning")}: {finding.Problem}");
+            text.WriteLine($"  Fix: {finding.Fix}");
+        }
+        if (!plan.Exists)
+        {
+            text.WriteLine($"pipeline {plan.Name}: {plan.Tables.Count} {(plan.Tables.Count == 1 ? "table" : "tables")}"
+                + (plan.SharedCapture is { } shared ? $", from the journal of connector {shared}" : "")
+                + (plan.ContinuesTarget ? ", continuing from the position that the target has" : ""));
+            return;
+        }
+        text.WriteLine($"pipeline {plan.Name} {(plan.Changes.Count == 0 ? "exists, and continues" : "changes:")}");
+        foreach (var change in plan.Changes)
+            text.WriteLine($"  {change}");
+        if (plan.Tables.Count + plan.Changes.Count > 0)
+            text.WriteLine($"copied: {string.Join(", ", plan.Tables.DefaultIfEmpty("no table"))}");
+        if (plan.RemovedTables.Count > 0)
+            text.WriteLine($"no longer followed, and left in the target: {string.Join(", ", plan.RemovedTables)}");
+    }
+
+    private static void WriteDetails(PipelinePlan plan, TextWriter text)
+    {
+        Section("-- In the target, before the initial copy", plan.Before.Select(sql => sql + ";"));
+        Section("-- In the target, after the initial copy", plan.After.Select(sql => sql + ";"));
+        foreach (var properties in plan.Connectors)
+            Section($"# Connector {properties["name"]}", properties.Select(it => $"{it.Key}={it.Value}"));
+        Section("Dry run.", ["Nothing was changed."]);
+
+        void Section(string title, IEnumerable<string> items)
+        {
+            if (items.SelectMany(item => item.Split('\n')).ToList() is [_, ..] lines)
+                lines.Prepend(title).Prepend("").ToList().ForEach(text.WriteLine);
+        }
+    }
+}

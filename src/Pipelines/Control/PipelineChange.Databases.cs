@@ -1,0 +1,127 @@
+using Millrace.Connect;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>Changes of the two URLs. A login that does not work never replaces the stored one.</summary>
+internal sealed partial class PipelineChange
+{
+    private const string LoginRemedy = "check the URL, and give the right password, or none to use the stored one";
+
+    private DatabaseIdentities Identities => new(connectors, cancellation);
+
+    /// <summary>Returns whether the capture gets another login.</summary>
+    private async Task<bool> ChangeSourceAsync(ConnectorDraft capture)
+    {
+        if (request.Source is null)
+            return false;
+        var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source, request.SourcePassword);
+        RequireProduct(url, _pair.Source);
+        var known = stored.Definition.Source;
+        var changes = capture.SetLogin(url, url.Scheme.LoginOf(url), known, IsRepeated);
+        var file = new PasswordFile(url, request.SourcePasswordFile);
+        if (changes || known.Address != $"{url}")
+        {
+            var config = capture.Resolve();
+            await new CaptureChecks(connectors, config).ConnectAsync(LoginRemedy, cancellation);
+            var identity = await Identities.OfAsync(config);
+            if ($"{url}" == stored.Status.Target && request.Target is null)
+                throw DatabaseIdentities.AreOne;
+
+            // Where the identity is not known, the capture's own check of its position decides.
+            var mayBeSame = known.Address.Split('/')[^1] == $"{url}".Split('/')[^1];
+            var isSame = known.Address == $"{url}" || (identity is not null && identity == known.Identity)
+                || (mayBeSame && (known.Identity is null || await Identities.ContinuesAsync(stored.Name, config)));
+            if (!isSame)
+                AcceptOtherSource(url, identity);
+            _wanted = _wanted with { Source = KnownDatabase.Of(url) with { Identity = identity } };
+            _changes.Add(ChangeOf("source", known, url, isSame));
+        }
+        capture.Properties = file.Refer(connectors, capture.Properties, _found);
+        return changes;
+    }
+
+    private void AcceptOtherSource(DatabaseUrl url, string? identity)
+    {
+        if (identity is not null && identity == stored.Definition.Target.Identity && request.Target is null)
+            throw DatabaseIdentities.AreOne;
+        RequireOwnCapture("database");
+        if (request.OverwriteTarget != true)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"{url} is another database than the source of pipeline {stored.Name}, {stored.Status.Source}",
+                "to replace the target's rows with this database's, run "
+                + $"'millrace pipeline alter {stored.Name} --source {url.WithoutSecrets} --overwrite-target'");
+        _hasOtherSource = true;
+        if (_pair.Source.RetainsLog)
+            _found.Add(new Finding("old_source", $"{stored.Status.Source} keeps its log for this pipeline",
+                "if that database still exists, drop the pipeline's replication slot there")
+            { Severity = Severity.Hint });
+    }
+
+    private async Task ChangeTargetAsync(ConnectorDraft sink, ConnectorDraft capture)
+    {
+        if (request.Target is null)
+            return;
+        var url = DatabaseUrl.OfTarget(connectors.Plugins, request.Target, request.TargetPassword);
+        RequireProduct(url, _pair.Target);
+        var known = stored.Definition.Target;
+        var hasMoved = known.Address != $"{url}";
+        if (sink.SetLogin(url, LoginOf(url, known), known, IsRepeated) || hasMoved)
+        {
+            var target = new TargetChecks(connectors, _pair, sink.Resolve());
+            _found.AddRange(await target.PreflightAsync(cancellation));
+            if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
+                throw new ConnectorException(unusable.Problem, LoginRemedy);
+            _hasOtherTarget = hasMoved && await target.CheckpointAsync(cancellation) is null;
+            if (_hasOtherTarget && IsRepeated)
+                throw new PipelineException(RefusalKind.Conflict,
+                    $"pipeline {stored.Name} has its position in {known.Address}, and none in {url}",
+                    "give another --name for a second copy. To move the pipeline, run "
+                    + $"'millrace pipeline alter {stored.Name} --target {url.WithoutSecrets}'");
+            if ($"{url}" == _wanted.Source.Address)
+                throw DatabaseIdentities.AreOne;
+            if (hasMoved)
+                await Identities.RequireTwoAsync(capture.Resolve(), url);
+
+            // The consent to replace rows was for the old target.
+            if (_hasOtherTarget && request.Adopt is null)
+            {
+                _wanted = _wanted with { Adopt = null };
+                sink.Set(_pair.OfPolicies(new PipelineRequest { Adopt = false }).Given());
+            }
+            var identity = await Identities.OfAsync(stored.Name, url) ?? (_hasOtherTarget ? null : known.Identity);
+            _wanted = _wanted with { Target = KnownDatabase.Of(url) with { Identity = identity } };
+            _changes.Add(ChangeOf("target", known, url, isSame: !_hasOtherTarget));
+        }
+        sink.Properties = new PasswordFile(url, request.TargetPasswordFile).Refer(connectors, sink.Properties, _found);
+    }
+
+    /// <summary>A property that only the earlier URL has named returns to its default.</summary>
+    private Dictionary<string, string> LoginOf(DatabaseUrl target, KnownDatabase earlier)
+    {
+        var login = _pair.OfUrl(target);
+        var defaults = _pair.Target.PropertiesFor(_pair.Source);
+        foreach (var key in _pair.Target.Form.Others == OtherParameters.OfSink ? earlier.Parameters.Keys : [])
+            login.TryAdd(key, defaults.GetValueOrDefault(key, ""));
+        if (earlier.Address != $"{target}" && stored.Sink.ContainsKey(TargetProperties.RoutedName))
+            login[TargetProperties.RoutedName] = _pair.RoutedNameOf(target, TargetProperties.NamesSchemas(stored.Sink));
+        return login;
+    }
+
+    /// <summary>A relational product's name decides about types; other schemes of one connector are spellings.</summary>
+    private void RequireProduct(DatabaseUrl url, UrlScheme present)
+    {
+        var isSame = present is TargetScheme { IsRelational: true } ? url.Scheme.Name == present.Name
+            : connectors.Plugins.ClassOf(url.Scheme) == connectors.Plugins.ClassOf(present);
+        if (!isSame)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"pipeline {stored.Name} uses {present.Name}://, and cannot change to {url.Scheme.Name}://",
+                "create a pipeline with another --name");
+    }
+
+    private static string ChangeOf(string role, KnownDatabase known, DatabaseUrl url, bool isSame) =>
+        known.Address == $"{url}" ? $"{role}: another login or other parameters"
+        : $"{role}: {known.Address} -> {url}, which is {(isSame ? "the same" : "another")} database";
+}

@@ -1,0 +1,228 @@
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>
+/// Changes a pipeline's definition, after all checks have passed. The capture sees what has changed in its selection,
+/// and orders the copies itself. Single use.
+/// </summary>
+internal sealed partial class PipelineChange(
+    IConnectors connectors, StoredPipeline stored, PipelineRequest request, CancellationToken cancellation)
+{
+    private readonly TargetProperties _pair = stored.Pair;
+    private readonly List<Finding> _found = [];
+    private readonly List<string> _changes = [];
+    private PipelineDefinition _wanted = stored.Definition;
+    private bool _hasOtherSource, _hasOtherTarget;
+
+    /// <summary>Whether the request is one for a pipeline, which turns out to exist. That is no consent to replace a
+    /// database.</summary>
+    public bool IsRepeated { get; init; }
+
+    public async Task<PipelinePlan> RunAsync(bool isDryRun)
+    {
+        var capture = await ConnectorDraft.OfAsync(connectors, stored.Status.Capture, cancellation);
+        var sink = await ConnectorDraft.OfAsync(connectors, stored.Name, cancellation);
+        request.Check();
+        _wanted = _wanted.With(request);
+        _wanted.Check();
+        var hasOtherSelection = ChangeSelection(capture);
+        ChangePolicies(capture, sink);
+        var hasOtherLogin = await ChangeSourceAsync(capture);
+        await ChangeTargetAsync(sink, capture);
+        var plan = new PipelinePlan(stored.Name, Exists: true);
+        if (hasOtherSelection || _hasOtherSource || _hasOtherTarget)
+            plan = await PlanTablesAsync(plan, capture.Resolve(), sink.Resolve());
+        else if (hasOtherLogin)
+            _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
+                .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
+        if (IsRepeated)
+            _found.AddRange(KeptOptions());
+        _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
+        plan = plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
+        if (isDryRun || plan.Findings.Any(finding => finding.IsError))
+            return plan;
+        if (_changes.Count + capture.Changes.Count + sink.Changes.Count > 0)
+            await StoreAsync(capture, sink);
+        await PipelineRepairs.RestartFailedAsync(connectors, stored.Name);
+        return plan;
+    }
+
+    private bool ChangeSelection(ConnectorDraft capture)
+    {
+        var property = TableSelection.PropertyOf(_pair.Source);
+        var list = SourceProperties.OfSelection(_pair.Source, _wanted)[property];
+        var isHandWritten = SourceProperties.TablesIn(stored.Capture) is null;
+        var hasOtherTables = !PipelineDefinition.AreSame(stored.Definition.Tables, _wanted.Tables)
+            || !PipelineDefinition.AreSame(stored.Definition.Exclude, _wanted.Exclude)
+            || (isHandWritten && !IsRepeated && request.Tables.Count > 0);
+        if (hasOtherTables && isHandWritten && request.Tables.Count == 0)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"{property} of connector {stored.Status.Capture} was set by hand", "give --tables to replace it");
+        var changes = hasOtherTables && capture.Set([new(property, list)]);
+        changes |= capture.SetColumns(TableSelection.MaskProperty, _wanted.Mask);
+        changes |= capture.SetColumns(TableSelection.ColumnsProperty, _wanted.ExcludeColumns);
+        if (changes)
+            RequireOwnCapture("tables or columns");
+        return changes;
+    }
+
+    private void ChangePolicies(ConnectorDraft capture, ConnectorDraft sink)
+    {
+        if (capture.Set(SourceProperties.OfPolicies(_pair.Source, request).Given()))
+            RequireOwnCapture("policies");
+        sink.Set(_pair.OfPolicies(request).Given());
+        if (request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name)
+            && CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList() is [_, ..] sinks)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
+    }
+
+    private void RequireOwnCapture(string subject)
+    {
+        if (stored.OtherReader is { } reader)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"{reader} also reads connector {stored.Status.Capture}, and would get the other {subject}",
+                $"delete pipeline {stored.Name}, and create it under another --name with the new options and --adopt, "
+                + "which keeps the target's rows");
+    }
+
+    private async Task<PipelinePlan> PlanTablesAsync(PipelinePlan plan, ConnectorConfig capture, ConnectorConfig sink)
+    {
+        await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
+        var survey = new SourceSurvey(connectors.Plugins, capture);
+        var tables = await survey.TablesAsync(cancellation);
+        var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
+        var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
+        var copied = added.Union(tables.Where(table => _hasOtherSource || HasOtherColumns(table))).ToList();
+
+        // A stored name may have lost its table or column since, and a table may be left out because it is gone.
+        var known = stored.Status.Tables.Select(table => table.Name).ToList();
+        var names = new PipelineRequest
+        {
+            Tables = [.. request.Tables.Except(stored.Definition.Tables)],
+            Exclude = [.. TableSelection.Unmatched(
+                request.Exclude.Except(stored.Definition.Exclude), known, TableSelection.TableParts)],
+            Mask = [.. request.Mask.Except(stored.Definition.Mask)],
+            ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns)],
+        };
+        _found.AddRange([.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
+        var schema = added.Count == 0 ? new SchemaPlan() : await PlanAddedAsync(capture, sink, added, tables);
+        return plan with
+        {
+            Tables = copied.ConvertAll(table => table.Listed),
+            RemovedTables = [.. known.Except(tables.Select(table => table.Names.FullName))],
+            Before = schema.Before,
+            After = schema.After,
+        };
+
+        bool HasOtherColumns(SurveyedTable table) => table.Columns.Any(column =>
+            before.Masks(table.Listed, column.Name) != after.Masks(table.Listed, column.Name)
+            || before.Omits(table.Listed, column.Name) != after.Omits(table.Listed, column.Name));
+    }
+
+    private async Task<SchemaPlan> PlanAddedAsync(
+        ConnectorConfig capture, ConnectorConfig sink, List<SurveyedTable> added, List<SurveyedTable> all)
+    {
+        var byName = all.ToLookup(table => table.Names.Name, table => table.Listed);
+        foreach (var same in added.Select(table => byName[table.Names.Name]).Distinct())
+        {
+            if (same.Count() > 1 && !TargetProperties.NamesSchemas(sink.Given))
+                _found.Add(new Finding("name_not_possible", $"{NameList.Of(same)} would be one table in the target",
+                    "leave all but one of them out with --exclude"));
+        }
+
+        // A table that the pipeline has followed before still has its rows. Without a checkpoint here, the copy decides.
+        var target = new TargetChecks(connectors, _pair, sink);
+        var state = await target.CheckpointAsync(cancellation) is { } at ? Core.TargetState.Parse(at.State) : null;
+        var foreign = added.FindAll(table => state?.Tables.GetValueOrDefault(table.Names.FullName)?.IsOwned != true);
+        var adopts = _wanted.Adopt == true || (state is null && !_hasOtherTarget);
+        var schema = await target.PlanAsync(capture, foreign, adopts, cancellation);
+
+        // That plan lacks the tables that are followed already, to which foreign keys may refer.
+        _found.AddRange(schema.Findings.Where(it => _hasOtherTarget || it.Name != "constraint_left_out"));
+        var checks = new CaptureChecks(connectors, capture)
+        {
+            IgnoresCascades = _wanted.IgnoreCascades == true,
+            LacksKey = all.Exists(table => !table.HasKey),
+        };
+        var found = await checks.OfChangedAsync(cancellation);
+        if (_pair.AppliesCascades && found.Exists(finding => finding.Name == CaptureChecks.CascadeFinding)
+            && (await target.PlanAsync(capture, all, adopts: true, cancellation)).HasAllCascades)
+            found.RemoveAll(finding => finding.Name == CaptureChecks.CascadeFinding);
+        _found.AddRange(found);
+        return schema;
+    }
+
+    /// <summary>Warns of the lists' names that a repeated command does not have.</summary>
+    private IEnumerable<Finding> KeptOptions()
+    {
+        return
+        [
+            .. Kept("--tables", _wanted.Tables.Except(request.Tables), "--tables \"*\""),
+            .. Kept("--exclude", _wanted.Exclude.Except(request.Exclude), "--include"),
+            .. Kept("--mask", _wanted.Mask.Except(request.Mask), "--unmask"),
+            .. Kept("--exclude-columns", _wanted.ExcludeColumns.Except(request.ExcludeColumns), "--include-columns"),
+        ];
+
+        static IEnumerable<Finding> Kept(string option, IEnumerable<string> names, string opposite)
+        {
+            if (NameList.Of(names) is { Length: > 0 } list)
+                yield return new Finding("option_kept", $"the pipeline keeps its {option} {list}",
+                    $"none is needed. To end that, give {opposite} to the command pipeline alter")
+                { Severity = Severity.Hint };
+        }
+    }
+
+    /// <summary>If this is interrupted, the same request completes it.</summary>
+    private async Task StoreAsync(ConnectorDraft capture, ConnectorDraft sink)
+    {
+        var isReleased = ReleasedPipelines.IsReleased(stored.Sink) && !_hasOtherTarget;
+        sink.Set([new(ReleasedPipelines.Mark, isReleased ? "true" : "")]);
+        sink.Set(TargetProperties.OfDefinition(_wanted with { Source = stored.Definition.Source }));
+        if (_hasOtherSource)
+            capture.Properties[JournalProperties.Repairs.Name] =
+                PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
+        _ = sink.Resolve();
+        if (capture.Changes.Count > 0)
+            _ = capture.Resolve();
+
+        // The notes may be the old target's checkpoint, which must not be taken for the new one's.
+        if (_hasOtherTarget)
+        {
+            PipelineException.ThrowIf(await connectors.TargetAsync(stored.Name, TargetState.Stopped));
+            using var notes = new StateTopic(capture.Resolve(), connectors.BootstrapServers);
+            await notes.ForgetAsync(stored.Name, CancellationToken.None);
+        }
+
+        // The sink comes first, because its policies apply to the copies that the capture then orders.
+        await sink.StoreAsync();
+        await capture.StoreAsync();
+        if (_hasOtherTarget)
+            PipelineException.ThrowIf(await connectors.TargetAsync(stored.Name, TargetState.Started));
+        if (_wanted.Source != stored.Definition.Source)
+            await NoteSourceAsync();
+    }
+
+    /// <summary>Once the capture has its new URL, each of its pipelines shows it.</summary>
+    private async Task NoteSourceAsync()
+    {
+        foreach (var name in stored.Siblings.Prepend(stored.Name).ToList())
+        {
+            var sink = await ConnectorDraft.OfAsync(connectors, name, CancellationToken.None);
+            var definition = name == stored.Name ? _wanted : new StoredPipeline(connectors, name).Definition;
+            if (name != stored.Name && ReleasedPipelines.IsReleased(sink.Properties))
+                sink.Set([new(ReleasedPipelines.Mark, "true")]);
+            sink.Set(TargetProperties.OfDefinition(definition with { Source = _wanted.Source }));
+            await sink.StoreAsync();
+        }
+    }
+}

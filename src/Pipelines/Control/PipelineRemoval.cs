@@ -1,0 +1,115 @@
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>Deletes connectors with all that they have stored. Nothing cancels it, so that it is not left half done.
+/// </summary>
+internal sealed class PipelineRemoval(IConnectors connectors)
+{
+    private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>Deletes a pipeline whose capture stays.</summary>
+    public async Task DeleteReaderAsync(string pipeline, string capture)
+    {
+        var config = connectors.Properties(capture) is null ? null
+            : await connectors.ConfigAsync(capture, CancellationToken.None);
+        await DeleteSinkAsync(pipeline, config);
+        if (config is null || !JournalProperties.HasJournal(config.Given))
+            return;
+        using var notes = new StateTopic(config, connectors.BootstrapServers);
+        await notes.ForgetAsync(pipeline, CancellationToken.None);
+    }
+
+    /// <summary>
+    /// Whatever the database may refuse is tried first. The worker starts a connector again whose slot it cannot drop,
+    /// so up to there a failure changes nothing.
+    /// </summary>
+    /// <param name="pipeline">Its last pipeline; null if it has none.</param>
+    public async Task DeleteCaptureAsync(ConnectorConfig capture, string? pipeline)
+    {
+        var scheme = connectors.Plugins.SourceOf(capture);
+        using var topics = new PipelineTopics(capture, connectors.BootstrapServers);
+        var schemas = await RehearseAsync(scheme, capture, pipeline);
+        var written = connectors.States.Where(it => it.Name == capture.Name).SelectMany(it => it.ActiveTopics).ToList();
+        PipelineException.ThrowIf(await connectors.DeleteAsync(capture.Name, dropSlot: true));
+        try
+        {
+            if (pipeline is not null)
+                await DeleteSinkAsync(pipeline, capture);
+            await topics.DeleteAsync(await topics.OwnAsync(schemas, written, CancellationToken.None), CancellationToken.None);
+        }
+        finally
+        {
+            await scheme.RemoveAsync(capture, isRehearsal: false, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Returns the names that follow the prefix in the topics of the capture's tables.</summary>
+    private async Task<List<string>> RehearseAsync(SourceScheme scheme, ConnectorConfig capture, string? pipeline)
+    {
+        try
+        {
+            await scheme.RemoveAsync(capture, isRehearsal: true, CancellationToken.None);
+            if (!scheme.KeepsSchemas)
+                return [scheme.DatabaseOf(capture)];
+            var tables = await connectors.Plugins.Of(capture.Given).TablesAsync(capture, CancellationToken.None);
+            return [.. tables.Select(table => table.Name.Split('.')[0]).Append("public").Distinct()];
+        }
+        catch (Exception refused) when (pipeline is not null) // Each driver has its own exceptions.
+        {
+            throw new ConnectorException(
+                $"nothing was deleted, because the source cannot remove what it keeps for {pipeline}: "
+                + ((refused as ConnectorException)?.Problem ?? refused.Message),
+                "try again when the source is back, or give its new address to the command pipeline alter. If it is "
+                + $"gone for good, give --keep-capture, and then delete connector {capture.Name}", refused);
+        }
+    }
+
+    /// <summary>A target that is gone must not keep its pipeline alive.</summary>
+    private async Task DeleteSinkAsync(string pipeline, ConnectorConfig? capture)
+    {
+        var sink = await ConfigOrNullAsync(pipeline);
+        PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false));
+        using var timeout = new CancellationTokenSource(TargetTimeout);
+        if (sink is not null)
+            await ForgetAsync(sink, capture, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<ConnectorConfig?> ConfigOrNullAsync(string connector)
+    {
+        try
+        {
+            return await connectors.ConfigAsync(connector, CancellationToken.None);
+        }
+        catch (Exception e) when (e is ConfigException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Removes a deleted pipeline's position from its target.</summary>
+    private async Task ForgetAsync(ConnectorConfig sink, ConnectorConfig? capture, CancellationToken cancellation)
+    {
+        var plugin = (SinkPlugin)connectors.Plugins.Of(sink.Given);
+        if (plugin.Sink is ITargetFactory target)
+        {
+            await target.ForgetAsync(sink, cancellation);
+        }
+        else if (capture is not null)
+        {
+            using var notes = new StateTopic(capture, connectors.BootstrapServers);
+            var context = new TargetContext(sink, capture, connectors.BootstrapServers) { Notes = notes.NotesOf(sink.Name) };
+            await SinkTarget.ForgetAsync(plugin.Sink, context, cancellation);
+        }
+        if (ReleasedPipelines.IsReleased(sink.Given))
+            await plugin.AlterOffsetsAsync(sink, connectors.BootstrapServers, offsets: null, cancellation);
+    }
+}

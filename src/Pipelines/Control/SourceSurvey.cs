@@ -1,0 +1,109 @@
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>Reads the tables that a capture selects, and checks whether they can be copied. It changes nothing.</summary>
+internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig capture)
+{
+    private readonly SourceScheme _scheme = plugins.SourceOf(capture);
+
+    public TableSelection Selection { get; } = new(capture);
+
+    /// <summary>Rows whose keys differ only in a masked column would become one.</summary>
+    /// <param name="exclude">How the user leaves the table out.</param>
+    public static Finding MaskedKey(string table, string column, string exclude) =>
+        Unmaskable(table, column, "part of the key", exclude);
+
+    /// <summary>The selected tables with all their columns, also the masked and excluded ones.</summary>
+    public async Task<List<SurveyedTable>> TablesAsync(CancellationToken cancellation)
+    {
+        var whole = Changed(new() { [TableSelection.MaskProperty] = "", [TableSelection.ColumnsProperty] = "" });
+        var tables = await SourceOf(whole).DescribeAsync(cancellation);
+        var hidesColumns = whole.Given.Count < capture.Given.Count;
+        var published = (hidesColumns ? await SourceOf(capture).DescribeAsync(cancellation) : tables)
+            .ToDictionary(it => it.Table.Names.FullName);
+        return [.. tables.Select(it => new SurveyedTable(it, published.GetValueOrDefault(it.Table.Names.FullName, it)))];
+    }
+
+    public async Task<List<JournalTable>> NamesAsync(CancellationToken cancellation)
+    {
+        await using var view = await SourceOf(capture).OpenViewAsync(readers: 0, cancellation);
+        return [.. view.Tables.Select(table => table.Names)];
+    }
+
+    /// <summary>Finds the names of a request that select nothing, or tables that cannot be captured.</summary>
+    public async Task<List<Finding>> CheckNamesAsync(
+        PipelineOptions given, List<SurveyedTable> selected, CancellationToken cancellation)
+    {
+        var unlogged = await _scheme.UnloggedAsync(capture, cancellation);
+        var found = unlogged.Where(Selection.Includes).Select(table => Unsupported(table, "is unlogged")).ToList();
+        var names = given.Tables.Count + given.Exclude.Count == 0 ? [] : await AllNamesAsync(cancellation);
+        names.AddRange(unlogged);
+        foreach (var name in TableSelection.Unmatched(given.Tables.Concat(given.Exclude), names, TableSelection.TableParts))
+            found.Add(new Finding("unknown_table", $"'{name}' matches no table of the source",
+                $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
+        var columns = selected.SelectMany(table => table.Columns, (table, it) => $"{table.Listed}.{it.Name}").ToList();
+        found.AddRange(Unknown("the mask", given.Mask).Concat(Unknown("the excluded column", given.ExcludeColumns)));
+        if (selected.Count == 0)
+            found.Add(new Finding("no_tables", "the source has no table to copy that its user can see",
+                "check the database's name, --tables and --exclude, and grant SELECT on the tables"));
+        return found;
+
+        IEnumerable<Finding> Unknown(string subject, IEnumerable<string> list) =>
+            TableSelection.Unmatched(list, columns, TableSelection.ColumnParts).Select(name => new Finding(
+                "unknown_column", $"{subject} '{name}' matches no column of the copied tables",
+                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN"));
+    }
+
+    public IEnumerable<Finding> Check(SurveyedTable table)
+    {
+        var name = table.Listed;
+        var exclude = $"leave it out with --exclude {name}";
+        if (table.Obstacle is not null)
+            yield return Unsupported(name, table.Obstacle);
+        else if (!table.HasKey)
+            yield return new("table_without_key", $"table {name} has no primary key, or only a deferrable one, so its "
+                + "changes cannot be applied",
+                $"give it one that is not deferrable, with ALTER TABLE ... ADD PRIMARY KEY (...); or {exclude}");
+        foreach (var column in table.Columns.Where(column => Selection.Masks(name, column.Name)))
+        {
+            var holdsMask = column is { IsRestricted: false, Type: { Kind: LogicalKind.String, Subtype: null } }
+                && !(column.Type.Length < TableSelection.MaskLength);
+            if (!holdsMask && column.IsInEvents)
+                yield return Unmaskable(
+                    name, column.Name, $"not plain text that can hold {TableSelection.MaskLength} stars", exclude);
+            else if (column.IsKey)
+                yield return MaskedKey(name, column.Name, exclude);
+        }
+        foreach (var column in table.Columns.Where(column => column.IsKey && Selection.Omits(name, column.Name)))
+            yield return new("key_excluded", $"{name}.{column.Name} cannot be left out: it is part of the key",
+                $"keep the column, or leave the table out with --exclude {name}");
+    }
+
+    private static Finding Unsupported(string table, string obstacle) => new("table_not_supported",
+        $"table {table} {obstacle}, so it cannot be copied", $"leave it out with --exclude {table}");
+
+    private static Finding Unmaskable(string table, string column, string reason, string exclude) => new(
+        "mask_not_possible", $"{table}.{column} cannot be masked: it is {reason}",
+        $"mask another column, or {exclude}");
+
+    private ConnectorConfig Changed(Dictionary<string, string> changes) => plugins.Validate(capture.Given.With(changes));
+
+    private async Task<List<string>> AllNamesAsync(CancellationToken cancellation)
+    {
+        var all = new SourceSurvey(plugins, Changed(new() { [TableSelection.PropertyOf(_scheme)] = ".*" }));
+        return (await all.NamesAsync(cancellation)).ConvertAll(SurveyedTable.ListedNameOf);
+    }
+
+    private ICopySource SourceOf(ConnectorConfig config) =>
+        ((ICapturePlugin)plugins.Of(config.Given)).CopySourceOf(config, _ => { });
+}

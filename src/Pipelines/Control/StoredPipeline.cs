@@ -1,0 +1,46 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>A pipeline as its connectors have it when this is created.</summary>
+internal sealed class StoredPipeline
+{
+    private readonly IConnectors _connectors;
+
+    /// <exception cref="PipelineException">There is no such pipeline.</exception>
+    public StoredPipeline(IConnectors connectors, string name)
+    {
+        _connectors = connectors;
+        Status = new PipelineStates(connectors).Of(name);
+        Sink = connectors.Properties(name) ?? new Dictionary<string, string>();
+        Capture = connectors.Properties(Status.Capture) ?? new Dictionary<string, string>();
+    }
+
+    public string Name => Status.Name;
+
+    public PipelineStatus Status { get; }
+
+    /// <summary>The sink's properties, with their secrets masked.</summary>
+    public IReadOnlyDictionary<string, string> Sink { get; }
+
+    /// <summary>The same of the capture; none if it has been deleted.</summary>
+    public IReadOnlyDictionary<string, string> Capture { get; }
+
+    public PipelineDefinition Definition => field ??= PipelineDefinition.Of(Sink, Capture);
+
+    public TargetProperties Pair =>
+        new(_connectors.Plugins.SourceOf(Status.Source), _connectors.Plugins.TargetOf(Status.Target));
+
+    /// <summary>The other pipelines of its capture.</summary>
+    public IEnumerable<string> Siblings => _connectors.States.Select(it => it.Name).Where(other => other != Name
+        && _connectors.Properties(other)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == Status.Capture);
+
+    /// <summary>Another reader of its capture, as the subject of a sentence; null if there is none.</summary>
+    public string? OtherReader => Capture.ContainsKey(CaptureProperties.UsedBySql.Name) ? "a source in SQL"
+        : Siblings.Select(name => $"pipeline {name}").FirstOrDefault();
+}

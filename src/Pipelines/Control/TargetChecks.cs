@@ -1,0 +1,83 @@
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Pipelines.Control;
+
+/// <summary>Checks a target, and plans the copy of tables to it. It changes nothing.</summary>
+internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair, ConnectorConfig sink)
+{
+    /// <summary>The finding of a target that refuses the login, or cannot be reached.</summary>
+    public const string Unusable = "target";
+
+    private readonly SinkPlugin _plugin = (SinkPlugin)connectors.Plugins.Of(sink.Given);
+
+    public async Task<List<Finding>> PreflightAsync(CancellationToken cancellation) =>
+    [
+        .. (await _plugin.PreflightAsync(sink, connectors.BootstrapServers, cancellation))
+            .Where(it => it.Name is not ("topic_missing" or "foreign_keys_and_triggers" or "source_not_exact"))
+            .Select(it => it.Name == Unusable ? it with { Problem = $"cannot use the target: {it.Problem}" } : it),
+    ];
+
+    /// <summary>What the target itself has stored under the sink's name; null if nothing.</summary>
+    public async Task<Checkpoint?> CheckpointAsync(CancellationToken cancellation) =>
+        _plugin.Sink is ITargetFactory target ? await target.ReadCheckpointAsync(sink, cancellation) : null;
+
+    /// <param name="adopts">Whether the tables may have rows in the target.</param>
+    public async Task<SchemaPlan> PlanAsync(
+        ConnectorConfig capture, List<SurveyedTable> tables, bool adopts, CancellationToken cancellation)
+    {
+        var possible = tables.Where(it => it is { HasKey: true, Obstacle: null }).Select(it => it.Published).ToList();
+        var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
+        var plan = planner is null ? new() : await planner.PlanAsync(sink, capture, possible, adopts, cancellation);
+        if (!pair.CopiesSchema)
+            plan.Findings.AddRange(Caveats(tables));
+        if (planner is null && !adopts)
+            plan.Findings.AddRange(await CheckEmptyAsync(tables, cancellation));
+        return plan;
+    }
+
+    /// <summary>Names what the target does not get, and the columns that it cannot hold exactly.</summary>
+    private IEnumerable<Finding> Caveats(List<SurveyedTable> tables)
+    {
+        var columns = tables.SelectMany(table => table.Columns, (table, column) => (table.Listed, Column: column)).ToList();
+        var generated = columns.Where(it => it.Column.IsGenerated && pair.Source.OmitsGeneratedColumns);
+        return
+        [
+            .. ColumnCaveats.Of(columns.SelectMany(
+                it => Unheld(it.Column.Type), (it, values) => (it.Listed, it.Column.Name, values))),
+            .. ColumnCaveats.OfGenerated(generated.Select(it => (it.Listed, it.Column.Name))),
+            .. pair.Target.CaveatsFor(pair.Source).Select(finding => finding with { Severity = Severity.Hint }),
+        ];
+    }
+
+    private IEnumerable<string> Unheld(DataType type)
+    {
+        if (type.Kind == LogicalKind.Decimal && pair.Target.MaxDigits is { } digits && !(type.Precision <= digits))
+            yield return $"numbers that do not fit a decimal of {digits} digits";
+        if (pair.Source.SpecialValuesOf(type) is { } special)
+            yield return special;
+        if (type is { IsTemporal: true, Scale: > 6 } && pair.Target.HasOnlyMicroseconds)
+            yield return "times with more than six digits after the point";
+    }
+
+    private async Task<List<Finding>> CheckEmptyAsync(List<SurveyedTable> tables, CancellationToken cancellation)
+    {
+        var found = new List<Finding>();
+        await using var reader = await _plugin.Sink.OpenReaderAsync(sink, cancellation);
+        foreach (var table in tables)
+        {
+            var name = sink.Given.GetValueOrDefault(TargetProperties.RoutedName, table.Names.Topic)
+                .Replace("$1", TopicCharacters.Sanitised(table.Names.Schema), StringComparison.Ordinal)
+                .Replace("$2", TopicCharacters.Sanitised(table.Names.Name), StringComparison.Ordinal);
+            if (reader is not null && await reader.HasRowsAsync(name, cancellation))
+                found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
+                    "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));
+        }
+        return found;
+    }
+}

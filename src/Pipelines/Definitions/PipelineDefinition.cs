@@ -1,0 +1,116 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Definitions;
+
+/// <summary>What a user wants of a pipeline, without secrets and progress. Its sink stores it. Immutable.</summary>
+internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Target) : PipelineOptions
+{
+    public const string Property = "pipeline.definition";
+
+    private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    /// <summary>
+    /// Reads a pipeline's definition, or derives it if the sink has none. The lists are those that the connectors
+    /// have, so that a change builds on what a user has set there.
+    /// </summary>
+    public static PipelineDefinition Of(
+        IReadOnlyDictionary<string, string> sink, IReadOnlyDictionary<string, string> capture)
+    {
+        var stored = sink.TryGetValue(Property, out var json) ? Parse(json) : new PipelineDefinition(
+            new(sink.GetValueOrDefault(PipelineSettings.FromProperty, "")),
+            new(sink.GetValueOrDefault(PipelineSettings.ToProperty, "")))
+        {
+            AllowDrops = sink.GetValueOrDefault(TargetProperties.DropsEnabled) == "true" ? true : null,
+        };
+        var tables = SourceProperties.TablesIn(capture);
+        return stored with
+        {
+            Tables = tables?.Tables ?? stored.Tables,
+            Exclude = tables?.Excluded ?? stored.Exclude,
+            Mask = [.. SourceProperties.ColumnsIn(capture, TableSelection.MaskProperty).OfType<string>()],
+            ExcludeColumns = [.. SourceProperties.ColumnsIn(capture, TableSelection.ColumnsProperty).OfType<string>()],
+            SkipMigrations = [.. ConnectorConfig.Split(sink.GetValueOrDefault(TargetProperties.Skip, ""))],
+        };
+    }
+
+    public static bool AreSame(IEnumerable<string?> names, IEnumerable<string?> others) =>
+        names.ToHashSet(Names).SetEquals(others);
+
+    /// <summary>The definition with a request's options.</summary>
+    /// <exception cref="ConnectorException">The request takes a name out of a list that does not have it.</exception>
+    public PipelineDefinition With(PipelineRequest request) => this with
+    {
+        Tables = request.Tables switch { [] => Tables, ["*"] => [], var given => given },
+        Exclude = Edited([.. Exclude.Except(request.Tables.Except(Tables, Names).Except(request.Include), Names)],
+            request.Exclude, request.Include, "--exclude"),
+        Mask = Edited(Mask, request.Mask, request.Unmask, "--mask"),
+        ExcludeColumns = Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns, "--exclude-columns"),
+        SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
+        IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
+        AllowDrops = request.AllowDrops ?? AllowDrops,
+        AllowSourceCode = request.AllowSourceCode ?? AllowSourceCode,
+        Adopt = request.Adopt ?? Adopt,
+        NoTopics = request.NoTopics ?? NoTopics,
+        Jobs = request.Jobs ?? Jobs,
+        OnGap = request.OnGap ?? OnGap,
+        OnError = request.OnError ?? OnError,
+        MaxSourceWalBytes = request.MaxSourceWalBytes ?? MaxSourceWalBytes,
+        VerifyEveryMs = request.VerifyEveryMs ?? VerifyEveryMs,
+    };
+
+    /// <summary>A line for each option that an earlier definition has otherwise.</summary>
+    public IEnumerable<string> DifferencesFrom(PipelineDefinition earlier)
+    {
+        var (before, after) = (TextsOf(earlier), TextsOf(this));
+        return before.Keys.Union(after.Keys).Where(option => Text(before, option) != Text(after, option))
+            .Select(option => $"{option}: {Text(before, option)} -> {Text(after, option)}");
+
+        static string Text(Dictionary<string, string> texts, string option) =>
+            texts.GetValueOrDefault(option) is { Length: > 0 } text ? text : "not set";
+
+        static Dictionary<string, string> TextsOf(PipelineOptions options) =>
+            JsonSerializer.SerializeToNode(options, Json)!.AsObject().ToDictionary(it => it.Key, it =>
+                it.Value is JsonArray names ? string.Join(", ", names.GetValues<string>().Order(Names)) : $"{it.Value}");
+    }
+
+    /// <summary>JSON in which nothing looks like a reference to a secret, or like a secret that is masked.</summary>
+    public string Encode() => JsonSerializer.Serialize(this, Json)
+        .Replace("$", @"\u0024", StringComparison.Ordinal)
+        .Replace("://", @":\/\/", StringComparison.Ordinal)
+        .Replace("_key\"", "\\u005Fkey\"", StringComparison.Ordinal);
+
+    private static PipelineDefinition Parse(string json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<PipelineDefinition>(json, Json) ?? throw new JsonException("It is null.");
+        }
+        catch (JsonException wrong)
+        {
+            throw new ConnectorException($"{Property} of a pipeline's sink cannot be read: {wrong.Message}",
+                "remove the property, so that the definition is derived from the connectors", wrong);
+        }
+    }
+
+    private static List<string> Edited(
+        IReadOnlyList<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed, string option) =>
+        removed.Except(names, Names).FirstOrDefault() is { } unknown
+            ? throw new ConnectorException($"'{unknown}' is not in the pipeline's {option}",
+                names.Count == 0 ? "remove the option: that list is empty" : $"give one of {NameList.Of(names)}")
+            : [.. names.Except(removed, Names).Union(added, Names)];
+}

@@ -1,0 +1,33 @@
+namespace Millrace.Pipelines.Definitions;
+
+/// <summary>Combines the parts of a connector's properties.</summary>
+internal static class PropertyLists
+{
+    /// <summary>A copy with changes. An empty value removes its property.</summary>
+    public static Dictionary<string, string> With(
+        this IReadOnlyDictionary<string, string> properties, IEnumerable<KeyValuePair<string, string>> changes)
+    {
+        var changed = new Dictionary<string, string>(properties);
+        foreach (var (key, value) in changes)
+        {
+            if (value.Length == 0)
+                changed.Remove(key);
+            else
+                changed[key] = value;
+        }
+        return changed;
+    }
+
+    /// <summary>The policies that the options have.</summary>
+    public static Dictionary<string, string> Given(this Dictionary<string, string?> policies) =>
+        policies.Where(it => it.Value is not null).ToDictionary(it => it.Key, it => it.Value ?? "");
+
+    /// <summary>An option as a property's value: null if it is not given, and empty if it is the default.</summary>
+    public static string? Unless<T>(T? option, T standard) => option switch
+    {
+        null => null,
+        _ when option.Equals(standard) => "",
+        bool flag => flag ? "true" : "false",
+        _ => $"{option}",
+    };
+}

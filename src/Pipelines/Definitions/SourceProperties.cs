@@ -1,0 +1,77 @@
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Pipelines.Definitions;
+
+/// <summary>Derives the properties of a capture. An empty value stands for a property that is absent.</summary>
+internal static class SourceProperties
+{
+    /// <summary>A copy is to continue soon after its database is back.</summary>
+    public const string MaxRetryDelayMs = "2000";
+
+    public static string NameOf(string prefix) => $"{prefix}-source";
+
+    public static string OffsetsTopicOf(string prefix) => $"{prefix}-offsets";
+
+    /// <summary>A capture without a journal and policies, as both pipelines and SQL need it.</summary>
+    public static Dictionary<string, string> Of(
+        ConnectorPlugins plugins, string prefix, DatabaseUrl url, PipelineOptions options)
+    {
+        var scheme = (SourceScheme)url.Scheme;
+        var properties = new Dictionary<string, string>
+        {
+            [CaptureProperties.Name] = NameOf(prefix),
+            [CaptureProperties.ConnectorClass] = plugins.ClassOf(scheme),
+            [CaptureProperties.TopicPrefix] = prefix,
+            ["event.profile"] = "exact",
+            [CaptureProperties.ErrorsRetryDelayMaxMs.Name] = MaxRetryDelayMs,
+            [KafkaProperties.DefaultPartitions] = "1", // A truncate is ordered only within its partition.
+            [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
+            [CaptureProperties.MaxQueueSizeInBytes] = $"{8 << 20}", // The sink, not this queue, limits the rate.
+        };
+        if (scheme.HasDefinitions)
+            properties[MigrationProperties.Provide.Name] = "true";
+        return properties.With(OfSelection(scheme, options)).With(scheme.LoginOf(url)).With(scheme.PropertiesOf(prefix));
+    }
+
+    /// <exception cref="ConnectorException">The source cannot hide columns.</exception>
+    public static Dictionary<string, string> OfSelection(SourceScheme scheme, PipelineOptions options)
+    {
+        if (scheme.HasDocuments && options.Mask.Count + options.ExcludeColumns.Count > 0)
+            throw new ConnectorException("the fields of documents cannot be masked or left out",
+                "leave the collection out with --exclude, or create a source with field.exclude.list");
+        return new()
+        {
+            [TableSelection.PropertyOf(scheme)] = TableSelection.OfTables(options.Tables, options.Exclude),
+            [TableSelection.MaskProperty] = TableSelection.OfColumns(options.Mask),
+            [TableSelection.ColumnsProperty] = TableSelection.OfColumns(options.ExcludeColumns),
+        };
+    }
+
+    /// <summary>Each policy; null if the options do not have it.</summary>
+    /// <exception cref="ConnectorException">A policy has no effect on this source.</exception>
+    public static Dictionary<string, string?> OfPolicies(SourceScheme scheme, PipelineOptions options)
+    {
+        if (options.MaxSourceWalBytes > 0 && !scheme.RetainsLog)
+            throw new ConnectorException(
+                "--max-source-wal has no effect: this source does not keep its log for a pipeline", "remove the option");
+        return new()
+        {
+            [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
+            [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
+            [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),
+        };
+    }
+
+    /// <summary>Null if a user has written the list.</summary>
+    public static (string[] Tables, string[] Excluded)? TablesIn(IReadOnlyDictionary<string, string> capture) =>
+        TableSelection.TablesIn(capture.GetValueOrDefault(TableSelection.TablesProperty)
+            ?? capture.GetValueOrDefault(TableSelection.CollectionsProperty, ""));
+
+    /// <summary>The names in a list of columns, with null for each expression that a user has written.</summary>
+    public static IEnumerable<string?> ColumnsIn(IReadOnlyDictionary<string, string> capture, string property) =>
+        ConnectorConfig.Split(capture.GetValueOrDefault(property, ""))
+            .Select(item => TableSelection.NameOf(item, TableSelection.ColumnParts));
+}

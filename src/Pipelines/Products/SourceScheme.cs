@@ -1,0 +1,69 @@
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Pipelines.Products;
+
+/// <summary>What a pipeline needs to know about a product as its source.</summary>
+public abstract class SourceScheme(string name) : UrlScheme(name)
+{
+    /// <summary>Whether the database keeps its log for a capture that does not run.</summary>
+    public virtual bool RetainsLog => false;
+
+    internal override IReadOnlyList<string> PasswordProperties => ["database.password"];
+
+    /// <summary>Whether the log lacks the rows that foreign keys change.</summary>
+    internal virtual bool HidesCascades => false;
+
+    /// <summary>Whether the log lacks the values of generated columns.</summary>
+    internal virtual bool OmitsGeneratedColumns => false;
+
+    /// <summary>Whether an update may lack the large values that it has not changed.</summary>
+    internal virtual bool OmitsUnchangedValues => false;
+
+    /// <summary>Whether a table's definition can bring functions, which a target of this product would run.</summary>
+    internal virtual bool CarriesCode => false;
+
+    /// <summary>Whether the names of tables and topics have the database before the schema.</summary>
+    internal virtual bool NamesDatabase => false;
+
+    /// <summary>The transform that turns documents into rows; null for a source of rows.</summary>
+    internal virtual string? Flattening => null;
+
+    /// <summary>What a capture needs besides <see cref="PropertiesOf"/> if a pipeline reads it.</summary>
+    internal virtual Dictionary<string, string> PipelineProperties => [];
+
+    /// <summary>The properties of a new capture that do not depend on its URL.</summary>
+    internal virtual Dictionary<string, string> PropertiesOf(string prefix) => [];
+
+    internal abstract string DatabaseOf(ConnectorConfig capture);
+
+    /// <summary>The values of a type that only a relational copy of the definitions can hold; null for none.</summary>
+    internal virtual string? SpecialValuesOf(DataType type) => null;
+
+    /// <summary>How to remove what another capture of this name has left; null if the finding is about no such thing.
+    /// </summary>
+    internal virtual string? RemedyForLeftover(Finding finding, ConnectorConfig capture) => null;
+
+    /// <summary>The tables that no view lists, because the log has none of their changes.</summary>
+    internal virtual Task<string[]> UnloggedAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        Task.FromResult<string[]>([]);
+
+    /// <summary>Whether two logins lead to one running database. A clone of its files is another.</summary>
+    internal virtual Task<bool> AreOneAsync(ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation) =>
+        Task.FromResult(false);
+
+    /// <summary>Removes what a deleted capture has left in the database, apart from its position.</summary>
+    /// <param name="isRehearsal">Only finds out whether the database would refuse.</param>
+    internal virtual Task RemoveAsync(ConnectorConfig capture, bool isRehearsal, CancellationToken cancellation) =>
+        Task.CompletedTask;
+
+    /// <summary>The login as Debezium's relational connectors name it.</summary>
+    private protected static Dictionary<string, string> RelationalLoginOf(DatabaseUrl url) => new()
+    {
+        ["database.hostname"] = url.OtherServers.Count == 0 ? url.Server.Host : url.Servers,
+        ["database.port"] = $"{url.Server.Port}",
+        ["database.user"] = url.User,
+        ["database.password"] = url.Password,
+    };
+}

@@ -1,0 +1,33 @@
+using Millrace.Connect;
+
+namespace Millrace.Pipelines.Products;
+
+/// <summary>What a pipeline needs to know about a product as its target.</summary>
+public abstract class TargetScheme(string name) : UrlScheme(name)
+{
+    internal override IReadOnlyList<string> PasswordProperties => ["connection.password"];
+
+    /// <summary>Whether it has tables that follow migrations.</summary>
+    internal virtual bool IsRelational => false;
+
+    /// <summary>The digits of its decimals; null for no limit.</summary>
+    internal virtual int? MaxDigits => null;
+
+    internal virtual bool HasOnlyMicroseconds => false;
+
+    /// <summary>The properties of a new sink that do not depend on its URL.</summary>
+    internal virtual Dictionary<string, string> PropertiesFor(SourceScheme source) => [];
+
+    /// <summary>What precedes each table's name.</summary>
+    internal virtual string PrefixOf(DatabaseUrl url) => "";
+
+    /// <summary>What a user should know of a copy whose tables get the types of their events.</summary>
+    internal virtual IEnumerable<Finding> CaveatsFor(SourceScheme source) => [];
+
+    /// <summary>HTTPS always verifies its server.</summary>
+    private protected string HttpUrlOf(DatabaseUrl url, bool takesAuthority) =>
+        url.TlsMode is not ("disable" or "verify-full") || (!takesAuthority && url.Files.Authority.Length > 0)
+            ? throw new ConnectorException($"{Name}:// does not support the TLS parameters of the target's URL",
+                "give sslmode=disable for HTTP, and none for HTTPS")
+            : $"{(url.TlsMode == "disable" ? "http" : "https")}://{url.Server}";
+}
