@@ -9,16 +9,18 @@ using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Redshift;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.SqlServer;
+using Millrace.Connect.Jdbc.Target;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ISchemaPlanner, IPipelineTarget
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IPipelineTarget
 {
     public ISchemaCopier Copier => new SchemaCopier(ConnectAsync);
 
@@ -101,7 +103,37 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ISchemaPlanner, IPipeli
             : new DocumentReader(database);
     }
 
+    Task<ITarget?> ITargetFactory.OpenTargetAsync(TargetContext context, CancellationToken cancellation) =>
+        JdbcTarget.OpenAsync(() => NewDatabase(context.Config), this, context, cancellation);
+
+    async Task<Checkpoint?> ITargetFactory.ReadCheckpointAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(config, cancellation);
+        return await TargetWriter.ReadCheckpointAsync(database, cancellation);
+    }
+
+    async Task ITargetFactory.ForgetAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(config, cancellation);
+        await TargetWriter.ForgetAsync(database, cancellation);
+    }
+
     internal async Task<Database> ConnectAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        var database = NewDatabase(config);
+        try
+        {
+            await database.OpenAsync(cancellation);
+            return database;
+        }
+        catch
+        {
+            await database.DisposeAsync();
+            throw;
+        }
+    }
+
+    private Database NewDatabase(ConnectorConfig config)
     {
         var settings = new JdbcSettings(config, flavor);
 
@@ -113,16 +145,6 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ISchemaPlanner, IPipeli
             Product.SqlServer => () => new SqlServerDatabase(settings, NewSqlServerDriver()),
             _ => () => new RedshiftDatabase(settings),
         };
-        var database = create();
-        try
-        {
-            await database.OpenAsync(cancellation);
-            return database;
-        }
-        catch
-        {
-            await database.DisposeAsync();
-            throw;
-        }
+        return create();
     }
 }

@@ -71,6 +71,8 @@ internal sealed class JdbcSettings
 
     public bool FollowsTransactions => IsPipeline || _config[SinkProperties.Transactions].Length > 0;
 
+    public int BatchSize => _config[SinkProperties.BatchSize];
+
     public bool HasOneTask => _config[SinkProperties.TasksMax] == 1;
 
     public bool TransformsKeys => _config.Given.Any(it => it.Key.StartsWith("transforms.", StringComparison.Ordinal)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
@@ -57,6 +58,17 @@ internal sealed class CheckedTable
         _texts = [.. _columns.Select(it => it.Form == ValueForm.Digest ? _sql.Digest(it.Column)
             : _sql.Text(it.Column, asJson: it.Form == ValueForm.Json))];
     }
+
+    /// <param name="isMapped">Whether the target is of another product.</param>
+    public static ValueForm FormOf(Column source, bool isMapped, bool isKey) => source.Kind switch
+    {
+        LogicalKind.Decimal when isMapped || isKey || source.Logical.Scale is not null => ValueForm.Decimal,
+        LogicalKind.Float => ValueForm.Float,
+        _ when isKey => ValueForm.Text,
+        LogicalKind.Json or LogicalKind.Array when isMapped => ValueForm.Json,
+        LogicalKind.Integer or LogicalKind.Boolean or LogicalKind.Bits => ValueForm.Text,
+        _ => source.Logical.IsTemporal ? ValueForm.Text : ValueForm.Digest,
+    };
 
     /// <summary>The key that ends a range of so many rows; null if there are fewer.</summary>
     public async Task<string[]?> BoundAsync(string[]? after, int rows, CancellationToken cancellation)

@@ -84,6 +84,18 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override Task<List<string?[]>> ReadValuesAsync(string sql, CancellationToken cancellation) =>
         QueryAsync($"{TextSettings.ForReading}; {sql}", cancellation);
 
+    /// <summary>Loads lines of COPY's text format in the open transaction, which a failure leaves aborted.</summary>
+    public Task CopyAsync(TableName table, IEnumerable<Column> columns, IAsyncEnumerable<ReadOnlyMemory<byte>> lines,
+        CancellationToken cancellation) => GuardAsync(async () =>
+        {
+            await RunAsync($"{TextSettings.ForWriting}; SET LOCAL lc_monetary = 'C'", cancellation);
+            await using var copy = await Connection.BeginTextImportAsync(
+                $"COPY {Dialect.Quote(table)} ({Dialect.Quote(columns)}) FROM STDIN", cancellation);
+            await foreach (var block in lines.WithCancellation(cancellation))
+                await ((StreamWriter)copy).BaseStream.WriteAsync(block, cancellation);
+            return 0;
+        });
+
     public override Task EvictAsync(IReadOnlyList<string> owners, CancellationToken cancellation) => QueryAsync(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "
         + $"({string.Join(", ", owners.Select(Dialect.Literal))})", cancellation);

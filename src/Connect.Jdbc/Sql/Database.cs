@@ -349,7 +349,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         $"{Place} ended the transaction at an error: {cause.Message}",
         "remove the cause and restart the connector", cause);
 
-    private async Task<T> GuardAsync<T>(Func<Task<T>> action, IReadOnlyList<Step>? steps = null)
+    protected async Task<T> GuardAsync<T>(Func<Task<T>> action, IReadOnlyList<Step>? steps = null)
     {
         Volatile.Write(ref _calledAt, Stopwatch.GetTimestamp());
         try

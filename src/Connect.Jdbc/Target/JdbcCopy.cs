@@ -1,0 +1,103 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Copies tables in sessions of its own, and switches to their rows in the pipeline's session.</summary>
+internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, CopyOrder order) : ITableCopy
+{
+    private readonly TargetSchema _schema = new(target.Database, target.Context, target.NameOf);
+
+    /// <summary>Redshift's serializable transactions would fail each other at their fences.</summary>
+    private readonly Loaders _loaders =
+        new(sessions, target, target.Database.Settings.Url.Product == Product.Redshift ? 1 : order.Jobs);
+
+    private readonly List<TableLoad> _loads = [];
+
+    /// <summary>The cascades of the other tables' changes would miss the rows that are being loaded.</summary>
+    public bool RunsBesideWrites => Database.Settings is { AppliesCascades: false, Url.Product: not Product.Redshift };
+
+    private Database Database => target.Database;
+
+    public async Task PrepareAsync(CancellationToken cancellation)
+    {
+        await _loaders.RegisterAsync(cancellation);
+        await Stage.DropAllAsync(Database, cancellation);
+        var catalog = new TargetCatalog(Database);
+        var present = await catalog.IdsAsync(order.Tables.Select(table => NameOf(table).Schema), cancellation);
+        foreach (var table in order.Tables.OrderByDescending(table => table.Table.EstimatedRows))
+        {
+            var (fullName, name) = (table.Table.Names.FullName, NameOf(table));
+            var exists = present.ContainsKey(catalog.KeyOf(name));
+            if (exists && order.Foreign.Contains(fullName) && await Database.HasRowsAsync(name, cancellation))
+                throw NotEmpty(fullName, name);
+            var hasNoReaders = !exists || order.Incomplete.Contains(fullName);
+            if (table is { Row: not null, Key.Count: 0 })
+                target.Context.Found(WithoutKey(fullName));
+            else
+                _loads.Add(new TableLoad(table, name, order, _loaders) { MayLoadInPlace = hasNoReaders });
+            order.Progress.Advance(fullName, 0);
+        }
+        await _schema.PrepareAsync(order, cancellation);
+        target.ForgetCatalog();
+    }
+
+    public Task StageAsync(CancellationToken cancellation) =>
+        sessions.RunAsync(token => _loaders.ForEachAsync(_loads, LoadAsync, token), cancellation);
+
+    public Task SwitchAsync(CancellationToken cancellation) => sessions.RunAsync(SwitchAllAsync, cancellation);
+
+    public Task FinishAsync(CancellationToken cancellation) => sessions.RunAsync(FinishAllAsync, cancellation);
+
+    public ValueTask DisposeAsync() => _loaders.DisposeAsync();
+
+    private static Finding WithoutKey(string table) => new(
+        "table_without_key", $"table {table} has no key, so it gets no rows", "give it a primary key in the source")
+    { Severity = Severity.Hint };
+
+    private TableRefusedException NotEmpty(string table, TableName name) =>
+        new(table, $"the target's table {name} has rows that this pipeline has not written")
+        {
+            Remedy = "to replace them with the rows of the source, "
+                + $"run 'millrace pipeline alter {Database.Settings.Connector} --adopt'",
+        };
+
+    private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
+
+    private async Task LoadAsync(TableLoad load, CancellationToken cancellation)
+    {
+        await load.RunAsync(cancellation);
+        if (load.NeedsSwitch)
+            return;
+        order.Progress.Index(load.FullName);
+        await _loaders.UseAsync(loader => _schema.IndexAsync(load.Table, loader.Database, cancellation), cancellation);
+    }
+
+    private async Task SwitchAllAsync(CancellationToken cancellation)
+    {
+        if (!Database.IsInTransaction)
+            await Database.BeginAsync(cancellation);
+        if (await target.Store.CopiedCommitsAsync(cancellation) != _loaders.Commits)
+            throw new SinkUnavailableException("the target has lost rows of the copy, or another session writes");
+        foreach (var load in _loads.Where(load => load.NeedsSwitch))
+            await load.SwitchAsync(Database, cancellation);
+        await target.AcceptCopyAsync(order.Tables.Select(NameOf), cancellation);
+    }
+
+    private async Task FinishAllAsync(CancellationToken cancellation)
+    {
+        foreach (var load in _loads.Where(load => load.NeedsSwitch))
+        {
+            if (load.Repaired > 0)
+                target.Context.Repaired(load.FullName, load.Repaired);
+            order.Progress.Index(load.FullName);
+            await load.DropStageAsync(Database, cancellation);
+        }
+        await _schema.FinishAsync(cancellation);
+        target.ForgetCatalog();
+    }
+}

@@ -1,0 +1,74 @@
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>A relational database as a pipeline's target. Each call passes <see cref="TargetSessions"/>.</summary>
+internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) : ITarget
+{
+    public JournalPosition? Durable => target.Durable;
+
+    /// <param name="create">Returns a session that is not open yet.</param>
+    public static async Task<ITarget?> OpenAsync(
+        Func<Database> create, ISink sink, TargetContext context, CancellationToken cancellation)
+    {
+        var sessions = new TargetSessions(create);
+        var database = sessions.Add();
+        try
+        {
+            await sessions.RunAsync(database.OpenAsync, cancellation);
+            return new JdbcTarget(sessions, new TargetWriter(database, sink, context));
+        }
+        catch
+        {
+            await sessions.CloseAsync([database]);
+            throw;
+        }
+    }
+
+    public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) =>
+        sessions.GetAsync(target.ClaimAsync, cancellation);
+
+    public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        sessions.RunAsync(token => target.WriteAsync(changes, token), cancellation);
+
+    public Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
+        sessions.RunAsync(token => target.CommitAsync(changes, position, state, token), cancellation);
+
+    public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
+
+    public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        sessions.GetAsync(token => target.LinkedAsync(tables, token), cancellation);
+
+    public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        sessions.GetAsync(token => target.LostAsync(tables, token), cancellation);
+
+    public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var copy = new JdbcCopy(sessions, target, order);
+        await sessions.RunAsync(copy.PrepareAsync, cancellation);
+        return copy;
+    }
+
+    public async Task<string?> ActivityAsync(CancellationToken cancellation)
+    {
+        var watched = sessions.All;
+        var observer = sessions.Add();
+        try
+        {
+            await sessions.RunAsync(observer.OpenAsync, cancellation);
+            return await sessions.GetAsync(token => ServerActivity.OfAsync(watched, observer, token), cancellation);
+        }
+        finally
+        {
+            await sessions.CloseAsync([observer]);
+        }
+    }
+
+    public ValueTask DisposeAsync() => sessions.CloseAsync(sessions.All);
+}

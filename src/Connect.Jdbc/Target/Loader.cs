@@ -1,0 +1,90 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Where the rows of a table are loaded.</summary>
+/// <param name="Stage">Null for the table itself.</param>
+/// <param name="Unparsed">Set if the source's own text of the rows can be loaded.</param>
+internal sealed record Destination(DescribedTable Table, Stage? Stage, UnparsedCopy? Unparsed = null);
+
+/// <summary>One session of a copy. Each of its transactions passes its fence. Used by one job at a time.</summary>
+internal sealed class Loader(Database database, int number, TargetWriter target)
+{
+    private readonly PipelineStore _store = new(database);
+    private bool _isOpen;
+    private SinkPipeline? _pipeline;
+    private (Destination Destination, RowWriter Writer)? _last;
+
+    public Database Database => database;
+
+    public int Number => number;
+
+    public long Commits { get; private set; }
+
+    private OffsetUpdate Fence => _store.Advance(PipelineStore.Copy, number, Commits);
+
+    public async Task OpenAsync(CancellationToken cancellation)
+    {
+        if (_isOpen)
+            return;
+        database.Altered = target.Context.Altered;
+        await database.OpenAsync(cancellation);
+        _isOpen = true;
+    }
+
+    /// <summary>Loads and commits the rows of a condition, and returns how many the view has.</summary>
+    public async Task<long> LoadAsync(
+        CopyOrder order, Destination destination, string? condition, CancellationToken cancellation)
+    {
+        if (destination.Unparsed is { } unparsed && database is PostgresDatabase postgres
+            && await unparsed.TryLoadAsync(postgres, condition, Fence, cancellation) is { } loaded)
+        {
+            Commits++;
+            return loaded;
+        }
+        if (!ReferenceEquals(_last?.Destination, destination))
+            _last = (destination, NewWriter(destination));
+        var (table, writer, rows) = (destination.Table.Table, _last.Value.Writer, 0L);
+        await foreach (var changes in order.View.ReadAsync(table, condition, cancellation))
+        {
+            foreach (var change in changes)
+            {
+                if (writer.Convert(table.Names, change) is not { } record)
+                    continue;
+                if (!writer.HasRoomFor(record))
+                    await CommitAsync(writer, cancellation);
+                writer.Add(table.Names, record);
+            }
+            await CommitAsync(writer, cancellation);
+            rows += changes.Count;
+            order.Progress.Advance(table.Names.FullName, changes.Count);
+        }
+        return rows;
+    }
+
+    /// <summary>Each batch commits, so that a document's new column never ends a transaction in MySQL.</summary>
+    private async Task CommitAsync(RowWriter writer, CancellationToken cancellation)
+    {
+        await writer.CommitAsync(Fence, cancellation);
+        Commits++;
+    }
+
+    private RowWriter NewWriter(Destination destination)
+    {
+        var log = target.Context.Log;
+        var tables = new Tables(database, log) { MustExist = _ => destination.Table.Row is not null };
+        var writer = new BatchWriter(database, tables, [], log)
+        {
+            HasOnlyNewRows = destination.Table.Creation is not null, // Other sources may return a row twice.
+            Redirect = destination.Stage is not { } stage ? null
+                : (steps, cancellation) => stage.RedirectAsync(steps, database, cancellation),
+        };
+        _pipeline ??= target.NewPipeline();
+        return new RowWriter(database, _pipeline, writer, new Refusals(database, isCopying: true));
+    }
+}

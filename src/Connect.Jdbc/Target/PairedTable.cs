@@ -1,0 +1,67 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.MySql;
+using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <param name="Mapped">Null within one product.</param>
+internal sealed record PairedColumn(Column Source, Column Target, MappedType? Mapped);
+
+/// <summary>A table whose rows reach the target as the source has them, column for column.</summary>
+/// <param name="Columns">The written columns, of which the first <paramref name="Keys"/> are the key.</param>
+internal sealed record PairedTable(
+    ViewTable Original, SqlDialect SourceDialect, Table Copy, IReadOnlyList<PairedColumn> Columns, int Keys)
+{
+    public bool HasSameTypes => Columns.All(column => column.Source == column.Target);
+
+    /// <summary>Whether both databases are certain to sort the keys alike, whatever their collations.</summary>
+    public bool SortsAlike => Columns.Take(Keys).All(key =>
+        (IsOrdered(key.Source) && IsOrdered(key.Target)) || (key.Source == key.Target && key.Source.Type == "uuid"));
+
+    /// <summary>Returns null for documents, masks and transforms, and for products without checksums.</summary>
+    public static PairedTable? Of(DescribedTable table, Table copy, Database target, TargetContext context)
+    {
+        var keepsValues = target.Settings.KeepsFields && !context.Capture.Family("transforms.").Any();
+        if (table is not { Creation: { } creation, Row.Fields: { } fields } || !keepsValues || fields.Any(IsAltered)
+            || target.Dialect is not (PostgresDialect or MySqlDialect))
+            return null;
+        SqlDialect dialect = creation.Product == TypeMapping.Postgres
+            ? new PostgresDialect(new Dictionary<string, string>())
+            : new MySqlDialect(creation.Product == TypeMapping.MariaDb);
+        var columns = new List<PairedColumn>();
+        foreach (var name in table.Key.Union(fields.Select(field => field.Name)))
+        {
+            if (creation.Table.Columns.FirstOrDefault(it => it.Name == name) is not { IsMasked: false } defined
+                || copy.Columns.FirstOrDefault(it => it.Name == name) is not { } stored)
+                return null;
+            var mapped = TypeMapping.Of(creation.Product, defined.BaseType ?? defined.Type, target.Dialect);
+            var source = mapped is null && HasType(stored, defined) ? stored : ColumnOf(defined, dialect);
+            if (!stored.IsComputed || table.Key.Contains(name))
+                columns.Add(new PairedColumn(source, stored, mapped));
+        }
+        return new PairedTable(table.Table, dialect, copy, columns, table.Key.Count);
+    }
+
+    private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };
+
+    private static bool IsAltered(Field field) =>
+        field.Schema.Parameters?.Any(parameter => parameter.Key is "masked" or "truncateLength") == true;
+
+    /// <summary>The target names a domain by its base type, and leaves out a schema of its search path.</summary>
+    private static bool HasType(Column stored, ColumnDefinition defined) => stored.Declared == defined.BaseType
+        || $".{defined.Type}".EndsWith($".{stored.Declared}", StringComparison.Ordinal);
+
+    private static Column ColumnOf(ColumnDefinition column, SqlDialect dialect) =>
+        (column.BaseType ?? column.Type) switch
+        {
+            "money" => new Column(column.Name, "numeric::money", new DataType(LogicalKind.Decimal)),
+            var type => new Column(column.Name, type, dialect.Parse(type)),
+        };
+}

@@ -1,0 +1,81 @@
+using System.Text;
+using System.Text.Json;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Words a refused row for the user of a pipeline: its table, key and column, and what to do.</summary>
+/// <param name="isCopying">Whether the row is of a copy, so that another copy alone cannot help.</param>
+internal sealed class Refusals(Database database, bool isCopying)
+{
+    private const int MaxShownChars = 500;
+    private const string ChangeEither = "change the table in the target or the row in the source";
+
+    /// <summary>No transaction may be open.</summary>
+    public async Task<TableRefusedException> OfAsync(
+        JournalTable table, SinkRecord record, SinkRecordException refusal, CancellationToken cancellation)
+    {
+        var (failure, drift) = (database.FailureOf(refusal), refusal.InnerException as TargetDriftException);
+        if (record.Key.IsNull && record.Kind != ChangeKind.Truncate)
+            return new(table.FullName, $"table {table.FullName} has no key, so its changes cannot be applied", refusal)
+            { Remedy = ThenCopy("give it a primary key in the source", table) };
+        var column = refusal.Field ?? (failure is null ? null : await ColumnsAsync(record, refusal, cancellation));
+        var problem = Problem(table, KeyOf(record), column, drift?.Message ?? failure?.Message ?? refusal.Message);
+        var needsOnlyCopy = !isCopying && (drift is not null || failure is { ViolatesUniqueKey: true });
+        return new(table.FullName, problem, refusal) { Remedy = needsOnlyCopy ? null : ThenCopy(ChangeEither, table) };
+    }
+
+    public TableRefusedException Of(JournalTable table, RecordFailure failure) =>
+        Of(table, PayloadOf(failure.Raw.Key), failure.Field, failure.Reason, failure.Error);
+
+    public TableRefusedException Of(JournalTable table, string? key, string? column, string reason, Exception cause) =>
+        new(table.FullName, Problem(table, key, column, reason), cause) { Remedy = ThenCopy(ChangeEither, table) };
+
+    /// <summary>For a refusal whose row is unknown.</summary>
+    public Exception OfBatch(IReadOnlyList<JournalTable> tables, ConnectorException error) => tables is [var only]
+        ? Of(only, key: null, column: null, error.Problem, error)
+        : new ConnectorException(
+            $"the target refuses a row of {string.Join(" or ", tables.Select(it => it.FullName))}: {error.Problem}",
+            $"{ChangeEither}, and run 'millrace pipeline resync {database.Settings.Connector}'", error);
+
+    private static string Problem(JournalTable table, string? key, string? column, string reason) =>
+        $"the target refuses {(key is null ? "a row" : $"the row with key {Shortened(key)}")} of table {table.FullName}"
+        + (column is { Length: > 0 } ? $", column {column}" : "") + $": {Shortened(reason).ReplaceLineEndings(" ")}";
+
+    private static string Shortened(string text) => text.Length > MaxShownChars ? text[..MaxShownChars] + "..." : text;
+
+    private static string? KeyOf(SinkRecord record) => record.Key.Struct is not { Schema.Fields: { } fields } key
+        ? record.Key.Text
+        : string.Join(", ", fields.Select(field => $"{field.Name}={Logical.Text(field.Schema, key[field.Name])}"));
+
+    private static string? PayloadOf(byte[]? key)
+    {
+        try
+        {
+            return key is null ? null : JsonElement.Parse(key).GetProperty("payload").GetRawText();
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            return Encoding.UTF8.GetString(key!); // The key has no schema beside it.
+        }
+    }
+
+    private string ThenCopy(string change, JournalTable table) =>
+        $"{change}, and run 'millrace pipeline resync {database.Settings.Connector} --tables {table.FullName}'";
+
+    private async Task<string?> ColumnsAsync(SinkRecord record, Exception refusal, CancellationToken cancellation)
+    {
+        var tables = new Tables(database, _ => { }, mayChange: false);
+        if (record.Row is null || await tables.BindAsync(record, Operation.Upsert, cancellation) is not { } layout)
+            return null;
+        var row = new Row(record, layout.Available(record));
+        return string.Join(", ", await database.RefusedColumnsAsync(row, refusal.InnerException, cancellation));
+    }
+}

@@ -1,0 +1,132 @@
+using System.Globalization;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>
+/// Makes some ranges of a table equal to its stage, in the open transaction and without DDL, so readers see the old
+/// rows until the commit. All deletes come before the inserts, so no unique index sees a stale row. Single use.
+/// </summary>
+internal sealed class TableSwitch(Database database, JournalTable table, TableName name, ICopyProgress progress)
+{
+    private readonly Refusals _refusals = new(database, isCopying: true);
+
+    private Product Product => database.Settings.Url.Product;
+
+    /// <summary>Returns how many rows it has added, replaced or removed.</summary>
+    /// <param name="ranges">The conditions for the table's rows that the stage replaces.</param>
+    public async Task<long> RunAsync(Stage stage, IEnumerable<string> ranges, CancellationToken cancellation)
+    {
+        try
+        {
+            if (Product == Product.Postgres)
+                await RunAsync($"{TextSettings.ForReading}; SET LOCAL jit = off", cancellation);
+            if (stage.Created is not { } staged)
+                return await DeleteAsync(ranges, cancellation);
+            var sql = new SwitchSql(database.Dialect, Product, staged);
+            if (Product == Product.Postgres)
+                await RunAsync($"ANALYZE {sql.Staged} ({database.Dialect.Quote(staged.Key)})", cancellation);
+            var extra = ranges.Select(range => $"{range} AND {sql.IsOnlyIn(sql.Table)}");
+            return await DeleteAsync(extra, cancellation) + await ReplaceAsync(stage, staged, sql, cancellation);
+        }
+        catch (ConnectorException e) when (database.IsAboutValues(e))
+        {
+            throw _refusals.OfBatch([table], e);
+        }
+    }
+
+    private async Task<long> DeleteAsync(IEnumerable<string> conditions, CancellationToken cancellation)
+    {
+        var deleted = 0L;
+        foreach (var rows in conditions.Select(condition => $"{database.Dialect.Quote(name)} WHERE {condition}"))
+        {
+            var count = await CountAsync(rows, cancellation);
+            if (count > 0)
+                await RunAsync($"DELETE FROM {rows}", cancellation);
+            deleted += count;
+        }
+        return deleted;
+    }
+
+    private async Task<long> ReplaceAsync(
+        Stage stage, StagedTable staged, SwitchSql sql, CancellationToken cancellation)
+    {
+        var stored = staged.Original.Columns.Where(column => !column.IsComputed).ToList();
+        var written = stored.FindAll(stage.IsWritten);
+        await RunAsync(sql.DeleteShared(sql.Staged, equal: written), cancellation);
+        var count = await CountAsync(sql.Staged, cancellation);
+        if (count == 0)
+            return 0;
+        if (staged.Original.Reactions.Any(reaction => reaction.IsForeignKey))
+        {
+            // This session cannot turn the foreign keys off, so a delete would be refused or would cascade.
+            if (written.Except(staged.Key).Where(column => !column.IsIdentity).ToList() is [_, ..] assigned)
+                await RunAsync(sql.Take(sql.Table, assigned), cancellation);
+            await RunAsync(sql.Insert(written, sql.IsOnlyIn(sql.Staged)), cancellation);
+            return count;
+        }
+        var hasOwnColumns = written.Count < stored.Count;
+        if (hasOwnColumns)
+            await RunAsync(sql.Take(sql.Staged, stored.Except(written)), cancellation);
+        await RunAsync(sql.DeleteShared(sql.Table, equal: []), cancellation);
+        if (hasOwnColumns)
+            await InsertAsync(new Insertion(sql, staged.Key, stored, $"{Stage.Replaces} = 1"), cancellation);
+        await InsertAsync(new Insertion(sql, staged.Key, written, $"{Stage.Replaces} IS NULL"), cancellation);
+        return count;
+    }
+
+    private async Task InsertAsync(Insertion rows, CancellationToken cancellation)
+    {
+        try
+        {
+            await RunAsync(rows.Sql.Insert(rows.Columns, rows.Condition), cancellation);
+        }
+        catch (ConnectorException e) when (database.IsAboutValues(e) && Product is Product.Postgres or Product.MySql)
+        {
+            var count = await CountAsync($"{rows.Sql.Staged} WHERE {rows.Condition}", cancellation);
+            await InsertByHalvesAsync(rows, 0, count, cancellation);
+        }
+    }
+
+    /// <summary>Finds the row that a constraint of the table refuses.</summary>
+    private async Task InsertByHalvesAsync(Insertion rows, long start, long count, CancellationToken cancellation)
+    {
+        var order = rows.Key.Select(column => $"{rows.Sql.Staged}.{database.Dialect.Quote(column.Name)}");
+        var some = $"{rows.Condition} ORDER BY {string.Join(", ", order)} LIMIT {count} OFFSET {start}";
+        try
+        {
+            await RunAsync(rows.Sql.Insert(rows.Columns, some), cancellation);
+        }
+        catch (ConnectorException e) when (database.IsAboutValues(e) && count > 1)
+        {
+            await InsertByHalvesAsync(rows, start, count / 2, cancellation);
+            await InsertByHalvesAsync(rows, start + count / 2, count - count / 2, cancellation);
+        }
+        catch (ConnectorException e) when (database.FailureOf(e) is { Kind: FailureKind.Poison } failure && count == 1)
+        {
+            var texts = string.Join(", ", rows.Key.Select(database.Dialect.AsText));
+            var found = await RunAsync($"SELECT {texts} FROM {rows.Sql.Staged} WHERE {some}", cancellation);
+            var key = string.Join(", ", rows.Key.Zip(found[0], (column, text) => $"{column.Name}={text}"));
+            throw _refusals.Of(table, key, failure.Column, failure.Message, e);
+        }
+    }
+
+    private async Task<long> CountAsync(string rows, CancellationToken cancellation) =>
+        long.Parse((await RunAsync($"SELECT COUNT(*) FROM {rows}", cancellation))[0][0]!, CultureInfo.InvariantCulture);
+
+    private async Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation)
+    {
+        var rows = await database.QueryAsync(sql, cancellation);
+        progress.Advance(table.FullName, 0);
+        return rows;
+    }
+
+    /// <summary>The staged rows of a condition, and the columns that the table takes from them.</summary>
+    private sealed record Insertion(
+        SwitchSql Sql, IReadOnlyList<Column> Key, IReadOnlyList<Column> Columns, string Condition);
+}

@@ -1,0 +1,208 @@
+using System.Buffers.Binary;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Applies a journal's rows and migrations in one session, and commits them with their position.</summary>
+internal sealed class TargetWriter
+{
+    private const string State = "state";
+
+    private readonly ISink _sink;
+    private readonly TargetCatalog _catalog;
+    private readonly WatchedTables _watched;
+    private readonly Tables _tables;
+    private readonly BatchWriter _writer;
+    private readonly RowWriter _rows;
+    private readonly Migrator? _migrator;
+    private StoredPosition _stored = new(Position: null);
+    private long _commits;
+
+    /// <summary>The offset of the last row that was added to a transaction.</summary>
+    private long _lastOffset;
+
+    public TargetWriter(Database database, ISink sink, TargetContext context)
+    {
+        (Database, _sink, Context) = (database, sink, context);
+        Store = new PipelineStore(database);
+        _catalog = new TargetCatalog(database);
+        _watched = new WatchedTables(_catalog, Store);
+        _tables = new Tables(database, context.Log)
+        {
+            MustExist = name => database.Settings.FollowsMigrations || _watched.HasExisted(name),
+        };
+        _writer = new BatchWriter(database, _tables, [], context.Log);
+        _rows = new RowWriter(database, NewPipeline(), _writer, new Refusals(database, isCopying: false));
+        if (database.Settings.FollowsMigrations)
+            _migrator = new Migrator(database, Store, context.Log, context.Found) { Pipeline = context };
+    }
+
+    public Database Database { get; }
+
+    public TargetContext Context { get; }
+
+    public PipelineStore Store { get; }
+
+    public JournalPosition? Durable => _stored.Position;
+
+    public static async Task<Checkpoint?> ReadCheckpointAsync(Database database, CancellationToken cancellation)
+    {
+        var store = new PipelineStore(database);
+        if (!await store.ExistsAsync(cancellation))
+            return null;
+        var stored = StoredPosition.Parse(await store.ReadAsync(PipelineStore.Position, cancellation));
+        return stored.Position is { } position ? new(position, await store.ReadAsync(State, cancellation)) : null;
+    }
+
+    public static async Task ForgetAsync(Database database, CancellationToken cancellation)
+    {
+        var store = new PipelineStore(database);
+        if (!await store.ExistsAsync(cancellation))
+            return;
+        await store.ClaimAsync(cancellation);
+        await Stage.DropAllAsync(database, cancellation);
+        await store.RemoveAllAsync(cancellation);
+    }
+
+    public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);
+
+    public TableName NameOf(JournalTable table) => _tables.NameOf(table);
+
+    public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
+    {
+        await Store.ClaimAsync(cancellation);
+        await Stage.DropAllAsync(Database, cancellation);
+        await _watched.LoadAsync(cancellation);
+        Database.Altered = Context.Altered;
+        _stored = StoredPosition.Parse(await Store.ReadAsync(PipelineStore.Position, cancellation));
+        return Durable is { } position ? new(position, await Store.ReadAsync(State, cancellation)) : null;
+    }
+
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        await AddAsync(changes, cancellation);
+        await _rows.FlushAsync(cancellation);
+    }
+
+    public async Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation)
+    {
+        await AddAsync(changes, cancellation);
+        if (state is not null || _watched.HasRenewed)
+        {
+            await _rows.FlushAsync(cancellation); // The rows may need DDL, which MySQL runs only between transactions.
+            await _watched.SaveAsync(cancellation);
+        }
+        if (state is not null)
+            await Store.WriteAsync(State, state, cancellation);
+        var appliedThrough = position.Journal == Durable?.Journal ? _stored.AppliedThrough : null;
+        await CommitAsync(new StoredPosition(position, appliedThrough), cancellation);
+    }
+
+    /// <summary>Commits at the same position, which fails if this session is fenced.</summary>
+    public Task ConfirmAsync(CancellationToken cancellation) => CommitAsync(_stored, cancellation);
+
+    /// <summary>A table without a key has got no rows.</summary>
+    public bool NeedsRows(Migration migration) => Migrator.NeedsRows(migration, Database.Dialect)
+        || migration is { Before.Key.Count: 0, After.Key.Count: > 0 };
+
+    public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        if (!Database.Settings.AppliesCascades)
+            return [];
+        var names = tables.ToLookup(table => _catalog.KeyOf(NameOf(table) with { Schema = null }), it => it.FullName);
+        var groups = await _catalog.CascadingGroupsAsync(cancellation);
+        return [.. groups.Select(group => group.SelectMany(key => names[key]).ToList()).Where(it => it.Count > 1)];
+    }
+
+    public async Task<IReadOnlyList<string>> LostAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        var lost = await _watched.LostAsync([.. tables.Select(NameOf)], cancellation);
+        return [.. tables.Where(table => lost.Contains(NameOf(table))).Select(table => table.FullName)];
+    }
+
+    /// <summary>Called after DDL of a copy.</summary>
+    public void ForgetCatalog() => _writer.Forget();
+
+    /// <summary>
+    /// Called in the transaction of a copy's switch. That ends after every change that an earlier session has begun,
+    /// and perhaps in another journal, so what is stored about their offsets must not apply any longer.
+    /// </summary>
+    public async Task AcceptCopyAsync(IEnumerable<TableName> tables, CancellationToken cancellation)
+    {
+        foreach (var table in tables)
+            _watched.Renew(table);
+        _stored = _stored with { AppliedThrough = null };
+        await Store.RemoveMarksAsync(cancellation);
+        ForgetCatalog();
+    }
+
+    private async Task CommitAsync(StoredPosition next, CancellationToken cancellation)
+    {
+        await _rows.CommitAsync(Store.Advance(PipelineStore.Position, 0, _commits, next.ToJson()), cancellation);
+        _stored = next;
+        _commits++;
+    }
+
+    private async Task AddAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        foreach (var change in changes)
+        {
+            if (change.Table is not { } table || change.Record.Offset <= _stored.AppliedThrough)
+                continue;
+            if (change.Migration is { } migration)
+            {
+                await MigrateAsync(table, change, migration, cancellation);
+                continue;
+            }
+            if (_rows.Convert(table, change) is not { } record)
+                continue;
+            if (!_rows.HasRoomFor(record))
+                await _rows.FlushAsync(cancellation);
+            _rows.Add(table, record);
+            _lastOffset = change.Record.Offset;
+        }
+    }
+
+    private async Task MigrateAsync(
+        JournalTable table, ChangeEntry change, Migration migration, CancellationToken cancellation)
+    {
+        // The id that skips a migration has the partition. With this one, no id of another journal or of a topic fits.
+        var partition = 1 + BinaryPrimitives.ReadUInt16BigEndian((Durable?.Journal ?? default).ToByteArray());
+        if (_migrator is null || _rows.Convert(table, change, partition) is not { } record)
+            return;
+        await _rows.FlushAsync(cancellation);
+        var name = NameOf(table);
+        if (!Database.HasTransactionalDdl)
+            await PrepareImplicitCommitAsync(name, migration, cancellation);
+        await _migrator.ApplyAsync(record, migration, name, cancellation);
+        ForgetCatalog();
+        var mayReplaceTable = migration.Before is null || migration.RenamesTable || NeedsRows(migration);
+        if (mayReplaceTable)
+            _watched.Renew(name);
+    }
+
+    /// <summary>
+    /// The migrator rolls an open transaction back before its DDL, and has it written again. The rows are committed
+    /// instead if the source has committed them at its own DDL, or if they would not fit their table afterwards.
+    /// </summary>
+    private async Task PrepareImplicitCommitAsync(TableName name, Migration migration, CancellationToken cancellation)
+    {
+        var outdatesRows = migration.OutdatesEvents && _writer.HasWritten(name);
+        if (!Database.IsInTransaction)
+            await ConfirmAsync(cancellation);
+        else if (migration.Product != TypeMapping.Postgres || outdatesRows)
+            await CommitAsync(_stored with { AppliedThrough = _lastOffset }, cancellation);
+    }
+}
