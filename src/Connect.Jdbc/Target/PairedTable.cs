@@ -28,7 +28,8 @@ internal sealed record PairedTable(
     /// <summary>Returns null for documents, masks and transforms, and for products without checksums.</summary>
     public static PairedTable? Of(DescribedTable table, Table copy, Database target, TargetContext context)
     {
-        var keepsValues = target.Settings.KeepsFields && !context.Capture.Family("transforms.").Any();
+        var keepsValues = target.Settings.KeepsFields && !context.Capture.Family("transforms.").Any()
+            && !context.Capture.Family("snapshot.select.statement.overrides.").Any();
         if (table is not { Creation: { } creation, Row.Fields: { } fields } || !keepsValues || fields.Any(IsAltered)
             || target.Dialect is not (PostgresDialect or MySqlDialect))
             return null;

@@ -13,10 +13,10 @@ internal sealed partial class TestDatabase(string product, int port, string name
 {
     private const string PostgresTables = "SELECT relname, oid::regclass::text FROM pg_class WHERE oid >= 16384 "
         + "AND relpersistence <> 't' "
-        + "AND relkind IN ('r', 'p') AND NOT relispartition AND relname <> 'millrace_sink_offsets'";
+        + "AND relkind IN ('r', 'p') AND NOT relispartition AND relname NOT LIKE 'millrace%'";
 
     private const string MySqlTables = "SELECT table_name, concat('`', table_name, '`') FROM information_schema.tables "
-        + "WHERE table_schema = DATABASE() AND table_name <> 'millrace_sink_offsets'";
+        + "WHERE table_schema = DATABASE() AND table_name NOT LIKE 'millrace%'";
 
     /// <summary>The columns, indexes, constraints, partitions and labels of table $1.</summary>
     private const string PostgresDefinition = """

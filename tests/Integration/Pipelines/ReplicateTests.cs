@@ -200,6 +200,6 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
     /// <summary>The schema as pg_dump prints it, without its random key for psql.</summary>
     private async Task<string> DumpAsync(string database) => string.Join('\n', (await ChildProcess.Run("",
             Path.Combine(PrivatePostgres.Binaries()!, "pg_dump"), "-s", "--no-publications",
-            "-T", "millrace_sink_offsets", Url(database)))
+            "-T", "millrace_pipelines", Url(database)))
         .Split('\n').Where(line => !line.StartsWith('\\')));
 }

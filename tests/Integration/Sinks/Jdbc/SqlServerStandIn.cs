@@ -14,6 +14,7 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
 
     /// <summary>The session of each connector, topic and partition in the offsets table.</summary>
     private readonly Dictionary<(string Connector, string Topic, string Partition), string> _owners = [];
+    private int _copiedCommits;
 
     public List<string> Batches { get; } = [];
 
@@ -92,6 +93,16 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
                            let session = _owners.GetValueOrDefault((literals[0], it.Topic, it.Partition))
                            where session is not null
                            select new[] { it.Topic, it.Partition, null, session }];
+            case SelectStatement when table == "tables":
+                return [.. _catalog.Keys.Select(known => new[] { "dbo", known, "1", "1" })];
+            case DeleteStatement when table == "millrace_pipelines" && literals is [_, "copy"]:
+                _copiedCommits = 0;
+                break;
+            case UpdateStatement when table == "millrace_pipelines" && literals is [_, "copy", _]:
+                _copiedCommits++;
+                break;
+            case SelectStatement when table == "millrace_pipelines" && literals is [_, "copy"]:
+                return [[$"{_copiedCommits}"]];
             case ExecuteStatement when literals is [var path, var name, "COLUMN"]
                 && path[1..^1].Split("].[") is [var owner, var column]:
                 _catalog[owner].Single(row => row[0] == column)[0] = name;

@@ -301,26 +301,9 @@ public sealed partial class WritingTests(Databases databases) : IClassFixture<Da
     [Fact]
     public async Task TasksShareOneServerSessionOfPgBouncer()
     {
-        var program = TestServers.Require("pgbouncer", "usr/sbin/pgbouncer");
         var target = await databases.OfAsync("postgres");
-        var (server, port, file) = (new Uri(target.Url[5..]), FreePort.Next(), Path.GetTempFileName());
-        await File.WriteAllTextAsync(file, $"""
-            [databases]
-            pooled = host=127.0.0.1 port={server.Port} dbname={server.Segments[1]} user=postgres
-            [pgbouncer]
-            listen_addr = 127.0.0.1
-            listen_port = {port}
-            unix_socket_dir =
-            auth_type = any
-            pool_mode = transaction
-            default_pool_size = 1
-            server_reset_query = DISCARD ALL
-            server_reset_query_always = 1
-            """, Cancellation);
-        await using var pooler = ChildProcess.Start(
-            program, Environment.IsPrivilegedProcess ? ["-u", "postgres", file] : [file]);
-        await Poll.Until(() => pooler.Errors.Contains("process up"), () => pooler.Errors);
-        File.Delete(file);
+        var port = FreePort.Next();
+        await using var pooler = await PgBouncer.StartAsync(new Uri(target.Url[5..]), port, resets: true);
 
         await using var first = new JdbcRig($"jdbc:postgresql://127.0.0.1:{port}/pooled", "postgres");
         await using var second = new JdbcRig($"jdbc:postgresql://127.0.0.1:{port}/pooled", "postgres");
