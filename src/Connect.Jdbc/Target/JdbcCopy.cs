@@ -1,6 +1,6 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Targets;
@@ -10,7 +10,7 @@ namespace Millrace.Connect.Jdbc.Target;
 /// <summary>Copies tables in sessions of its own, and switches to their rows in the pipeline's session.</summary>
 internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, CopyOrder order) : ITableCopy
 {
-    private readonly TargetSchema _schema = new(target.Database, target.Context, target.NameOf);
+    private readonly TargetSchema _schema = target.NewSchema();
 
     /// <summary>Redshift's serializable transactions would fail each other at their fences.</summary>
     private readonly Loaders _loaders =
@@ -33,14 +33,11 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
         {
             var (fullName, name) = (table.Table.Names.FullName, NameOf(table));
             var exists = present.ContainsKey(catalog.KeyOf(name));
-            if (exists && order.Foreign.Contains(fullName) && await Database.HasRowsAsync(name, cancellation))
-                throw NotEmpty(fullName, name);
             var hasNoReaders = !exists || order.Incomplete.Contains(fullName);
             if (table is { Row: not null, Key.Count: 0 })
                 target.Context.Found(WithoutKey(fullName));
             else
                 _loads.Add(new TableLoad(table, name, order, _loaders) { MayLoadInPlace = hasNoReaders });
-            order.Progress.Advance(fullName, 0);
         }
         await _schema.PrepareAsync(order, cancellation);
         target.ForgetCatalog();
@@ -58,13 +55,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
     private static Finding WithoutKey(string table) => new(
         "table_without_key", $"table {table} has no key, so it gets no rows", "give it a primary key in the source")
     { Severity = Severity.Hint };
-
-    private TableRefusedException NotEmpty(string table, TableName name) =>
-        new(table, $"the target's table {name} has rows that this pipeline has not written")
-        {
-            Remedy = "to replace them with the rows of the source, "
-                + $"run 'millrace pipeline alter {Database.Settings.Connector} --adopt'",
-        };
 
     private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
 

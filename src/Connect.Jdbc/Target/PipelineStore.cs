@@ -3,7 +3,6 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Jdbc.Writing;
-using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Target;
@@ -14,11 +13,11 @@ namespace Millrace.Connect.Jdbc.Target;
 ///    another session's claim, and after the target has lost a commit.
 /// 2. The fence of the pipeline's own session has the position. Each session of a copy has another.
 /// </summary>
-internal sealed class PipelineStore(Database database) : IOriginStore
+internal sealed class PipelineStore(Database database)
 {
     public const string Position = "position";
     public const string Copy = "copy";
-    private const string Mark = "mark ";
+    private const int ItemsAtOnce = 500;
 
     /// <summary>A part fits Redshift's longest text, whatever its characters.</summary>
     private const int PartChars = 16_000;
@@ -67,9 +66,22 @@ internal sealed class PipelineStore(Database database) : IOriginStore
         .Sum(row => long.Parse(row[0]!, CultureInfo.InvariantCulture));
 
     /// <summary>Returns an empty text for an item that is not stored.</summary>
-    public async Task<string> ReadAsync(string item, CancellationToken cancellation) => string.Concat(
-        (await database.QueryAsync($"SELECT content FROM {Name} WHERE {Is(item)} ORDER BY part", cancellation))
-        .Select(row => row[0]));
+    public async Task<string> ReadAsync(string item, CancellationToken cancellation) =>
+        (await ReadAllAsync([item], cancellation)).GetValueOrDefault(item, "");
+
+    public async Task<Dictionary<string, string>> ReadAllAsync(
+        IEnumerable<string> items, CancellationToken cancellation)
+    {
+        var texts = new Dictionary<string, string>();
+        foreach (var some in items.Select(Dialect.Literal).Chunk(ItemsAtOnce))
+        {
+            var rows = await database.QueryAsync($"SELECT item, content FROM {Name} WHERE pipeline = {Pipeline} "
+                + $"AND item IN ({string.Join(", ", some)}) ORDER BY item, part", cancellation);
+            foreach (var parts in rows.GroupBy(row => row[0]!, row => row[1]))
+                texts[parts.Key] = string.Concat(parts);
+        }
+        return texts;
+    }
 
     /// <summary>Replaces a text, in the open transaction or a new one that stays open.</summary>
     public async Task WriteAsync(string item, string text, CancellationToken cancellation)
@@ -95,29 +107,9 @@ internal sealed class PipelineStore(Database database) : IOriginStore
     public Task RemoveAsync(string item, CancellationToken cancellation) =>
         database.QueryAsync($"DELETE FROM {Name} WHERE {Is(item)}", cancellation);
 
-    public Task RemoveMarksAsync(CancellationToken cancellation) =>
-        database.QueryAsync($"DELETE FROM {Name} WHERE pipeline = {Pipeline} AND item LIKE '{Mark}%'", cancellation);
-
-    public Task RemoveAllAsync(CancellationToken cancellation) =>
-        database.QueryAsync($"DELETE FROM {Name} WHERE pipeline = {Pipeline}", cancellation);
-
-    /// <summary>Reads the marks of migrations. A plain sink's are elsewhere, since it has other offsets.</summary>
-    public async Task<Dictionary<string, string>> ReadOriginsAsync(
-        IReadOnlyList<string> topics, CancellationToken cancellation)
-    {
-        var marks = new Dictionary<string, string>();
-        foreach (var topic in topics)
-            marks[topic] = await ReadAsync(Mark + topic, cancellation);
-        return marks;
-    }
-
-    public async Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation)
-    {
-        var wasOpen = database.IsInTransaction;
-        await WriteAsync(Mark + topic, origin, cancellation);
-        if (!wasOpen)
-            await database.EndAsync(cancellation);
-    }
+    /// <summary>Removes the items that begin with some letters.</summary>
+    public Task RemoveAllAsync(string prefix, CancellationToken cancellation) =>
+        database.QueryAsync($"DELETE FROM {Name} WHERE pipeline = {Pipeline} AND item LIKE '{prefix}%'", cancellation);
 
     private static (string, RecordField) Column(string name, Schema schema, bool isKey = false) =>
         (name, new RecordField(name, schema, _ => default) { IsKey = isKey });

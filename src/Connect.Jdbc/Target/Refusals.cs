@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.Json;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Data;
-using Millrace.Schemas.Types;
+using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -68,7 +68,8 @@ internal sealed class Refusals(Database database, bool isCopying)
     }
 
     private string ThenCopy(string change, JournalTable table) =>
-        $"{change}, and run 'millrace pipeline resync {database.Settings.Connector} --tables {table.FullName}'";
+        $"{change}, and run 'millrace pipeline resync {database.Settings.Connector} "
+        + $"--tables {NameList.Argument(table.FullName)}'";
 
     private async Task<string?> ColumnsAsync(SinkRecord record, Exception refusal, CancellationToken cancellation)
     {

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
@@ -23,6 +24,7 @@ internal sealed class TargetWriter
     private readonly Tables _tables;
     private readonly BatchWriter _writer;
     private readonly RowWriter _rows;
+    private readonly StreamedTables _streamed;
     private readonly Migrator? _migrator;
     private StoredPosition _stored = new(Position: null);
     private long _commits;
@@ -42,8 +44,9 @@ internal sealed class TargetWriter
         };
         _writer = new BatchWriter(database, _tables, [], context.Log);
         _rows = new RowWriter(database, NewPipeline(), _writer, new Refusals(database, isCopying: false));
-        if (database.Settings.FollowsMigrations)
-            _migrator = new Migrator(database, Store, context.Log, context.Found) { Pipeline = context };
+        _streamed = NewSchema().ForStream();
+        _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
+            database, new StoredTexts(database, StoredTexts.Marks), context.Log, context.Found, _streamed);
     }
 
     public Database Database { get; }
@@ -70,10 +73,13 @@ internal sealed class TargetWriter
             return;
         await store.ClaimAsync(cancellation);
         await Stage.DropAllAsync(database, cancellation);
-        await store.RemoveAllAsync(cancellation);
+        await store.RemoveAllAsync("", cancellation);
     }
 
     public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);
+
+    public TargetSchema NewSchema() =>
+        new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions));
 
     public TableName NameOf(JournalTable table) => _tables.NameOf(table);
 
@@ -112,7 +118,7 @@ internal sealed class TargetWriter
     public Task ConfirmAsync(CancellationToken cancellation) => CommitAsync(_stored, cancellation);
 
     /// <summary>A table without a key has got no rows.</summary>
-    public bool NeedsRows(Migration migration) => Migrator.NeedsRows(migration, Database.Dialect)
+    public bool NeedsRows(Migration migration) => _streamed.NeedsCopy(migration)
         || migration is { Before.Key.Count: 0, After.Key.Count: > 0 };
 
     public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
@@ -144,7 +150,7 @@ internal sealed class TargetWriter
         foreach (var table in tables)
             _watched.Renew(table);
         _stored = _stored with { AppliedThrough = null };
-        await Store.RemoveMarksAsync(cancellation);
+        await Store.RemoveAllAsync(StoredTexts.Marks, cancellation);
         ForgetCatalog();
     }
 
