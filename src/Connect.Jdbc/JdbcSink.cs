@@ -2,7 +2,6 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Copies;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
@@ -20,10 +19,8 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IPipelineTarget
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner
 {
-    public ISchemaCopier Copier => new SchemaCopier(ConnectAsync);
-
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
     internal Func<ISqlServerDriver> NewSqlServerDriver { get; init; } = () => new DriverProcess();

@@ -17,7 +17,7 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
 
     /// <summary>Whether a part of the target has come from the source, so that it may be dropped.</summary>
     public bool IsOurs(PartDefinition part) => former.Parts.Contains(part.BareName)
-        || wanted.LeftOut?.Contains(part.Name) == true || wanted.AllParts.Any(goal => HasName(part, goal));
+        || wanted.AllParts.Concat(wanted.LeftOut ?? []).Any(goal => HasName(part, goal));
 
     /// <summary>The names that <see cref="IsOurs"/> is to know once the target has all wanted parts.</summary>
     public List<string> Names(TableDefinition present) =>

@@ -44,6 +44,9 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         foreach (var table in defined)
             await PlanAsync(new(table, null, database.Dialect), found.GetValueOrDefault(table.Name), cancellation);
         _plan.After.AddRange(_foreignKeys.Select(step => step.Sql));
+        var cascades = defined.Sum(table => Cascades(table.Described.Creation?.Table));
+        var hidesOne = defined.Exists(table => table.Described.Creation?.Table.LeftOut?.Any(IsCascade) == true);
+        _plan.HasAllCascades = cascades > 0 && !hidesOne && cascades == defined.Sum(it => Cascades(it.Definition));
         if (found.Count < defined.Count)
             await Checks.OfPrivilegesAsync(cancellation);
         if (await new SourceCode(database).FindAsync([.. _plan.Before, .. _plan.After], cancellation) is { } code)
@@ -54,8 +57,9 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         return _plan;
     }
 
-    private static int Cascades(IEnumerable<PartDefinition> parts) =>
-        parts.Count(part => SchemaPlan.HasCascade(part.Parent?.Actions ?? ""));
+    private static int Cascades(TableDefinition? table) => (table?.Parts ?? []).Count(IsCascade);
+
+    private static bool IsCascade(PartDefinition part) => SchemaPlan.HasCascade(part.Parent?.Actions ?? "");
 
     private async Task PlanFromRowAsync(WantedTable table, CancellationToken cancellation)
     {
@@ -89,8 +93,6 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         _plan.Before.AddRange(early.Select(step => step.Sql));
         _plan.After.AddRange(late.Select(step => step.Sql));
         _foreignKeys.AddRange(table.Additions(first.Table, part => part.Parent is not null));
-        var keptCascades = Cascades(table.Wanted.AllParts) - Cascades(table.Parts.Missing(first.Table));
-        _plan.SourceCascades += Cascades(table.Former.AllParts) - keptCascades;
         if (present is null && IsPostgres)
             _rehearsed.AddRange([.. early, .. late]);
         else if (present is null && table.Table.IsTranslated)

@@ -60,7 +60,7 @@ internal sealed record WantedTables(List<WantedTable> All, List<string> Untransl
         bool HasParent(PartDefinition part) => part.Parent is null || names.ContainsKey(part.Parent.FullName);
 
         IEnumerable<string> LeftOutOf(TableDefinition table) => table.AllParts.Where(part => !HasParent(part))
-            .Select(part => part.Name).Concat(table.LeftOut ?? []).Select(name => $"{name} of {table.FullName}");
+            .Concat(table.LeftOut ?? []).Select(part => $"{part.BareName} of {table.FullName}");
 
         PartDefinition WithParentsName(PartDefinition part) => part.Parent is not { } parent ? part
             : part with { Parent = parent with { Name = names[parent.FullName].Name } };

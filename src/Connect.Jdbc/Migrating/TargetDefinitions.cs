@@ -50,7 +50,7 @@ internal sealed class TargetDefinitions(Database database)
     /// <summary>The statements that would create PostgreSQL's schemas, types, sequences and functions as they are.
     /// </summary>
     public async Task<HashSet<string>> ObjectsAsync(CancellationToken cancellation) =>
-        [.. (await QueryAsync(PostgresQueries.Objects, cancellation)).Select(row => row[2]?.TrimEnd() ?? "")];
+        [.. (await QueryAsync(PostgresObjects.Objects, cancellation)).Select(row => row[2]?.TrimEnd() ?? "")];
 
     /// <summary>Runs a query of PostgreSQL's catalog, and leaves an open transaction's settings as they are.</summary>
     public Task<List<string?[]>> QueryAsync(string query, CancellationToken cancellation) => database.QueryAsync(

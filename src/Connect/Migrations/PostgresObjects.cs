@@ -7,11 +7,68 @@ namespace Millrace.Connect.Migrations;
 /// <param name="Sql">The statement that creates it.</param>
 internal sealed record NeededObject(string Identity, string Sql);
 
-/// <summary>The dependencies in a PostgreSQL database.</summary>
-/// <param name="objects">The rows of <see cref="PostgresQueries.Objects"/>.</param>
-/// <param name="needs">The rows of <see cref="PostgresQueries.Needs"/>.</param>
+/// <summary>
+/// The dependencies in a PostgreSQL database. The queries need <see cref="PostgresDefinitions.Session"/>. Objects that
+/// users have made have OIDs from 16384.
+/// </summary>
+/// <param name="objects">The rows of <see cref="Objects"/>.</param>
+/// <param name="needs">The rows of <see cref="Needs"/>.</param>
 internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerable<string?[]> needs)
 {
+    /// <summary>Key (catalog:OID), identity and DDL of what a table can need.</summary>
+    public const string Objects = """
+        SELECT 'pg_namespace:' || oid, 'schema ' || nspname, format('CREATE SCHEMA %I', nspname) FROM pg_namespace
+        UNION ALL SELECT 'pg_extension:' || oid, 'extension ' || extname,
+          format('CREATE EXTENSION %I SCHEMA %s', extname, extnamespace::regnamespace) FROM pg_extension
+        UNION ALL SELECT 'pg_proc:' || oid, 'function ' || oid::regprocedure, pg_get_functiondef(oid)
+          FROM pg_proc WHERE oid >= 16384 AND prokind = 'f'
+        UNION ALL SELECT 'pg_class:' || seqrelid, 'sequence ' || seqrelid::regclass,
+          format('CREATE SEQUENCE %s AS %s INCREMENT %s MINVALUE %s MAXVALUE %s START %s CACHE %s%s',
+            seqrelid::regclass, seqtypid::regtype, seqincrement, seqmin, seqmax, seqstart, seqcache,
+            CASE WHEN seqcycle THEN ' CYCLE' END) FROM pg_sequence
+        UNION ALL SELECT 'pg_collation:' || oid, format('collation %s.%I', collnamespace::regnamespace, collname),
+          format('CREATE COLLATION %s.%I (%s, deterministic = %s)', collnamespace::regnamespace, collname,
+            CASE collprovider WHEN 'c' THEN format('lc_collate = %L, lc_ctype = %L', collcollate, collctype)
+              ELSE format('provider = %s, locale = %L', CASE collprovider WHEN 'i' THEN 'icu' ELSE 'builtin' END,
+                coalesce(to_jsonb(c) ->> 'colllocale', to_jsonb(c) ->> 'colliculocale', collcollate::text))
+                || coalesce(', rules = ' || quote_literal(to_jsonb(c) ->> 'collicurules'), '') END,
+            collisdeterministic::text) FROM pg_collation c WHERE oid >= 16384
+        UNION ALL SELECT 'pg_type:' || t.oid, 'type ' || t.oid::regtype, CASE typtype
+            WHEN 'e' THEN format('CREATE TYPE %s AS ENUM (%s)', t.oid::regtype, (SELECT
+              string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid))
+            WHEN 'r' THEN format('CREATE TYPE %s AS RANGE (subtype = %s)', t.oid::regtype,
+              (SELECT rngsubtype::regtype FROM pg_range WHERE rngtypid = t.oid))
+            WHEN 'c' THEN format('CREATE TYPE %s AS (%s)', t.oid::regtype, (SELECT
+              string_agg(quote_ident(attname) || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attnum)
+              FROM pg_attribute WHERE attrelid = typrelid AND NOT attisdropped))
+            ELSE concat('CREATE DOMAIN ', t.oid::regtype, ' AS ', format_type(typbasetype, typtypmod),
+              (SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
+                WHERE oid = t.typcollation AND collname <> 'default'),
+              ' DEFAULT ' || pg_get_expr(typdefaultbin, 0), CASE WHEN typnotnull THEN ' NOT NULL' END,
+              (SELECT string_agg(format(' CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), '' ORDER BY conname)
+                FROM pg_constraint WHERE contypid = t.oid AND contype = 'c' AND convalidated)) END
+          FROM pg_type t WHERE t.oid >= 16384 AND (typtype IN ('e', 'r', 'd')
+            OR typrelid IN (SELECT oid FROM pg_class WHERE relkind = 'c'))
+        """;
+
+    /// <summary>
+    /// An object's key, the key of what it needs, and whether that is its extension. Defaults, constraints and indexes
+    /// count as their table or domain.
+    /// </summary>
+    public const string Needs = """
+        SELECT coalesce('pg_class:' || coalesce(adrelid, nullif(conrelid, 0), indrelid),
+            'pg_type:' || coalesce(contypid, reltype), classid::regclass || ':' || objid),
+          refclassid::regclass || ':' || refobjid, deptype = 'e'
+        FROM pg_depend
+          LEFT JOIN pg_attrdef a ON classid = 'pg_attrdef'::regclass AND a.oid = objid
+          LEFT JOIN pg_constraint k ON classid = 'pg_constraint'::regclass AND k.oid = objid
+          LEFT JOIN pg_index ON classid = 'pg_class'::regclass AND indexrelid = objid
+          LEFT JOIN pg_class c ON classid = 'pg_class'::regclass AND c.oid = objid AND relkind = 'c'
+        WHERE objid >= 16384 AND contype IS DISTINCT FROM 'f'
+          AND (deptype IN ('n', 'e') OR (deptype = 'i' AND classid = 'pg_type'::regclass AND refclassid = classid))
+        ORDER BY 1, 2
+        """;
+
     private readonly Dictionary<string, string?[]> _objects = objects.ToDictionary(row => row[0]!);
     private readonly ILookup<string, string?[]> _needs = needs.ToLookup(row => row[0]!);
 
@@ -24,7 +81,7 @@ internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerabl
 
     /// <summary>Returns each object after those that it needs itself.</summary>
     /// <param name="keys">Tables, as pg_class:OID.</param>
-    public List<NeededObject> NeededBy(IEnumerable<string> keys)
+    private List<NeededObject> NeededBy(IEnumerable<string> keys)
     {
         var (needed, seen) = (new List<NeededObject>(), new HashSet<string>());
         foreach (var key in keys)

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 
@@ -16,4 +18,27 @@ internal interface ISchemaPlanner
     Task<AdvancedSequences?> AdvanceSequencesAsync(
         ConnectorConfig sink, ConnectorConfig capture, ICopyView view, CancellationToken cancellation) =>
         Task.FromResult<AdvancedSequences?>(null);
+}
+
+/// <param name="Missing">The columns that only the source counts.</param>
+public sealed record AdvancedSequences(int Count, IReadOnlyList<string> Missing);
+
+public sealed partial class SchemaPlan
+{
+    /// <summary>The statements that create the tables.</summary>
+    public List<string> Before { get; } = [];
+
+    /// <summary>The statements that create indexes and constraints after the initial copy.</summary>
+    public List<string> After { get; } = [];
+
+    public List<Finding> Findings { get; } = [];
+
+    /// <summary>Whether the source's tables have cascading foreign keys, and the target gets each of them.</summary>
+    public bool HasAllCascades { get; set; }
+
+    /// <summary>Whether a statement adds a foreign key with CASCADE or SET NULL.</summary>
+    public static bool HasCascade(string sql) => Cascade().IsMatch(sql);
+
+    [GeneratedRegex(@"\bON\s+(DELETE|UPDATE)\s+(CASCADE|SET\s+NULL)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Cascade();
 }

@@ -40,8 +40,9 @@ internal sealed record TableDefinition(
     /// </summary>
     public IReadOnlyList<PartDefinition>? Parts { get; init; }
 
-    /// <summary>The names of the parts that it lacks because they use a masked or excluded column.</summary>
-    public IReadOnlyList<string>? LeftOut { get; init; }
+    /// <summary>The parts that it lacks because they use a masked or excluded column.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<PartDefinition>? LeftOut { get; init; }
 
     [JsonIgnore]
     public IReadOnlyList<PartDefinition> AllParts => Parts ?? [];

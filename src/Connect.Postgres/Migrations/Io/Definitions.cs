@@ -105,7 +105,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     }
 
     public async Task<PostgresObjects> ObjectsAsync(CancellationToken cancellation) => new(
-        await QueryAsync(PostgresQueries.Objects, cancellation), await QueryAsync(PostgresQueries.Needs, cancellation));
+        await QueryAsync(PostgresObjects.Objects, cancellation), await QueryAsync(PostgresObjects.Needs, cancellation));
 
     /// <summary>Returns the rows as text.</summary>
     public Task<List<string?[]>> QueryAsync(string query, CancellationToken cancellation) =>

@@ -34,7 +34,7 @@ internal sealed class HiddenColumns(ConnectorConfig config, Func<TableDefinition
             Columns = [.. table.Columns.Where(column => !excluded.Contains(column.Id))
                 .Select(column => column with { IsMasked = hidden.Contains(column.Id) })],
             Parts = table.Parts is null ? null : [.. parts[true]],
-            LeftOut = parts.Contains(false) ? [.. parts[false].Select(part => part.Name)] : null,
+            LeftOut = [.. parts[false]],
         };
 
         bool IsPossible(PartDefinition part) => !part.UsesAny(part.RefusesRows ? hidden : excluded)
