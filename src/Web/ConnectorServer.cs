@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Millrace.Broker.Metrics;
 using Millrace.Connect.Runtime;
 using Millrace.Web.Access;
 using Millrace.Web.Metrics;
@@ -29,7 +30,8 @@ public sealed class ConnectorServer : IAsyncDisposable
     public static async Task<ConnectorServer> StartAsync(
         StandalonePort port, string connector, Func<ConnectorStatus> status)
     {
-        var application = Build(port, () => WhyNotReady(status()), () => [ConnectorReports.Of(connector, status())]);
+        var application = Build(port, () => WhyNotReady(status()),
+            () => ConnectorMetrics.Read([ConnectorReports.Of(connector, status())]));
         application.MapGet("/connectors", () => new[] { connector });
         application.MapGet("/connectors/{name}/status", (string name) => name != connector
             ? ConnectRest.NoStatus(name)
@@ -46,7 +48,7 @@ public sealed class ConnectorServer : IAsyncDisposable
 
     /// <summary>Builds an application with the health probes and the connectors' metrics.</summary>
     internal static WebApplication Build(
-        StandalonePort port, Func<string?> whyNotReady, Func<IReadOnlyList<ConnectorReport>> states)
+        StandalonePort port, Func<string?> whyNotReady, Func<IEnumerable<MetricFamily>> metrics)
     {
         var application = WebServer.Build(port.Settings.Address, port.Tls);
         application.Use(next => context =>
@@ -63,8 +65,7 @@ public sealed class ConnectorServer : IAsyncDisposable
         application.MapGet("/metrics", async context =>
         {
             context.Response.ContentType = PrometheusText.ContentType;
-            await PrometheusText.WriteAsync(context.Response.BodyWriter,
-                [.. ConnectorMetrics.Read(states()), .. ProcessMetrics.Read()]);
+            await PrometheusText.WriteAsync(context.Response.BodyWriter, [.. metrics(), .. ProcessMetrics.Read()]);
         });
         return application;
     }

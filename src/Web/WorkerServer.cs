@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Metrics;
 using Millrace.Web.Rest;
 
 namespace Millrace.Web;
@@ -19,7 +20,7 @@ public sealed class WorkerServer : IAsyncDisposable
     public static async Task<WorkerServer> StartAsync(StandalonePort port, IConnectors connectors, WorkerInfo worker)
     {
         var application = ConnectorServer.Build(port, worker.WhyNotReady,
-            () => [.. connectors.States.Where(state => !state.IsRemote)]);
+            () => MetricCatalogue.Read(connectors));
         ConnectRest.Map(application, connectors, worker);
         await application.StartAsync();
         return new WorkerServer(application);

@@ -2,7 +2,6 @@ using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Status;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
 
@@ -16,13 +15,11 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
     /// <summary>The one step without a deadline here, because the plain sink that does it has its own.</summary>
     public const string TakeoverStep = "the target to take the unread records of the topics";
 
-    private const int RoundsPerSession = 10;
     private static readonly ExponentialBackoff Retries = new(FirstMs: 100, MaxMs: 2000);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
 
     private readonly Watchdog _watchdog = new(progress);
-    private TableRefusedException? _refused;
-    private bool _hasStarted;
+    private readonly TargetSessions _sessions = new(policy, progress);
 
     /// <summary>Runs until it is cancelled. After a failure it waits for a request to repair.</summary>
     public async Task RunAsync(CancellationToken cancellation)
@@ -34,14 +31,8 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
             {
                 await _watchdog.RunAsync(RunSessionAsync, cancellation);
             }
-            catch (TableRefusedException refused)
-            {
-                _refused = refused;
-                progress.Enter(RunPhase.Retrying, refused.Message);
-            }
             catch (Exception e) when (e is ConnectorException or ConfigException && !cancellation.IsCancellationRequested)
             {
-                _refused = null;
                 progress.Note("failure", e.Message, NoticeLevel.Error);
                 progress.Enter(RunPhase.Failed, e.Message);
                 while (LastRequest() <= Math.Max(requested, progress.Summary.RepairId))
@@ -70,35 +61,6 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
         progress.Await("a connection to the target");
         await using var parts = await open(cancellation);
         _watchdog.Watched = parts;
-        var cursor = await new SessionStart(parts, policy, progress) { IsFirst = !_hasStarted }
-            .RunAsync(_refused, cancellation);
-        (_refused, _hasStarted) = (null, true);
-        while (await CopyAsync(cursor, cancellation))
-            await new Follower(cursor) { EndsIn = state => state.NeedsCopy }.RunAsync(cancellation);
-    }
-
-    /// <summary>Returns false if the copy needs a new session.</summary>
-    private async Task<bool> CopyAsync(TargetCursor cursor, CancellationToken cancellation)
-    {
-        for (var (rounds, mayFollow) = (0, true); cursor.State.NeedsCopy;)
-        {
-            if (await cursor.Parts.IsOutdated(cancellation))
-                return false;
-            string? obstacle;
-            await using (var round = new CopyRound(cursor, mayFollow))
-            {
-                obstacle = await round.RunAsync(cancellation);
-                mayFollow &= !round.HasStaged;
-            }
-
-            if (obstacle is not null && ++rounds == RoundsPerSession)
-                throw new TimeoutException($"a copy cannot begin: {obstacle}");
-            if (obstacle is not null)
-                await Task.Delay(Retries.Delay(rounds), progress.Time, cancellation);
-            if (cursor.TakeRepairs())
-                await cursor.CommitAsync([], cancellation);
-        }
-
-        return true;
+        await _sessions.RunAsync(parts, cancellation);
     }
 }

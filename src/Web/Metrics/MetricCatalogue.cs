@@ -17,8 +17,10 @@ public static class MetricCatalogue
     /// <summary>Reads the current value of every metric. Thread-safe.</summary>
     public static IEnumerable<MetricFamily> Read(Node node, IConnectors connectors, SqlHosting? sql) =>
     [
-        .. node.ReadMetrics(), .. ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)]),
-        .. PipelineMetrics.Read(connectors),
+        .. node.ReadMetrics(), .. Read(connectors),
         .. sql is { IsStarted: true } ? ViewMetrics.Read(sql) : [], .. ProcessMetrics.Read(),
     ];
+
+    internal static IEnumerable<MetricFamily> Read(IConnectors connectors) =>
+        ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)]).Concat(PipelineMetrics.Read(connectors));
 }

@@ -1,0 +1,181 @@
+using System.Collections.Immutable;
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Running;
+using Millrace.Simulation.Stores;
+
+namespace Millrace.Simulation.Pipelines;
+
+internal enum PipelineBug
+{
+    None,
+    PositionCommitsLater,
+    CopyReadsOutsideItsView,
+    GapBeforeViewIsMissed,
+    RewriteIsIgnored,
+    RewindIsHidden,
+}
+
+/// <summary>
+/// Runs a pipeline's real core and sessions on one thread, from a seed. Before each call of a database or the journal,
+/// time passes and something happens: a write, a migration or an accident. The user runs only what a message names.
+/// </summary>
+internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
+{
+    private const int StormCalls = 600, CalmCalls = 600, CallMs = 100;
+    private const string Name = "shop";
+
+    private readonly Random _random = new(seed);
+    private readonly PriorityQueue<Action, long> _timers = new();
+    private readonly List<RepairRequest> _requests = [];
+    private readonly List<SimDisk> _backups = [];
+    private int _calls;
+    private bool _hasConsent;
+
+    public PipelineBug Bug => bug;
+
+    public SimSource Source => field ??= new(this);
+
+    public SimDisk Disk { get; private set; } = new(ImmutableSortedDictionary<string, long>.Empty, null);
+
+    public int JournalStart { get; private set; }
+
+    public override long TimestampFrequency => 1000;
+
+    private TargetState State => Disk.Checkpoint is { } stored ? TargetState.Parse(stored.State) : new();
+
+    private bool IsOver => _calls > StormCalls + CalmCalls;
+
+    public override long GetTimestamp() => (long)_calls * CallMs;
+
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(GetTimestamp());
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        _timers.Enqueue(() => callback(state), GetTimestamp() + (long)dueTime.TotalMilliseconds);
+        return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    public int Below(int limit) => _random.Next(limit);
+
+    public bool Strikes(int oneIn) => _calls < StormCalls && Below(oneIn) == 0;
+
+    public Task<T> Call<T>(Func<T> answer)
+    {
+        Step();
+        try
+        {
+            return IsOver || Strikes(oneIn: 80) ? throw new IOException("crash") : Task.FromResult(answer());
+        }
+        catch (IOException e)
+        {
+            return Task.FromException<T>(e);
+        }
+    }
+
+    /// <summary>Checks what a reader sees after each commit of the target.</summary>
+    public void Store(SimDisk disk)
+    {
+        _backups.Add(Disk);
+        (var before, Disk) = (Disk.Checkpoint, disk);
+        var commit = Source.Log[(int)disk.Checkpoint!.Position.Offset];
+        if (before is not null && Source.Log[(int)before.Position.Offset].Era != commit.Era && !_hasConsent)
+            throw new ViolationException("the target has followed a restored source without consent");
+        foreach (var (name, _) in State.Tables.Where(table => table.Value.Phase == TablePhase.Following))
+        {
+            if (disk.Tables.GetValueOrDefault(name) != commit.Tables.GetValueOrDefault(name))
+                throw new ViolationException($"{name} is followed, and differs from the source at its position");
+        }
+    }
+
+    public void Run()
+    {
+        var policy = new RunPolicy(Name, () => [.. _requests]) { SetsAside = Below(2) == 0 };
+        var sessions = new TargetSessions(policy, new RunProgress(this, _ => { }));
+        for (var count = 0; count < 3; count++)
+            Source.Migrate(null, $"s.t{count}");
+        while (!IsOver)
+        {
+            var session = RunSessionAsync(sessions);
+            while (!session.IsCompleted)
+                Step();
+            session.GetAwaiter().GetResult();
+        }
+
+        if (State.NeedsCopy || Source.Tables.Except(Disk.Tables).Any())
+            throw new ViolationException($"the target differs at the end, in the state {Disk.Checkpoint?.State}");
+    }
+
+    private async Task RunSessionAsync(TargetSessions sessions)
+    {
+        using var journal = new SimJournal(this);
+        await using var target = new SimTarget(this);
+        await using var parts = new RunParts(journal, Source, target);
+        try
+        {
+            await sessions.RunAsync(parts, CancellationToken.None);
+        }
+        catch (ConnectorException stop)
+        {
+            Obey(stop.Remedy);
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            // The next session begins from what the target has stored.
+        }
+    }
+
+    private void Obey(string message)
+    {
+        var words = message.Split('\'')[1].Split(' ');
+        var overwrites = words[^1] == "--overwrite-target";
+        _hasConsent |= overwrites;
+        _requests.Add(new(_requests.Count + 1, Name, words is [.., "--tables", var table] ? [table] : null)
+        {
+            OverwritesTarget = overwrites,
+        });
+    }
+
+    private void Step()
+    {
+        _calls++;
+        if (_calls < StormCalls)
+            Happen([.. Source.Tables.Keys.OrderBy(_ => Below(1000))]);
+        else
+            Source.Commit(Source.Tables);
+        if (_calls % 50 == 0)
+        {
+            var aside = State.Tables.Values.Where(it => it.Phase == TablePhase.SetAside).Select(it => it.Reason!);
+            foreach (var reason in aside.Order(StringComparer.Ordinal))
+                Obey(reason);
+        }
+
+        while (_timers.TryPeek(out _, out var dueMs) && dueMs <= GetTimestamp())
+            _timers.Dequeue()();
+    }
+
+    /// <param name="tables">The source's tables, shuffled.</param>
+    private void Happen(List<string> tables)
+    {
+        var free = $"s.t{Below(8)}" is var name && !tables.Contains(name) ? name : null;
+        var (some, end) = (tables[0], Source.Log.Count - 1);
+        Action happen = Below(600) switch
+        {
+            < 6 when free is not null => () => Source.Migrate(null, free),
+            < 14 => () => Source.Migrate(some, free ?? some),
+            < 20 when tables.Count > 2 => () => Source.Migrate(some, null),
+            < 24 => () => Source.Migrate(some, some, rewrites: true),
+            < 32 => () => Source.Commit(Source.Tables.SetItem(free ?? some, end), new CopyEntry([free ?? some], "new")),
+            < 34 when tables.Count > 2 => () => Source.Commit(Source.Tables.Remove(some), new DeselectEntry([some])),
+            34 => () => Source.Commit(Source.Tables.SetItem(some, end), new CopyEntry(null, "gap")),
+            35 => () => Source.Restore(Math.Max(3, end - Below(50))),
+            36 => () => JournalStart = end,
+            37 when _backups.Count > 0 => () => Disk = _backups[Below(_backups.Count)] with { },
+            38 or 39 => () => Obey($"'resync --tables {some}'"),
+            _ => () => Source.Write([.. tables.Take(Below(4))]),
+        };
+        happen();
+    }
+}

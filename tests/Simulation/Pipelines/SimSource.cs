@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Millrace.Client.Consuming;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Simulation.Pipelines;
+
+/// <summary>A transaction in the journal, and the source's tables after it.</summary>
+internal sealed record SimCommit(ImmutableSortedDictionary<string, long> Tables, List<JournalEntry> Entries, int Era)
+{
+    /// <summary>Whether a restore of the source has undone it.</summary>
+    public bool IsUndone { get; set; }
+}
+
+/// <summary>
+/// A database with its capture. A table's rows are one number, which depends on every change and on their order.
+/// A transaction's index is both its place in the log and its offset in the journal.
+/// </summary>
+internal sealed class SimSource(PipelineWorld world) : ICopySource
+{
+    public List<SimCommit> Log { get; } = [new(ImmutableSortedDictionary<string, long>.Empty, [], 0)];
+
+    public ImmutableSortedDictionary<string, long> Tables => Log[^1].Tables;
+
+    public static long Changed(long rows, long change) => unchecked((rows * 31) + change);
+
+    public static JournalTable NamesOf(string table) => new(table, "s", table["s.".Length..], table);
+
+    public void Commit(ImmutableSortedDictionary<string, long> tables, params List<JournalEntry> entries) =>
+        Log.Add(new(tables, entries, Log[^1].Era));
+
+    public void Write(IReadOnlyList<string> tables) => Commit(
+        tables.Aggregate(Tables, (all, table) => all.SetItem(table, Changed(all[table], Log.Count))),
+        [.. tables.Select(ChangeOf)]);
+
+    /// <summary>Creates, alters, renames or drops a table. Null stands for no table.</summary>
+    public void Migrate(string? before, string? after, bool rewrites = false)
+    {
+        var rows = rewrites ? Log.Count : Changed(before is null ? 0 : Tables[before], Log.Count);
+        var others = Tables.Remove(before ?? "");
+        var migration = new Migration("", DefinitionOf(before), DefinitionOf(after)) { IsBackfilled = rewrites };
+        Commit(after is null ? others : others.Add(after, rows),
+            ChangeOf(migration.Table.FullName) with { Migration = migration });
+
+        static TableDefinition? DefinitionOf(string? name) => name is null ? null : new("s", NamesOf(name).Name, [], []);
+    }
+
+    /// <summary>The capture continues as with the consent of another pipeline.</summary>
+    public void Restore(int index)
+    {
+        Log[(index + 1)..].ForEach(commit => commit.IsUndone = true);
+        Log.Add(new(Log[index].Tables, [new CopyEntry(null, "restored")], Log[^1].Era + 1));
+    }
+
+    public LogPosition Parse(string position) => new Place(int.Parse(position, CultureInfo.InvariantCulture));
+
+    public Task<string?> FindRewindAsync(LogPosition position, CancellationToken cancellation) =>
+        world.Call(() => Log[((Place)position).Index].IsUndone && world.Bug != PipelineBug.RewindIsHidden
+            ? "restored"
+            : null);
+
+    public Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation) =>
+        world.Call<ICopyView>(() => new View(this, Log.Count - 1));
+
+    public Task<string> IdentityAsync(CancellationToken cancellation) => throw new NotSupportedException();
+
+    public Task<string?> ActivityAsync(CancellationToken cancellation) => throw new NotSupportedException();
+
+    private ChangeEntry ChangeOf(string table) =>
+        new(NamesOf(table), table, new ReadRecord(0, Log.Count, default, null, null, []));
+
+    internal sealed class View(SimSource source, int index) : ICopyView
+    {
+        public ImmutableSortedDictionary<string, long> Rows => source.Log[index].Tables;
+
+        public LogPosition Position => new Place(index);
+
+        public IReadOnlyList<ViewTable> Tables => [.. Rows.Keys.Select(name => new ViewTable(NamesOf(name), 1))];
+
+        public Task<bool> AgreesAsync(
+            string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
+            Task.FromResult(index % 7 != 0);
+
+        public Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+            IReadOnlyList<ViewTable> tables, CancellationToken cancellation) =>
+            Task.FromResult<IReadOnlyList<DescribedTable>>(
+                [.. tables.Select(table => new DescribedTable(table, null, [], null))]);
+
+        public Task<LogPosition> EndAsync(CancellationToken cancellation) => Task.FromResult(Position);
+
+        public Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation) =>
+            throw new NotSupportedException();
+
+        public IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+            ViewTable table, string? condition, CancellationToken cancellation) => throw new NotSupportedException();
+
+        public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
+            throw new NotSupportedException();
+
+        public ValueTask DisposeAsync() => default;
+    }
+
+    private sealed record Place(int Index) : LogPosition
+    {
+        public override JsonObject ToJson() => throw new NotSupportedException();
+
+        public override bool Covers(LogPosition other) => Index >= ((Place)other).Index;
+
+        public override string Describe() => $"{Index}";
+    }
+}

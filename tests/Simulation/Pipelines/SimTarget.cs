@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Simulation.Pipelines;
+
+/// <summary>What a target has committed.</summary>
+internal sealed record SimDisk(ImmutableSortedDictionary<string, long> Tables, Checkpoint? Checkpoint);
+
+/// <summary>A session with a target that has transactions, and that refuses a row now and then.</summary>
+internal sealed class SimTarget(PipelineWorld world) : ITarget
+{
+    private SimDisk _claimed = world.Disk;
+    private ImmutableSortedDictionary<string, long> _open = world.Disk.Tables;
+
+    public JournalPosition? Durable => _claimed.Checkpoint?.Position;
+
+    public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => world.Call(() => _claimed.Checkpoint);
+
+    public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        world.Call(() => _open = changes.Aggregate(_open, Apply));
+
+    public async Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation)
+    {
+        await WriteAsync(changes, cancellation);
+        if (world.Bug == PipelineBug.PositionCommitsLater && _claimed.Checkpoint is not null)
+            await StoreAsync(_claimed with { Tables = _open });
+        await StoreAsync(new(_open, new(position, state ?? _claimed.Checkpoint!.State)));
+    }
+
+    public bool NeedsRows(Migration migration) => migration.IsBackfilled && world.Bug != PipelineBug.RewriteIsIgnored;
+
+    /// <summary>Like a real target, it commits its DDL before it loads rows.</summary>
+    public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var names = order.Tables.Select(table => table.Table.Names.FullName).ToList();
+        var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before!.FullName);
+        _open = _open.RemoveRange(renamed.Except(order.Current).Concat(order.Dropped.Select(it => it.FullName)))
+            .SetItems(names.Except(_open.Keys).Select(name => KeyValuePair.Create(name, -1L)));
+        await StoreAsync(_claimed with { Tables = _open });
+        return new Copy(this, world, names, (SimSource.View)order.View);
+    }
+
+    public ValueTask DisposeAsync() => default;
+
+    /// <summary>The answer can be lost after the commit.</summary>
+    private Task<bool> StoreAsync(SimDisk disk)
+    {
+        if (!ReferenceEquals(world.Disk, _claimed))
+            throw new IOException("the target has another checkpoint");
+        world.Store(_claimed = disk);
+        return world.Call(() => true);
+    }
+
+    private ImmutableSortedDictionary<string, long> Apply(
+        ImmutableSortedDictionary<string, long> tables, ChangeEntry change)
+    {
+        var name = change.Table!.FullName;
+        var before = change.Migration is null ? name : change.Migration.Before?.FullName;
+        if ((before is not null && !tables.ContainsKey(before)) || world.Strikes(oneIn: 150))
+            throw new TableRefusedException(before ?? name, "refused");
+        var rows = SimSource.Changed(before is null ? 0 : tables[before], change.Record.Offset);
+        return change.Migration is { After: null } ? tables.Remove(name) : tables.Remove(before ?? "").SetItem(name, rows);
+    }
+
+    private sealed class Copy(SimTarget target, PipelineWorld world, List<string> names, SimSource.View view)
+        : ITableCopy
+    {
+        public bool RunsBesideWrites => true;
+
+        public Task StageAsync(CancellationToken cancellation) => names.Count > 0 && world.Strikes(oneIn: 10)
+            ? Task.FromException(new TableRefusedException(names[world.Below(names.Count)], "refused"))
+            : Task.Delay(TimeSpan.FromMilliseconds(world.Below(2000)), world, CancellationToken.None);
+
+        public Task SwitchAsync(CancellationToken cancellation)
+        {
+            var rows = world.Bug == PipelineBug.CopyReadsOutsideItsView ? world.Source.Tables : view.Rows;
+            return world.Call(() => target._open = target._open.SetItems(rows.Where(it => names.Contains(it.Key))));
+        }
+
+        public Task FinishAsync(CancellationToken cancellation) => world.Call(() => true);
+
+        public ValueTask DisposeAsync() => default;
+    }
+}
