@@ -33,8 +33,8 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Whether the target has ever had all of its rows.</summary>
     public bool WasComplete { get; init; }
 
-    /// <summary>Whether it is set aside for a cause that a copy does not remove.</summary>
-    public bool AwaitsRemedy { get; init; }
+    /// <summary>What the user must do for a table that is set aside; null if a copy is enough.</summary>
+    public string? Remedy { get; init; }
 
     /// <summary>Why it is not followed.</summary>
     public string? Reason { get; init; }

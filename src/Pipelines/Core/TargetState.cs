@@ -84,7 +84,7 @@ internal sealed record TargetState
     public TargetState Take(RepairRequest request, bool isOwn)
     {
         const string Reason = "a user has requested it";
-        var tables = request.OverwritesTarget ? null : request.Tables;
+        var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
         var ordered = Order(tables, Reason);
         return ordered.Change(tables ?? Selected, table => table with
         {
@@ -99,12 +99,12 @@ internal sealed record TargetState
         };
     }
 
-    public TargetState SetAside(IEnumerable<string> tables, string problem, bool awaitsRemedy) =>
-        Change(tables, table => table with { Phase = TablePhase.SetAside, Reason = problem, AwaitsRemedy = awaitsRemedy });
+    public TargetState SetAside(IEnumerable<string> tables, string problem, string? remedy) =>
+        Change(tables, table => table with { Phase = TablePhase.SetAside, Reason = problem, Remedy = remedy });
 
     /// <summary>Tries the tables again whose cause the user may have removed.</summary>
     public TargetState Resume() => Change(
-        Tables.Where(it => it.Value is { Phase: TablePhase.SetAside, AwaitsRemedy: true }).Select(it => it.Key),
+        Tables.Where(it => it.Value is { Phase: TablePhase.SetAside, Remedy: not null }).Select(it => it.Key),
         table => table with { Phase = TablePhase.Waiting, Reason = "it was set aside" });
 
     public TargetState Deselect(IEnumerable<string> tables) => (this with { Revision = Revision + 1 })
@@ -141,6 +141,13 @@ internal sealed record TargetState
     private IEnumerable<string> Selected =>
         Tables.Where(table => table.Value.Phase != TablePhase.Deselected).Select(table => table.Key);
 
+    /// <summary>Tables that one refusal has set aside change each other, so they come back together.</summary>
+    private List<string> WithCompanions(IReadOnlyList<string> tables) =>
+    [
+        .. Tables.Where(it => it.Value.Phase == TablePhase.SetAside).GroupBy(it => it.Value.Reason, it => it.Key)
+            .Where(group => group.Intersect(tables).Any()).SelectMany(group => group).Union(tables),
+    ];
+
     private TargetState Rename(Migration migration, JournalTable names)
     {
         if (migration is not { RenamesTable: true, Before.FullName: var old } || !Tables.TryGetValue(old, out var moved))
@@ -148,7 +155,7 @@ internal sealed record TargetState
 
         // A copy that has followed the rename already may have been refused under the new name.
         if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
-            moved = moved with { Phase = refused.Phase, Reason = refused.Reason };
+            moved = moved with { Phase = refused.Phase, Reason = refused.Reason, Remedy = refused.Remedy };
         return this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved with { Names = names }) };
     }
 }

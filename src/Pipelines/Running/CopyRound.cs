@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
@@ -200,10 +201,11 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         await copy.FinishAsync(cancellation);
         if (cursor.State.Revision != revision)
             return;
+        _progress.Forget(finding => finding.Name == PipelineReports.Differs);
         cursor.State = plan.Finished(cursor.State);
         _progress.Note("copied", plan.Start.HasCopied ? $"copied {NameList.Of(plan.Names.Concat(plan.Gone))}"
             : "the initial copy is finished");
-        _progress.Update(report => report with { EvidenceAtMs = _progress.NowMs });
+        _progress.Update(report => report with { EvidenceAtMs = _progress.NowMs, VerifiedAtMs = 0 });
         await cursor.CommitAsync([], cancellation);
     }
 }

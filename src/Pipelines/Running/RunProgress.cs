@@ -170,6 +170,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
                 _ => PipelineTable.Waiting,
             },
             Reason = table.Value.Reason,
+            Fix = table.Value.Phase == TablePhase.SetAside ? table.Value.Remedy : null,
             CopiedRows = copy?.Rows,
             EstimatedRows = copy?.EstimatedRows,
             EstimatedEnd = copy is { BeganAtMs: { } began, IsIndexing: false }

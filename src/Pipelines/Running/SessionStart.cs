@@ -1,7 +1,7 @@
-using System.Text.RegularExpressions;
 using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
@@ -10,7 +10,7 @@ namespace Millrace.Pipelines.Running;
 /// Finds where a target continues. Invariant: a stored position is used only if the journal has that very commit, or
 /// begins at it. Otherwise all tables are copied, and without consent only from a source that has that position.
 /// </summary>
-internal sealed partial class SessionStart(RunParts parts, RunPolicy policy, RunProgress progress)
+internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress progress)
 {
     private readonly JournalSearch _search = new(parts, progress);
 
@@ -36,13 +36,6 @@ internal sealed partial class SessionStart(RunParts parts, RunPolicy policy, Run
         await cursor.CommitAsync([], cancellation);
         return cursor;
     }
-
-    /// <summary>A name that a shell or the list would split has * in the place of such characters.</summary>
-    private static string ArgumentOf(string table) =>
-        NeedsQuotes().IsMatch(table) ? $"\"{NeedsQuotes().Replace(table, "*")}\"" : table;
-
-    [GeneratedRegex(@"[^\w.-]+")]
-    private static partial Regex NeedsQuotes();
 
     private async Task<TargetCursor> BeginAsync(CancellationToken cancellation)
     {
@@ -98,15 +91,14 @@ internal sealed partial class SessionStart(RunParts parts, RunPolicy policy, Run
         if (refused.IsExpected)
             return state.Order([table], "a migration has changed its rows");
 
-        var resync = $"run 'millrace pipeline resync {policy.Pipeline} --tables {ArgumentOf(table)}'";
+        var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
-            throw new ConnectorException(refused.Message, refused.Remedy ?? resync, refused);
+            throw new ConnectorException(refused.Message, remedy, refused);
 
         // Cascades of a table that stands still would no longer reach the others of its group.
         var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), cancellation);
-        var problem = $"table {table} is set aside: {refused.Message}\n  Fix: {refused.Remedy ?? resync}";
-        progress.Note("set_aside", problem, NoticeLevel.Warning);
-        return state.SetAside(groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem,
-            awaitsRemedy: refused.Remedy is not null);
+        var problem = $"table {table} is set aside: {refused.Message}";
+        progress.Note("set_aside", $"{problem}\n  Fix: {remedy}", NoticeLevel.Warning);
+        return state.SetAside(groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem, refused.Remedy);
     }
 }

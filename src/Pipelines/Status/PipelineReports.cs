@@ -28,9 +28,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         get
         {
             var (state, problem) = Judge();
-            problem ??= Run.Tables.FirstOrDefault(table => table.State == PipelineTable.SetAside)?.Reason
-                ?? Run.Findings.Where(it => it.Name == Differs).Select(it => $"{it.Problem}\n  Fix: {it.Cure}")
-                    .FirstOrDefault();
+            problem ??= Tables().Where(it => it.Fix is not null).Select(it => $"{it.Reason}\n  Fix: {it.Fix}")
+                .Concat(Run.Findings.Where(it => it.Name == Differs).Select(it => $"{it.Problem}\n  Fix: {it.Cure}"))
+                .FirstOrDefault();
             var copied = Run.Tables.Where(table => table.CopiedRows is not null).ToList();
             var (rows, estimate) = (copied.Sum(it => it.CopiedRows), copied.Sum(it => it.EstimatedRows));
             var isCopying = state == Copying || (state != Indexing && !Run.HasCopied);
@@ -39,7 +39,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             {
                 IsHealthy = problem is null && state is not (Retrying or Failed),
                 Problem = problem,
-                Waiting = Run.Waiting ?? (state == Copying && Run.Phase == RunPhase.Following ? TopicsWait : null),
+                Waiting = source.Findings.FirstOrDefault(it => it.Name == "source_wait")?.Problem ?? Run.Waiting
+                    ?? (state == Copying && Run.Phase == RunPhase.Following ? TopicsWait : null),
                 LagSeconds = Run.LagSecondsAt(nowMs),
                 CopiedRows = isCopying ? rows : null,
                 EstimatedRows = isCopying ? estimate : null,
@@ -106,6 +107,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         return Run.Tables.Select(table => table with
         {
             Topic = hasTopics ? table.Topic : null,
+            Fix = table.State == PipelineTable.SetAside ? table.Fix ?? PipelineTable.Resync(sink.Name, table.Name) : null,
             PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
             LagSeconds = Run.LagSecondsAt(nowMs),
         });

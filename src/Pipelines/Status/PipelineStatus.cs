@@ -1,3 +1,5 @@
+using Millrace.Connect.Cdc.Rules;
+
 namespace Millrace.Pipelines.Status;
 
 /// <param name="Name">The pipeline's name, which is its sink's.</param>
@@ -61,6 +63,9 @@ public sealed record PipelineTable(string Name, string? Topic)
     /// <summary>Why it is copied or set aside.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>What brings back a table that is set aside.</summary>
+    public string? Fix { get; init; }
+
     /// <summary>During its copy, about the rows that are loaded or were found equal.</summary>
     public long? CopiedRows { get; init; }
 
@@ -76,6 +81,9 @@ public sealed record PipelineTable(string Name, string? Topic)
     public long PendingRecords { get; init; }
 
     public double LagSeconds { get; init; }
+
+    internal static string Resync(string pipeline, string table) =>
+        $"run 'millrace pipeline resync {pipeline} --tables {NameList.Argument(table)}'";
 }
 
 /// <param name="Kind">copy, copied, ddl, repair, set_aside, retry, failure or verification.</param>

@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Running;
+using Millrace.Pipelines.Status;
 using Millrace.Simulation.Stores;
 
 namespace Millrace.Simulation.Pipelines;
@@ -147,9 +148,9 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             Source.Commit(Source.Tables);
         if (_calls % 50 == 0)
         {
-            var aside = State.Tables.Values.Where(it => it.Phase == TablePhase.SetAside).Select(it => it.Reason!);
-            foreach (var reason in aside.Order(StringComparer.Ordinal))
-                Obey(reason);
+            var aside = State.Tables.Where(it => it.Value.Phase == TablePhase.SetAside).Select(it => it.Key);
+            foreach (var table in aside.Order(StringComparer.Ordinal))
+                Obey(PipelineTable.Resync(Name, table));
         }
 
         while (_timers.TryPeek(out _, out var dueMs) && dueMs <= GetTimestamp())
@@ -173,7 +174,7 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             35 => () => Source.Restore(Math.Max(3, end - Below(50))),
             36 => () => JournalStart = end,
             37 when _backups.Count > 0 => () => Disk = _backups[Below(_backups.Count)] with { },
-            38 or 39 => () => Obey($"'resync --tables {some}'"),
+            38 or 39 => () => Obey(PipelineTable.Resync(Name, some)),
             _ => () => Source.Write([.. tables.Take(Below(4))]),
         };
         happen();
