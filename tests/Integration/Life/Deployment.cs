@@ -26,6 +26,8 @@ internal sealed class Deployment : IAsyncDisposable
         _volume = hasSmallDisk ? await Volume.Create(megabytes: 512) : null;
         Nodes = _cluster?.Nodes ?? [new ClusterNode(1, _volume?.Path ?? _folder.FullName)];
         Nodes[0].Settings.TryAdd("listeners", $"PLAINTEXT://{Nodes[0].Bootstrap}");
+        foreach (var node in Nodes) // fewer logs make each restart cheaper
+            node.Settings["offsets.topic.num.partitions"] = node.Settings["transaction.state.log.num.partitions"] = "3";
         await Task.WhenAll(Nodes.Select(node => node.Start()));
     }
 

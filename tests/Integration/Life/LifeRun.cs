@@ -17,7 +17,7 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
     public static async Task<Outcome> RunAsync(int seed, LifeOptions options)
     {
         var history = History.Of(seed, options);
-        await using var scene = new Scene(history);
+        await using var scene = new Scene(history, options);
         return await new LifeRun(scene, history, options).RunAsync();
     }
 

@@ -12,12 +12,12 @@ internal sealed class Scene : IAsyncDisposable
     private readonly ConcurrentQueue<string> _script = new();
     private readonly Stopwatch _age = Stopwatch.StartNew();
 
-    public Scene(History history)
+    public Scene(History history, LifeOptions options)
     {
         Source = Database.Of(history.Product, Side.Source);
         Target = Database.Of(history.Product, Side.Target);
         Application = new Application(Source, history.Seed);
-        User = new User(Millrace, Note);
+        User = new User(Millrace, options.IsReleased, Note);
         Reader = new TargetReader(Target, () => Copied);
     }
 

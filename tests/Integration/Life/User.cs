@@ -2,11 +2,14 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Integration.Commands;
+using Millrace.Integration.Pipelines;
+using Millrace.Shared;
 
 namespace Millrace.Integration.Life;
 
 /// <summary>Runs the history's commands, reads the status, and after a stop runs only what the message names.</summary>
-internal sealed partial class User(Deployment millrace, Action<string> note) : IDisposable
+/// <param name="isReleased">Whether the server is of an earlier release, and so needs its own commands.</param>
+internal sealed partial class User(Deployment millrace, bool isReleased, Action<string> note) : IDisposable
 {
     public const string Pipeline = "shop";
 
@@ -107,7 +110,10 @@ internal sealed partial class User(Deployment millrace, Action<string> note) : I
     private async Task<string?> TryAsync(string[] arguments)
     {
         note($"millrace {string.Join(' ', arguments)}");
-        var (code, output, errors) = await InProcess.Try("", [.. arguments, "--http", millrace.Http]);
+        string[] words = [.. arguments, "--http", millrace.Http];
+        var (code, output, errors) = isReleased
+            ? await PipelineCommands.RunProcessAsync(MillraceServer.Run(words))
+            : await InProcess.Try("", words);
         if (code == 0)
             return null;
         note($"# exit code {code}: {errors}{output}");

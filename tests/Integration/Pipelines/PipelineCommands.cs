@@ -28,7 +28,7 @@ internal static class PipelineCommands
         return output + errors;
     }
 
-    private static async Task<(int, string, string)> RunProcessAsync(ChildProcess started)
+    public static async Task<(int, string, string)> RunProcessAsync(ChildProcess started)
     {
         await using var command = started;
         using var deadline = ChildProcess.Deadline();
