@@ -76,7 +76,7 @@ public sealed class PostgresViewTests : IAsyncLifetime
     [Fact]
     public async Task ItsWaitsHaveReasonsAndItYieldsToAMigration()
     {
-        await using var writer = await _postgres.HoldAsync("postgres", "INSERT INTO t VALUES (2)");
+        await using var writer = await _postgres.HoldAsync("postgres", "BEGIN; INSERT INTO t VALUES (2)");
         var opening = _source.OpenViewAsync(1, Cancellation);
         await UntilActivityAsync($"(process {writer.ProcessID}, user postgres)");
         var exhausted = await Assert.ThrowsAsync<IOException>(() => _source.OpenViewAsync(1, Cancellation));

@@ -118,9 +118,7 @@ public sealed class PrivatePostgres : IAsyncDisposable
     public async Task<PrivatePostgres> StandbyAsync()
     {
         await SqlAsync("postgres", "SELECT pg_create_physical_replication_slot('standby', true)");
-        await AsOwnerAsync("pg_ctl", "-D", Data, "-m", "fast", "stop");
-        await _postmaster!.WaitForExitAsync();
-        _postmaster.Dispose();
+        await StopAsync();
         var directory = await NewDirectoryAsync();
         var standby = new PrivatePostgres(_binaries, directory, "hot_standby_feedback=on primary_slot_name=standby "
             + $"primary_conninfo=postgresql://postgres@127.0.0.1:{Port}/postgres");
@@ -131,12 +129,18 @@ public sealed class PrivatePostgres : IAsyncDisposable
         return standby;
     }
 
-    /// <summary>Restarts the server as the cluster that a recorded position belongs to.</summary>
-    public async Task ResetIdentityAsync(ulong systemId, int nextTransactionId)
+    /// <summary>A clean shutdown, which <see cref="BootAsync"/> must follow.</summary>
+    public async Task StopAsync()
     {
         await AsOwnerAsync("pg_ctl", "-D", Data, "-m", "fast", "stop");
         await _postmaster!.WaitForExitAsync();
         _postmaster.Dispose();
+    }
+
+    /// <summary>Restarts the server as the cluster that a recorded position belongs to.</summary>
+    public async Task ResetIdentityAsync(ulong systemId, int nextTransactionId)
+    {
+        await StopAsync();
         using (var control = File.OpenWrite(Path.Combine(Data, "global", "pg_control")))
             control.Write(BitConverter.GetBytes(systemId)); // pg_resetwal corrects the file's checksum
         await AsOwnerAsync("pg_resetwal", "-f", "-x", $"{nextTransactionId}", "-o", "20000",

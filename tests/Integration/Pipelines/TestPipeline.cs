@@ -57,7 +57,7 @@ internal sealed class TestPipeline(MillraceServer server, string name, TestDatab
         _http.Dispose();
     }
 
-    private async Task<string> UntilAsync(Func<string, Task<bool>> condition, Func<string> goal)
+    public async Task<string> UntilAsync(Func<string, Task<bool>> condition, Func<string> goal)
     {
         var (status, isMet) = ("", false);
         await Poll.Until(async () =>

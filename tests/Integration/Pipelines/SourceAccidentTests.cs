@@ -1,0 +1,224 @@
+using System.Text.RegularExpressions;
+using Millrace.Integration.Capture;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Migrations;
+using Millrace.Integration.Upgrade.Recorded;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>What happens to a pipeline's source. Each test has a server of its own, and a user that only owns tables.
+/// </summary>
+public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture<PipelineServers>, IAsyncDisposable
+{
+    private const string Rows = "SELECT * FROM accounts";
+    private const string Slots = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical'";
+    private const string EndSessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'";
+
+    private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
+    private PrivatePostgres _postgres = null!;
+    private TestPipeline _pipeline = null!;
+    private int _writes;
+
+    private TestDatabase Source => _pipeline.Source;
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_pipeline?.DisposeAsync() ?? default);
+        await (_postgres?.DisposeAsync() ?? default);
+    }
+
+    [Fact]
+    public async Task ALostSlotNeedsOneCommandWhateverTheUniqueIndexes()
+    {
+        await CreateAsync();
+        await FollowAsync();
+
+        await StopCaptureAsync();
+        await Source.RunAsync($"SELECT pg_drop_replication_slot(slot_name) FROM ({Slots}) slots", """
+            UPDATE accounts SET email = 'given up' WHERE id = 4999; UPDATE accounts SET email = 'e4999' WHERE id = 2;
+            DELETE FROM accounts WHERE id = 3; INSERT INTO accounts VALUES (0, 'e3'); ALTER TABLE accounts ADD z int
+            """);
+        await CaptureAsync("resume");
+
+        Assert.Equal("resync", await FixAsync("slot_dropped"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ASourceFromThePastOverwritesTheTargetOnlyWithConsent(bool keepsSlot)
+    {
+        await CreateAsync();
+        using var disk = new DiskSnapshot(_postgres.Data);
+        await FollowAsync("--on-gap", "resync");
+        await _postgres.StopAsync();
+        await disk.TakeAsync();
+        await _postgres.BootAsync();
+        await WriteAsync();
+        await _pipeline.UntilEqualAsync();
+        var latest = await Source.LinesAsync(Rows);
+
+        await StopCaptureAsync();
+        await _postgres.KillAsync();
+        await disk.RestoreAsync();
+        await _postgres.BootAsync();
+        for (var i = 0; i < 20; i++)
+            await WriteAsync();
+        await Source.RunAsync("SELECT pg_switch_wal()",
+            keepsSlot ? "CHECKPOINT" : $"SELECT pg_drop_replication_slot(slot_name) FROM ({Slots}) slots");
+        await CaptureAsync("resume");
+
+        await _pipeline.UntilStatusAsync("\"failed\"");
+        Assert.Equal(latest, await _pipeline.Target.LinesAsync(Rows));
+        Assert.Equal("resync --overwrite-target", await FixAsync("gone back in time"));
+    }
+
+    [Fact]
+    public async Task TheSlotOfAStoppedCaptureIsGivenUpAtTheLimitAfterAWarning()
+    {
+        const string Fill = "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 10 << 20))";
+        await CreateAsync();
+        await FollowAsync("--max-source-wal", "16MB");
+        await StopCaptureAsync();
+        await WriteAsync();
+
+        await Source.RunAsync(Fill);
+        await _pipeline.UntilStatusAsync("retains more than half");
+        await Source.RunAsync(Fill);
+        await UntilAsync($"SELECT NOT EXISTS ({Slots})");
+        await CaptureAsync("resume");
+
+        Assert.Equal("resync", await FixAsync("wal_limit: "));
+    }
+
+    [Fact]
+    public async Task AFailoverSlotNeedsNoSettingAndNoCopy()
+    {
+        await CreateAsync(PrivatePostgres.Newest(), "synchronized_standby_slots=standby");
+        await using var standby = await _postgres.StandbyAsync();
+        _pipeline.SourceUrl = $"postgresql://app@127.0.0.1:{_postgres.Port},127.0.0.1:{standby.Port}/{_name}";
+        await FollowAsync();
+        await Connect.Source.FailoverTests.SyncedAsync(_postgres, standby, $"millrace_{_name}");
+
+        await _postgres.KillAsync();
+        await standby.SqlAsync("postgres", "SELECT pg_promote()");
+        await standby.SqlAsync(_name, "DELETE FROM accounts WHERE id > 1");
+
+        await _pipeline.UntilAsync(async _ => (await _pipeline.Target.LinesAsync(Rows)).Count == 1, () => "one row");
+        await _pipeline.CommandAsync(0, "verify");
+        await _pipeline.CommandAsync(0, "delete");
+        Assert.True(await standby.ScalarAsync<bool>(_name, $"SELECT NOT EXISTS ({Slots})"));
+    }
+
+    [Fact]
+    public async Task RefusalsAreShownAndRetriedWithThePresentPassword()
+    {
+        var folder = Directory.CreateTempSubdirectory("secret-");
+        var file = Path.Combine(folder.FullName, "password");
+        await using var server = await MillraceServer.Start(
+            "--set", "config.providers=file", "--set", $"config.providers.file.param.allowed.paths={folder.FullName}");
+        await CreateAsync(server: server);
+        await Source.RunAsync("ALTER ROLE app PASSWORD 'first'");
+        await _postgres.RequirePasswordAsync("app", "scram-sha-256");
+        await File.WriteAllTextAsync(file, "first", TestContext.Current.CancellationToken);
+        await FollowAsync("--source-password-file", file);
+
+        await Source.RunAsync("ALTER ROLE app PASSWORD 'second'", EndSessions);
+        await _pipeline.UntilStatusAsync("refused the password");
+
+        // Each start now meets an error that is on no list.
+        await Source.RunAsync("ALTER FUNCTION pg_partition_ancestors RENAME TO hidden");
+        await File.WriteAllTextAsync(file, "second", TestContext.Current.CancellationToken);
+        await _pipeline.UntilStatusAsync("42883");
+        await Source.RunAsync("ALTER FUNCTION hidden RENAME TO pg_partition_ancestors");
+
+        await WriteAsync();
+        await _pipeline.UntilEqualAsync();
+        await _pipeline.DisposeAsync();
+        _pipeline = null!;
+        folder.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task TheStatusNamesTheTransactionThatTheSlotWaitsFor()
+    {
+        await CreateAsync();
+        await using var writer = await _postgres.HoldAsync(_name, "BEGIN; DELETE FROM accounts WHERE id = 1");
+
+        await _pipeline.CreateAsync();
+
+        await _pipeline.UntilStatusAsync($"(process {writer.ProcessID}, user postgres)");
+        await writer.CloseAsync();
+        await _pipeline.UntilEqualAsync();
+    }
+
+    /// <summary>The server has no timeout, so only the capture can free its slot.</summary>
+    [Fact(Explicit = true)]
+    public async Task AFrozenCaptureReconnectsAndItsSlotAdvances()
+    {
+        await CreateAsync(settings: "wal_sender_timeout=0");
+        await using var proxy = new RecordedPort(FreePort.Next());
+        await proxy.ForwardAsync(_postgres.Port);
+        _pipeline.SourceUrl = $"postgresql://app@127.0.0.1:{proxy.Number}/{_name}";
+        await FollowAsync();
+
+        proxy.Freeze();
+        await WriteAsync();
+
+        var end = (await Source.LinesAsync("SELECT pg_current_wal_lsn()"))[0];
+        await _pipeline.UntilEqualAsync();
+        await UntilAsync($"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE NOT temporary");
+        await _pipeline.CommandAsync(0, "delete");
+    }
+
+    private async Task CreateAsync(string? binaries = null, string settings = "", MillraceServer? server = null)
+    {
+        var target = await TestDatabase.CreateAsync(await servers.PostgresAsync(), _name);
+        _postgres = await PrivatePostgres.StartAsync(settings, binaries);
+        var source = await TestDatabase.CreateAsync(_postgres, _name);
+        await source.RunAsync($"""
+            CREATE ROLE app LOGIN REPLICATION; ALTER DATABASE {_name} OWNER TO app; SET ROLE app;
+            CREATE TABLE accounts (id int PRIMARY KEY, email text UNIQUE);
+            INSERT INTO accounts SELECT n, 'e' || n FROM generate_series(1, 5000) n
+            """);
+        _pipeline = new TestPipeline(server ?? await servers.MillraceAsync(), _name, source, target)
+        {
+            SourceUrl = $"postgresql://app@127.0.0.1:{_postgres.Port}/{_name}",
+        };
+    }
+
+    private async Task FollowAsync(params string[] options)
+    {
+        await _pipeline.ReplicateAsync(options);
+        await WriteAsync();
+        await _pipeline.UntilEqualAsync(withDdl: false);
+    }
+
+    private Task WriteAsync() => Source.RunAsync($"INSERT INTO accounts VALUES ({-++_writes}, 'w{_writes}')");
+
+    private Task<string> CaptureAsync(string verb) =>
+        _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}-source/{verb}");
+
+    private async Task StopCaptureAsync()
+    {
+        await CaptureAsync("pause");
+        await UntilAsync($"SELECT NOT EXISTS ({Slots} AND active)");
+    }
+
+    private Task UntilAsync(string condition) =>
+        _pipeline.UntilAsync(_ => _postgres.ScalarAsync<bool>(_name, condition), () => condition);
+
+    /// <summary>Runs the command that the stop names, and returns it without the pipeline's name.</summary>
+    private async Task<string> FixAsync(string cause)
+    {
+        await _pipeline.UntilStatusAsync("\"failed\"");
+        var status = await _pipeline.CommandAsync(1, "status");
+        Assert.Contains(cause, status);
+        var fix = Regex.Match(status, $"Fix:.*'millrace pipeline (\\w+) {_name}([^']*)'").Groups;
+        await _pipeline.CommandAsync(0, fix[1].Value, fix[2].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        await WriteAsync();
+        await _pipeline.UntilEqualAsync();
+        return fix[1].Value + fix[2].Value;
+    }
+}
