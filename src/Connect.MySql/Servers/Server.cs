@@ -34,6 +34,8 @@ internal sealed class Server : IAsyncDisposable
 
     public ClientSettings Client { get; }
 
+    public uint SessionId => _sql.Id;
+
     public bool IsMariaDb => _sql.IsMariaDb;
 
     public bool HasGtids => IsMariaDb || Setting("gtid_mode") == "ON";

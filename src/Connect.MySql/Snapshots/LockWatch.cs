@@ -70,7 +70,7 @@ internal sealed class LockWatch : IAsyncDisposable
             cancellation) == LockTimeout;
 
     /// <summary>Returns the server's error code, or 0.</summary>
-    private static async Task<int> TryAsync(ServerConnection probe, string sql, CancellationToken cancellation)
+    public static async Task<int> TryAsync(ServerConnection probe, string sql, CancellationToken cancellation)
     {
         try
         {

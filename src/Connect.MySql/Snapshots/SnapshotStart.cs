@@ -107,7 +107,8 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         var isHeld = false;
         try
         {
-            await session.QueryAsync("SET SESSION lock_wait_timeout=1", cancellation);
+            // The server itself must release the lock if this connection freezes.
+            await session.QueryAsync("SET SESSION lock_wait_timeout=1, wait_timeout=30", cancellation);
             var deadline = Environment.TickCount64 + config[MySqlProperties.SnapshotLockTimeoutMs];
             while (true)
             {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
@@ -19,6 +20,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
     private readonly CatalogReader _definitions = new(schemas.Server);
     private readonly List<ReadSession> _sessions = [];
     private readonly LockWatch _locks = new(schemas.Server);
+    private readonly ViewSessions _leftovers = new(schemas.Server);
     private Catalog _catalog = null!;
     private BinlogPosition _position = null!;
     private BinlogPosition? _overlapEnd;
@@ -44,6 +46,8 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         _hasRows = readers > 0;
         while (_sessions.Count < Math.Max(readers, _server.IsMariaDb ? 1 : 0))
             _sessions.Add(await ReadSession.OpenAsync(_server, cancellation));
+        if (_hasRows && JournalProperties.HasJournal(_server.Context.Config.All))
+            await _leftovers.RememberAsync(_sessions, cancellation);
         for (var attempt = 1; attempt <= Attempts; attempt++)
         {
             var start = new SnapshotStart(_server, captured);
@@ -171,6 +175,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         await _locks.DisposeAsync();
         foreach (var session in _sessions)
             await session.DisposeAsync();
+        await _leftovers.DisposeAsync();
     }
 
     private static bool HaveSameColumns(DeclaredTable a, DeclaredTable b) => a.Key().SequenceEqual(b.Key())

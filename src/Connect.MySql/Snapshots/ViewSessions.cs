@@ -1,0 +1,43 @@
+using Millrace.Connect.MySql.Servers;
+
+namespace Millrace.Connect.MySql.Snapshots;
+
+/// <summary>
+/// Ends a closed view's sessions from a new one. Behind a frozen proxy they would keep their snapshot and their locks.
+/// A session is known by its ID together with its client's port, because a restarted server uses its IDs again.
+/// </summary>
+internal sealed class ViewSessions(Server server) : IAsyncDisposable
+{
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+
+    private string _query = "";
+    private List<string?[]> _known = [];
+
+    public async Task RememberAsync(IEnumerable<ReadSession> sessions, CancellationToken cancellation)
+    {
+        _query = "SELECT ID, HOST, USER FROM information_schema.PROCESSLIST "
+            + $"WHERE ID IN ({string.Join(',', sessions.Select(session => session.Connection.Id))}) "
+            + "AND USER = SUBSTRING_INDEX(USER(), '@', 1)";
+
+        // A proxy may give its clients IDs of its own, which are those of other sessions in the server.
+        var own = await server.ScalarAsync("SELECT CONNECTION_ID()", cancellation);
+        if (Server.Number(own) == server.SessionId)
+            _known = await server.QueryAsync(_query, cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_known.Count == 0)
+            return;
+        using var timeout = new CancellationTokenSource(EndTimeout);
+        await EndAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task EndAsync(CancellationToken cancellation)
+    {
+        await using var sql = await server.ConnectAsync(cancellation);
+        var present = await sql.QueryAsync(_query, cancellation);
+        foreach (var left in present.Where(session => _known.Exists(known => known.SequenceEqual(session))))
+            await LockWatch.TryAsync(sql, $"KILL {left[0]}", cancellation);
+    }
+}
