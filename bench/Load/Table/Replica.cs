@@ -46,9 +46,13 @@ internal abstract class Replica(PrivatePostgres source, PrivatePostgres target)
 internal sealed class Pipeline(PrivatePostgres source, PrivatePostgres target, MillraceServer server)
     : Replica(source, target)
 {
-    public override Task CopyAsync(string database, string tables) => CommandAsync("replicate",
-        $"postgresql://postgres@127.0.0.1:{Source.Port}/{database}",
-        $"postgresql://postgres@127.0.0.1:{Target.Port}/{database}");
+    public string[] Options { get; init; } = [];
+
+    public override Task CopyAsync(string database, string tables) => CommandAsync(
+    [
+        "replicate", $"postgresql://postgres@127.0.0.1:{Source.Port}/{database}",
+        $"postgresql://postgres@127.0.0.1:{Target.Port}/{database}", .. Options,
+    ]);
 
     public override async Task SetEnabledAsync(string database, bool isEnabled)
     {

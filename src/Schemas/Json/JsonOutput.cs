@@ -12,12 +12,17 @@ namespace Millrace.Schemas.Json;
 public sealed class JsonOutput
 {
     private const string Hex = "0123456789ABCDEF";
+    private const int FirstBytes = 1024;
+
+    /// <summary>The buffer of one larger record is not kept for the next.</summary>
+    private const int MaxKeptBytes = 32 << 20;
+
     private static readonly SearchValues<byte> Special = SearchValues.Create(SpecialBytes(0xF0));
     private static readonly SearchValues<byte> SpecialOrNonAscii = SearchValues.Create(SpecialBytes(0x80));
     private static readonly SearchValues<char> Plain = SearchValues.Create(
         [.. Enumerable.Range(0, 0x80).Where(code => !Special.Contains((byte)code)).Select(code => (char)code)]);
 
-    private byte[] _buffer = new byte[1024];
+    private byte[] _buffer = new byte[FirstBytes];
     private int _length;
 
     public ReadOnlySpan<byte> Written => _buffer.AsSpan(0, _length);
@@ -39,6 +44,8 @@ public sealed class JsonOutput
 
     public void Clear()
     {
+        if (_buffer.Length > MaxKeptBytes)
+            _buffer = new byte[FirstBytes];
         _length = 0;
         Loss = null;
         IsInexact = false;
@@ -212,8 +219,13 @@ public sealed class JsonOutput
             Grow(count);
     }
 
+    /// <summary>Leaves space after a large value, so that the rest of its record does not double the buffer.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Grow(int count) => Array.Resize(ref _buffer, Math.Max(_buffer.Length * 2, _length + count));
+    private void Grow(int count)
+    {
+        var wanted = Math.Max(2L * _buffer.Length, (long)_length + count + (count / 16));
+        Array.Resize(ref _buffer, (int)Math.Min(wanted, Array.MaxLength));
+    }
 
     private static byte[] SpecialBytes(int firstHigh)
     {

@@ -12,7 +12,9 @@ internal sealed class WireBuffer(Stream stream)
     private const int MaxFrame = 0x4000_0000; // PostgreSQL's own limit of a field is 1 GiB
     private const int Header = 5;
     private const int MinRead = 64 * 1024;
-    private byte[] _buffer = new byte[256 * 1024];
+    private const int FirstSize = 256 * 1024;
+    private const int MaxKept = 32 << 20; // the buffer of a larger frame is released after it
+    private byte[] _buffer = new byte[FirstSize];
     private int _start;
     private int _end;
     private long _readEvents;
@@ -80,10 +82,11 @@ internal sealed class WireBuffer(Stream stream)
         if (_start == _end)
             _start = _end = 0;
         var needed = _end - _start < Header ? Header : FrameLength() + 1;
-        if (_buffer.Length - _start >= needed && _buffer.Length - _end >= MinRead)
+        var isOversized = _buffer.Length > MaxKept && Math.Max(needed, _end - _start) + MinRead <= FirstSize;
+        if (!isOversized && _buffer.Length - _start >= needed && _buffer.Length - _end >= MinRead)
             return;
-        var target = needed + MinRead > _buffer.Length
-            ? new byte[Math.Max(needed + MinRead, _buffer.Length * 2)]
+        var target = isOversized ? new byte[FirstSize]
+            : needed + MinRead > _buffer.Length ? new byte[Math.Max(needed + MinRead, _buffer.Length * 2)]
             : _buffer;
         Buffer.BlockCopy(_buffer, _start, target, 0, _end - _start);
         _buffer = target;
