@@ -7,8 +7,8 @@ using Millrace.Shared;
 namespace Millrace.Load.Table;
 
 /// <summary>
-/// Measures the disk space and the memory of <c>millrace replicate --no-topics</c>. Each measurement has a server of its
-/// own, and ends with a comparison of the rows.
+/// Measures the disk space and the memory of <c>millrace replicate --no-topics</c>. Each measurement has a server of
+/// its own, and ends with a comparison of the rows.
 /// </summary>
 internal sealed class JournalPart(PrivatePostgres source, PrivatePostgres target, Report report)
 {

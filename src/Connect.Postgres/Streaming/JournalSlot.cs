@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
@@ -51,8 +52,9 @@ internal sealed class JournalSlot(
             await journal.RestateAsync(noted.With(queue), cancellation);
         }
         context.Output.Publication = await publication.EnsureAsync(cancellation);
-        journal.Copy([.. kept.Resync.Union(publication.Unread.Select(unread => unread.Table.FullName))],
-            "the source's log lacks rows");
+        var byNovelty = publication.Unread.ToLookup(unread => unread.IsNew, unread => unread.Table.FullName);
+        journal.Copy([.. byNovelty[true]], Selection.AddedReason);
+        journal.Copy([.. kept.Resync, .. byNovelty[false]], JournalStart.UnloggedReason);
         return (kept with { Resync = [], Mark = HistoryMark.At(kept, context.Config) }).With(queue);
     }
 
@@ -62,7 +64,7 @@ internal sealed class JournalSlot(
     {
         if (stored is not { SnapshotCompleted: true })
         {
-            journal.Copy(null, "a snapshot was not finished");
+            journal.Copy(null, JournalStart.UnfinishedReason);
             return null;
         }
 

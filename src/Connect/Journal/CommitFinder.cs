@@ -20,12 +20,11 @@ internal sealed class CommitFinder(FrameCursor cursor, JournalContent content)
         JournalFrame? last = null;
         for (var (end, count) = (whole.End ?? 0, 1L); last is null && end > whole.Next; count *= SearchGrowth)
         {
-            for (var start = Math.Max(whole.Next, end - count); ; start = last.Header.Offset + 1)
+            cursor.Seek(new OffsetRange(Math.Max(whole.Next, end - count), end));
+            while (await cursor.NextAsync(cancellation) is { } frame)
             {
-                // Each frame is sought by itself, because a hole before the last one is of no concern here.
-                if (await FirstFrameAsync(new OffsetRange(start, end), cancellation) is not { } frame)
-                    break;
                 last = frame;
+                cursor.AllowHole();
             }
             end -= count;
         }

@@ -42,6 +42,9 @@ internal sealed class FrameCursor(RequestRouter router, ConnectorConfig config) 
         (_records, _range, _link) = (null, range, link);
     }
 
+    /// <summary>Lets the next frame follow any other.</summary>
+    public void AllowHole() => _link = null;
+
     /// <summary>The next frame of those that are fetched.</summary>
     /// <exception cref="JournalLostException">A frame before it is missing.</exception>
     public JournalFrame? Take()

@@ -4,7 +4,7 @@ using Millrace.Schemas.Journal;
 
 namespace Millrace.Fuzz.Parsers;
 
-/// <summary>A mutated frame of a journal fails its seal, and its body is decoded or refused in bounded memory.</summary>
+/// <summary>A mutated frame fails its seal, and its body is decoded or refused in bounded memory.</summary>
 public sealed class JournalParserTests : IEntryVisitor
 {
     private const int MaxBlobBytes = 64 << 10;
@@ -20,7 +20,8 @@ public sealed class JournalParserTests : IEntryVisitor
     {
         byte[][] corpus =
         [
-            Body("1", "2", "null", "\"12:0034\"", "\"13:0001\""), Body("\"same a same\"", "\"same b same\"", "\"same\""),
+            Body("1", "2", "null", "\"12:0034\"", "\"13:0001\""),
+            Body("\"same a same\"", "\"same b same\"", "\"same\""),
             Body(new string('7', EntryOutput.MaxInlineBytes)),
         ];
         var accepted = new ParserTarget(corpus, Decode, MaxAllocated: 2 * MaxBlobBytes).Run(Seed, Inputs);

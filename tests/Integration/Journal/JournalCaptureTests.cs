@@ -57,7 +57,7 @@ public sealed partial class JournalCaptureTests(Servers servers)
         await CaptureAsync(journal, "INSERT INTO c VALUES (1); INSERT INTO d VALUES (1)");
         await CaptureAsync(journal);
 
-        Assert.Equal(["copy public.b", "deselect public.c", "copy public.d", "row of d"], await StoryAsync(journal));
+        Assert.Equal(["copy public.d", "copy public.b", "deselect public.c", "row of d"], await StoryAsync(journal));
         Assert.Equal("abd", await servers.Postgres.ScalarAsync<string>(
             journal.Name, "SELECT string_agg(tablename, '' ORDER BY tablename) FROM pg_publication_tables"));
     }
@@ -133,7 +133,7 @@ public sealed partial class JournalCaptureTests(Servers servers)
         journal.Name, "SELECT count(pg_drop_replication_slot(slot_name)::text) = 1 FROM pg_replication_slots "
         + $"WHERE slot_name = '{journal.Name}' AND NOT active"), () => "the slot is in use");
 
-    /// <summary>The time at which an event was made, the id of its run, and the last commit that this has seen.</summary>
+    /// <summary>When an event was made, the id of its run, and the last commit that this has seen.</summary>
     [GeneratedRegex("""ts_ms":\d+,"ts_us":\d+,"ts_ns":\d+|runId, [\w-]+|sequence":"\[[^,]+""")]
     private static partial Regex OfTheRun();
 }

@@ -14,7 +14,8 @@ internal sealed class RandomRecords(Random random)
     /// <summary>The line that <see cref="Write"/> has returned for an entry, or a commit's position.</summary>
     public static string Describe(JournalEntry entry) => entry switch
     {
-        ChangeEntry { Record: var it } change => Describe(change.Topic, change.Table?.Name, it.Key, it.Value, it.Headers),
+        ChangeEntry { Record: var it } change =>
+            Describe(change.Topic, change.Table?.Name, it.Key, it.Value, it.Headers),
         CopyEntry copy => copy.Reason,
         _ => ((CommitEntry)entry).Position.Source,
     };

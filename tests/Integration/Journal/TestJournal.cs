@@ -80,7 +80,8 @@ internal sealed class TestJournal : IDisposable
     public string Commit(JournalWriter writer, string? state = null)
     {
         var position = $$"""{"lsn":{{++_commits}}}""";
-        writer.Commit(Encoding.UTF8.GetBytes(position), 0, _facts, state is null ? null : Encoding.UTF8.GetBytes(state));
+        writer.Commit(
+            Encoding.UTF8.GetBytes(position), 0, _facts, state is null ? null : Encoding.UTF8.GetBytes(state));
         writer.Flush();
         return position;
     }

@@ -9,7 +9,7 @@ using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
 
-/// <summary>The journal's promises, through whole pipelines: its size, its owner, and the clusters it works on.</summary>
+/// <summary>The journal in whole pipelines: its size, its owner, and the clusters it works on.</summary>
 [Collection(nameof(BinlogServers))]
 public sealed class JournalPipelineTests(PipelineServers servers, BinlogServers binlogs)
     : IClassFixture<PipelineServers>

@@ -17,6 +17,9 @@ namespace Millrace.Connect.Cdc.Kinds;
 /// </summary>
 internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
 {
+    public const string UnloggedReason = "the source's log lacks rows";
+    public const string UnfinishedReason = "a snapshot was not finished";
+
     private readonly ConnectorConfig _config = context.Config;
     private readonly List<RepairRequest> _requests = RepairRequest.AllOf(context.Config.All);
     private readonly List<JournalEntry> _notes = [];
@@ -61,7 +64,7 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         if (!queue.Tables.Any(read => read.IsRequired))
             return queue;
         var tables = queue.Tables.ToLookup(read => read.IsRequired);
-        copy(new CopyEntry([.. tables[true].Select(read => read.Table).Distinct()], "the source's log lacks rows"));
+        copy(new CopyEntry([.. tables[true].Select(read => read.Table).Distinct()], UnloggedReason));
         return queue with { Tables = [.. tables[false]] };
     }
 
@@ -161,7 +164,7 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             await KeepPositionAsync(cancellation);
         if (_beginning == Beginning.Takeover)
         {
-            Copy([.. start.Queue.Tables.Select(read => read.Table).Distinct()], "a snapshot was not finished");
+            Copy([.. start.Queue.Tables.Select(read => read.Table).Distinct()], UnfinishedReason);
             start = start with { Queue = start.Queue with { Tables = [] } };
         }
         start = start with { Queue = WithoutRequired(start.Queue, _notes.Add) };

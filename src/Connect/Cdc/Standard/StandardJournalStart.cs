@@ -21,7 +21,7 @@ internal sealed class StandardJournalStart(
     {
         var selection = new Selection(context.Config, stored?.Stored.Lists);
         if (stored is null)
-            journal.Copy(null, "a snapshot was not finished");
+            journal.Copy(null, JournalStart.UnfinishedReason);
         else
             NoteChanges(selection, stored);
         var start = stored is null ? await EndOfLogAsync(null, cancellation)
