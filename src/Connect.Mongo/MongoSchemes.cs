@@ -17,6 +17,11 @@ public sealed class MongoSourceScheme(string name) : SourceScheme(name)
 
     internal override string Flattening => "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState";
 
+    /// <summary>A document that is looked up may have later changes, and so show a part of another transaction.
+    /// </summary>
+    internal override Dictionary<string, string> PipelineProperties =>
+        new() { ["capture.mode.full.update.type"] = "post_image" };
+
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
     {
         ["mongodb.connection.string"] = MongoUrls.TextOf(url, login: ""),

@@ -22,7 +22,8 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
             ? JsonSerializer.Deserialize<List<RepairRequest>>(text) ?? []
             : [];
 
-    /// <summary>The property's value after a patch, which adds its requests, so that no concurrent one is lost.</summary>
+    /// <summary>The property's value after a patch, which adds its requests, so that no concurrent one is lost.
+    /// </summary>
     /// <exception cref="ConfigException">The patch is no list of requests.</exception>
     public static string Append(IReadOnlyDictionary<string, string> capture, string patch)
     {

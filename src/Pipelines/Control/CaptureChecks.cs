@@ -70,7 +70,8 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
 
     private async Task<List<Finding>> PreflightAsync(CancellationToken cancellation) =>
     [
-        .. (await connectors.Plugins.Of(capture.Given).PreflightAsync(capture, connectors.BootstrapServers, cancellation))
+        .. (await connectors.Plugins.Of(capture.Given)
+            .PreflightAsync(capture, connectors.BootstrapServers, cancellation))
             .Where(it => Reader.AlsoChecks.Contains(it.Name) || !Irrelevant.Contains(it.Name))
             .Where(it => !(LacksKey && it.Name == "replica_identity"))
             .Select(Reworded),

@@ -64,7 +64,8 @@ internal sealed class CaptureSetup(
         && PipelineDefinition.AreSame(
             SourceProperties.ColumnsIn(capture, TableSelection.ColumnsProperty), request.ExcludeColumns);
 
-    private bool HasPolicies(IReadOnlyDictionary<string, string> capture) => SourceProperties.OfPolicies(Scheme, request)
+    private bool HasPolicies(IReadOnlyDictionary<string, string> capture) =>
+        SourceProperties.OfPolicies(Scheme, request)
         .All(policy => capture.GetValueOrDefault(policy.Key, "") == (policy.Value ?? ""));
 
     /// <summary>Whether a connector reads the request's database with its login, apart from the password.</summary>

@@ -18,7 +18,8 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
         .Where(key => before.GetValueOrDefault(key) != Properties.GetValueOrDefault(key))
         .ToDictionary(key => key, string? (key) => Properties.GetValueOrDefault(key));
 
-    public static async Task<ConnectorDraft> OfAsync(IConnectors connectors, string name, CancellationToken cancellation)
+    public static async Task<ConnectorDraft> OfAsync(
+        IConnectors connectors, string name, CancellationToken cancellation)
     {
         var shown = connectors.Properties(name) ?? new Dictionary<string, string>();
         var resolved = shown;

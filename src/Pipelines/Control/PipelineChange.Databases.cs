@@ -110,7 +110,8 @@ internal sealed partial class PipelineChange
         return login;
     }
 
-    /// <summary>A relational product's name decides about types; other schemes of one connector are spellings.</summary>
+    /// <summary>A relational product's name decides about types; other schemes of one connector are spellings.
+    /// </summary>
     private void RequireProduct(DatabaseUrl url, UrlScheme present)
     {
         var isSame = present is TargetScheme { IsRelational: true } ? url.Scheme.Name == present.Name

@@ -81,7 +81,8 @@ internal sealed partial class PipelineChange(
             RequireOwnCapture("policies");
         sink.Set(_pair.OfPolicies(request).Given());
         if (request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name)
-            && CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList() is [_, ..] sinks)
+            && CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name])
+                .ToList() is [_, ..] sinks)
             throw new PipelineException(RefusalKind.Conflict,
                 $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
     }
@@ -114,7 +115,8 @@ internal sealed partial class PipelineChange(
             Mask = [.. request.Mask.Except(stored.Definition.Mask)],
             ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns)],
         };
-        _found.AddRange([.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
+        _found.AddRange(
+            [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
         var schema = added.Count == 0 ? new SchemaPlan() : await PlanAddedAsync(capture, sink, added, tables);
         return plan with
         {
@@ -140,7 +142,7 @@ internal sealed partial class PipelineChange(
                     "leave all but one of them out with --exclude"));
         }
 
-        // A table that the pipeline has followed before still has its rows. Without a checkpoint here, the copy decides.
+        // A table that was followed before still has its rows. Without a checkpoint here, the copy decides.
         var target = new TargetChecks(connectors, _pair, sink);
         var state = await target.CheckpointAsync(cancellation) is { } at ? Core.TargetState.Parse(at.State) : null;
         var foreign = added.FindAll(table => state?.Tables.GetValueOrDefault(table.Names.FullName)?.IsOwned != true);

@@ -125,7 +125,8 @@ public sealed class PipelineControl(IConnectors connectors)
             var pattern = TableSelection.PatternOf(name, TableSelection.TableParts);
             return tables.FindAll(table => pattern.IsMatch(table.Listed)) is [_, ..] found
                 ? found.Select(table => table.FullName)
-                : throw new PipelineException(RefusalKind.NotFound, $"'{name}' matches no table of pipeline {status.Name}",
+                : throw new PipelineException(
+                    RefusalKind.NotFound, $"'{name}' matches no table of pipeline {status.Name}",
                     $"name one of {NameList.Of(selected.Select(SurveyedTable.ListedNameOf))}");
         }
     }

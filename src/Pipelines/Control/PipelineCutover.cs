@@ -106,7 +106,8 @@ internal sealed class PipelineCutover(IConnectors connectors, string name)
         }
     }
 
-    private async Task<AdvancedSequences?> AdvanceSequencesAsync(ConnectorConfig capture, CancellationToken cancellation)
+    private async Task<AdvancedSequences?> AdvanceSequencesAsync(
+        ConnectorConfig capture, CancellationToken cancellation)
     {
         var sink = await connectors.ConfigAsync(name, cancellation);
         if (((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ISchemaPlanner planner)

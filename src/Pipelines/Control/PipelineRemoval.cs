@@ -44,7 +44,8 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         {
             if (pipeline is not null)
                 await DeleteSinkAsync(pipeline, capture);
-            await topics.DeleteAsync(await topics.OwnAsync(schemas, written, CancellationToken.None), CancellationToken.None);
+            await topics.DeleteAsync(
+                await topics.OwnAsync(schemas, written, CancellationToken.None), CancellationToken.None);
         }
         finally
         {
@@ -106,7 +107,8 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         else if (capture is not null)
         {
             using var notes = new StateTopic(capture, connectors.BootstrapServers);
-            var context = new TargetContext(sink, capture, connectors.BootstrapServers) { Notes = notes.NotesOf(sink.Name) };
+            var context =
+                new TargetContext(sink, capture, connectors.BootstrapServers) { Notes = notes.NotesOf(sink.Name) };
             await SinkTarget.ForgetAsync(plugin.Sink, context, cancellation);
         }
         if (ReleasedPipelines.IsReleased(sink.Given))

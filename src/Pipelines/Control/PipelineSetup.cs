@@ -13,7 +13,8 @@ using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;
 
-/// <summary>Checks a request for a pipeline, and stores its connectors if no check finds an error. Single use.</summary>
+/// <summary>Checks a request for a pipeline, and stores its connectors if no check finds an error. Single use.
+/// </summary>
 internal sealed partial class PipelineSetup(
     IConnectors connectors, PipelineRequest request, CancellationToken cancellation)
 {
@@ -45,7 +46,8 @@ internal sealed partial class PipelineSetup(
             IgnoreCascades = request.IgnoreCascades == true ? true : null,
         };
         var stored = new StoredPipeline(connectors, existing);
-        return await new PipelineChange(connectors, stored, change, cancellation) { IsRepeated = true }.RunAsync(isDryRun);
+        return await new PipelineChange(connectors, stored, change, cancellation) { IsRepeated = true }
+            .RunAsync(isDryRun);
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun)
@@ -61,12 +63,14 @@ internal sealed partial class PipelineSetup(
         await Identities.RequireTwoAsync(capture, _target);
         var survey = new SourceSurvey(connectors.Plugins, capture);
         var tables = await survey.TablesAsync(cancellation);
-        _found.AddRange([.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(request, tables, cancellation)]);
+        _found.AddRange(
+            [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(request, tables, cancellation)]);
 
         var sink = SinkOf(session, prefix, tables).With(TargetProperties.OfDefinition(await DefineAsync(capture)));
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
-        await CheckCaptureAsync(capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
+        await CheckCaptureAsync(
+            capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
         if (shared is null)
             source = new PasswordFile(_source, request.SourcePasswordFile).Refer(connectors, source, _found);
         sink = new PasswordFile(_target, request.TargetPasswordFile).Refer(connectors, sink, _found);
@@ -111,7 +115,8 @@ internal sealed partial class PipelineSetup(
         return source;
     }
 
-    private Dictionary<string, string> SinkOf(Dictionary<string, string> session, string prefix, List<SurveyedTable> tables)
+    private Dictionary<string,
+    string> SinkOf(Dictionary<string, string> session, string prefix, List<SurveyedTable> tables)
     {
         var hasSchemas = tables.DistinctBy(table => table.Names.Schema).Count() > 1;
         var sink = session.With([new(SinkProperties.TopicsRegex, "")])

@@ -65,7 +65,8 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     private bool IsInternal(string topic)
     {
         var name = source[CaptureProperties.TopicPrefix];
-        var isOffsets = topic == SourceProperties.OffsetsTopicOf(name) && topic == source[KafkaProperties.OffsetStorageTopic]
+        var isOffsets = topic == SourceProperties.OffsetsTopicOf(name)
+            && topic == source[KafkaProperties.OffsetStorageTopic]
             && topic != KafkaProperties.OffsetStorageTopic.Default;
         return JournalProperties.HasJournal(source.Given)
             && (isOffsets || topic == source[JournalProperties.Topic] || topic == StateTopic.NameOf(name));

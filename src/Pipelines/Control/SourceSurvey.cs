@@ -11,7 +11,8 @@ using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
 
-/// <summary>Reads the tables that a capture selects, and checks whether they can be copied. It changes nothing.</summary>
+/// <summary>Reads the tables that a capture selects, and checks whether they can be copied. It changes nothing.
+/// </summary>
 internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig capture)
 {
     private readonly SourceScheme _scheme = plugins.SourceOf(capture);
@@ -31,7 +32,8 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         var hidesColumns = whole.Given.Count < capture.Given.Count;
         var published = (hidesColumns ? await SourceOf(capture).DescribeAsync(cancellation) : tables)
             .ToDictionary(it => it.Table.Names.FullName);
-        return [.. tables.Select(it => new SurveyedTable(it, published.GetValueOrDefault(it.Table.Names.FullName, it)))];
+        return [.. tables.Select(
+            it => new SurveyedTable(it, published.GetValueOrDefault(it.Table.Names.FullName, it)))];
     }
 
     public async Task<List<JournalTable>> NamesAsync(CancellationToken cancellation)
@@ -48,7 +50,8 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         var found = unlogged.Where(Selection.Includes).Select(table => Unsupported(table, "is unlogged")).ToList();
         var names = given.Tables.Count + given.Exclude.Count == 0 ? [] : await AllNamesAsync(cancellation);
         names.AddRange(unlogged);
-        foreach (var name in TableSelection.Unmatched(given.Tables.Concat(given.Exclude), names, TableSelection.TableParts))
+        foreach (var name in TableSelection.Unmatched(
+            given.Tables.Concat(given.Exclude), names, TableSelection.TableParts))
             found.Add(new Finding("unknown_table", $"'{name}' matches no table of the source",
                 $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
         var columns = selected.SelectMany(table => table.Columns, (table, it) => $"{table.Listed}.{it.Name}").ToList();
@@ -96,7 +99,8 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         "mask_not_possible", $"{table}.{column} cannot be masked: it is {reason}",
         $"mask another column, or {exclude}");
 
-    private ConnectorConfig Changed(Dictionary<string, string> changes) => plugins.Validate(capture.Given.With(changes));
+    private ConnectorConfig Changed(Dictionary<string, string> changes) =>
+        plugins.Validate(capture.Given.With(changes));
 
     private async Task<List<string>> AllNamesAsync(CancellationToken cancellation)
     {

@@ -44,7 +44,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     /// <summary>Names what the target does not get, and the columns that it cannot hold exactly.</summary>
     private IEnumerable<Finding> Caveats(List<SurveyedTable> tables)
     {
-        var columns = tables.SelectMany(table => table.Columns, (table, column) => (table.Listed, Column: column)).ToList();
+        var columns =
+            tables.SelectMany(table => table.Columns, (table, column) => (table.Listed, Column: column)).ToList();
         var generated = columns.Where(it => it.Column.IsGenerated && pair.Source.OmitsGeneratedColumns);
         return
         [

@@ -85,7 +85,8 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
 
         static Dictionary<string, string> TextsOf(PipelineOptions options) =>
             JsonSerializer.SerializeToNode(options, Json)!.AsObject().ToDictionary(it => it.Key, it =>
-                it.Value is JsonArray names ? string.Join(", ", names.GetValues<string>().Order(Names)) : $"{it.Value}");
+                it.Value is JsonArray names ? string.Join(
+                    ", ", names.GetValues<string>().Order(Names)) : $"{it.Value}");
     }
 
     /// <summary>JSON in which nothing looks like a reference to a secret, or like a secret that is masked.</summary>

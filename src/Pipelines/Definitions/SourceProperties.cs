@@ -33,7 +33,8 @@ internal static class SourceProperties
         };
         if (scheme.HasDefinitions)
             properties[MigrationProperties.Provide.Name] = "true";
-        return properties.With(OfSelection(scheme, options)).With(scheme.LoginOf(url)).With(scheme.PropertiesOf(prefix));
+        return properties.With(OfSelection(scheme, options)).With(scheme.LoginOf(url))
+            .With(scheme.PropertiesOf(prefix));
     }
 
     /// <exception cref="ConnectorException">The source cannot hide columns.</exception>
@@ -56,7 +57,8 @@ internal static class SourceProperties
     {
         if (options.MaxSourceWalBytes > 0 && !scheme.RetainsLog)
             throw new ConnectorException(
-                "--max-source-wal has no effect: this source does not keep its log for a pipeline", "remove the option");
+                "--max-source-wal has no effect: this source does not keep its log for a pipeline",
+                "remove the option");
         return new()
         {
             [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),

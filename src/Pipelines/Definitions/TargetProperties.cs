@@ -79,7 +79,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         return properties;
     }
 
-    public string RoutedNameOf(DatabaseUrl url, bool hasSchemas) => Target.PrefixOf(url) + (hasSchemas ? "$1_$2" : "$2");
+    public string RoutedNameOf(DatabaseUrl url, bool hasSchemas) =>
+        Target.PrefixOf(url) + (hasSchemas ? "$1_$2" : "$2");
 
     /// <summary>Each policy; null if the options do not have it.</summary>
     /// <exception cref="ConnectorException">A policy has no effect between these products.</exception>

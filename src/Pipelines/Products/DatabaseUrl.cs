@@ -84,7 +84,8 @@ public sealed partial class DatabaseUrl
         var servers = parts["server"].Value.Split(',').Select(server => ServerOf(server, form.Port)).ToList();
         if (servers.Contains(null) || (servers.Count > 1 && !form.TakesHostList))
             throw new ConnectorException(
-                $"the {role}'s URL must name {(form.TakesHostList ? "each" : "one")} server, as HOST or HOST:PORT", fix);
+                $"the {role}'s URL must name {(form.TakesHostList ? "each" : "one")} server, as HOST or HOST:PORT",
+                fix);
         var parameters = ParametersOf(role, scheme, parts["query"].Value);
         var tlsMode = Parameter("sslmode") is { Length: > 0 } given ? given : form.Tls ?? "";
         var files = new TlsFiles(

@@ -50,7 +50,8 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
         Task.FromResult<string[]>([]);
 
     /// <summary>Whether two logins lead to one running database. A clone of its files is another.</summary>
-    internal virtual Task<bool> AreOneAsync(ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation) =>
+    internal virtual Task<bool> AreOneAsync(
+        ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation) =>
         Task.FromResult(false);
 
     /// <summary>Removes what a deleted capture has left in the database, apart from its position.</summary>

@@ -46,7 +46,8 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
         return ConnectorConfig.Join(
             TablesProperty, [$@"(?!(?:{Any(excluded.Concat(OwnTables))})\z)(?:{Any(tables.DefaultIfEmpty("*"))})"]);
 
-        static string Any(IEnumerable<string> names) => string.Join('|', names.Select(it => Expression(it, TableParts)));
+        static string Any(IEnumerable<string> names) =>
+            string.Join('|', names.Select(it => Expression(it, TableParts)));
     }
 
     internal static string OfColumns(IEnumerable<string> columns) =>
@@ -73,7 +74,8 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     /// <summary>The name of one item of a list; null if a user has written the expression.</summary>
     internal static string? NameOf(string expression, int parts)
     {
-        var own = expression.StartsWith(AnySchema, StringComparison.Ordinal) ? expression[AnySchema.Length..] : expression;
+        var own =
+            expression.StartsWith(AnySchema, StringComparison.Ordinal) ? expression[AnySchema.Length..] : expression;
         var name = Token().Replace(own, token => token.Value == ".*" ? "*" : Regex.Unescape(token.Value));
         return Expression(name, parts) == expression ? name : null;
     }
@@ -84,7 +86,8 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     internal static IEnumerable<string> Unmatched(IEnumerable<string> names, IEnumerable<string> existing, int parts) =>
         names.Where(name => !existing.Any(PatternOf(name, parts).IsMatch));
 
-    internal static UserPattern PatternOf(string name, int parts) => new(name, Expression(name, parts), isForNames: true);
+    internal static UserPattern PatternOf(string name, int parts) =>
+        new(name, Expression(name, parts), isForNames: true);
 
     internal static string Expression(string name, int parts)
     {

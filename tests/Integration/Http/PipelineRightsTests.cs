@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Millrace.Admin.Access;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Pipelines;
@@ -34,6 +35,45 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
 
         Assert.Equal("(1,) (2,7)", await servers.Postgres.ScalarAsync<string>(
             "team_to", "SELECT string_agg(t::text, ' ' ORDER BY id) FROM t"));
+    }
+
+    [Fact]
+    public async Task OneCommandGivesATeamItsOwnPipelinesAndNoOthers()
+    {
+        var server = await fixture.StartedAsync();
+        string[] grant = ["pipeline", "grant", "--user", "second", "--bootstrap", server.Server.Bootstrap,
+            "--client-config", ProfileOf(server, "admin"), "--prefix"];
+        await PipelineCommands.RunAsync(2, [.. grant, "conn"]);
+        await PipelineCommands.RunAsync(0, [.. grant, "second"]);
+        var source = await DatabaseAsync("second_from", "CREATE TABLE t (id text PRIMARY KEY, n int)");
+        await RunAsync(server, "second", 0, "replicate", source, await DatabaseAsync("second_to"), "--name", "second");
+        await RunAsync(server, "second", 0, "pipeline", "alter", "second", "--on-error", "set-aside");
+        await server.UntilAudited(it => it is { Action: "AlterPipeline", Principal: "User:second" });
+
+        using var owner = server.Client("second");
+        using var stranger = server.Client("writer");
+        var sink = JsonNode.Parse((await owner.Send("GET /connectors/second/config")).Body)!.AsObject();
+        (sink["name"], sink["connector.principal"]) = ("shop-second", "User:writer");
+        var (status, denial) = await stranger.Send("PUT /connectors/shop-second/config", sink.ToJsonString());
+        Assert.True(status == HttpStatusCode.Forbidden && denial.Contains("/connectors/second-source"), denial);
+
+        await servers.Postgres.SqlAsync("second_to", "ALTER TABLE t ADD CONSTRAINT small CHECK (n < 1)");
+        await servers.Postgres.SqlAsync("second_from", "INSERT INTO t VALUES ('confidential', 1)");
+        await Poll.Until(async () => (await owner.Send("GET /pipelines/second")).Body.Contains("confidential"),
+            () => server.Server.Errors);
+        AclOperation[] looking = [AclOperation.Describe, AclOperation.DescribeConfigs];
+        await server.Admin.Acls.CreateAsync(
+            [.. looking.Select(it => Allow("writer", it, "/connectors/second"))],
+            TestContext.Current.CancellationToken);
+        Assert.Contains("are set aside", await RunAsync(server, "second", 1, "pipeline", "cutover", "second"));
+        var seen = await RunAsync(server, "writer", 1, "pipeline", "status", "second", "-o", "json");
+        Assert.True(seen.Contains("set_aside") && !seen.Contains("confidential"), seen);
+
+        await servers.Postgres.SqlAsync("second_to", "ALTER TABLE t DROP CONSTRAINT small");
+        foreach (var verb in new[] { "resync", "cutover", "delete" })
+            await RunAsync(server, "second", 0, "pipeline", verb, "second");
+        await server.UntilAudited(it => it is { Action: "RepairPipeline", Principal: "User:second" });
+        Assert.Equal(1, await servers.Postgres.ScalarAsync<long>("second_to", "SELECT count(*) FROM t"));
     }
 
     [Fact]
@@ -169,7 +209,7 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     /// <summary>The server's own port, so a request that gets as far as connecting has another error.</summary>
     private static string NoDatabase(SecuredServer.Running server) => $"postgresql://app@{server.Server.Bootstrap}/db";
 
-    /// <summary>The table under "Pipelines" in docs/security/http.md.</summary>
+    /// <summary>The rights that the manual of 0.3.0 names, and that a source in SQL needs.</summary>
     private static async Task GrantAsync(SecuredServer.Running server, string name)
     {
         string[] sharedTopics = ["connect-offsets", "millrace-sink-topics"];
@@ -183,13 +223,14 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
         ], TestContext.Current.CancellationToken);
     }
 
-    private static Task<string> RunAsync(SecuredServer.Running server, string user, int code, params string[] command)
-    {
-        var profile = server.Certificates.Write($"pipelines-{user}.properties",
-            string.Concat(SecuredHttp.ClientProperties(user).Select(it => $"{it.Key}={it.Value}\n")));
-        return PipelineCommands.RunAsync(code,
-            [.. command, "--http", server.Url, "--http-ca", server.Certificates.CaFile, "--client-config", profile]);
-    }
+    private static Task<string> RunAsync(
+        SecuredServer.Running server, string user, int code, params string[] command) =>
+        PipelineCommands.RunAsync(code, [.. command, "--http", server.Url, "--http-ca", server.Certificates.CaFile,
+            "--client-config", ProfileOf(server, user)]);
+
+    private static string ProfileOf(SecuredServer.Running server, string user) => server.Certificates.Write(
+        $"pipelines-{user}.properties",
+        string.Concat(SecuredHttp.ClientProperties(user).Select(it => $"{it.Key}={it.Value}\n")));
 
     /// <summary>Creates a database with an owner of the same name, and returns its URL.</summary>
     private async Task<string> DatabaseAsync(string name, string contents = "")

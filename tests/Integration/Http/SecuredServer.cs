@@ -42,7 +42,7 @@ public sealed class SecuredServer : IAsyncDisposable
         {
             var certificates = new TestCertificates();
             var server = MillraceServer.In(Path.Combine(Path.GetDirectoryName(certificates.CaFile)!, "data"),
-                SecuredHttp.Arguments(["admin", "reader", "writer", "peer", "wide", "guessed", "team"],
+                SecuredHttp.Arguments(["admin", "reader", "writer", "peer", "wide", "guessed", "team", "second"],
                 [
                     $"listener.name.https.ssl.keystore.location={certificates.ServerFile}",
                     $"listener.name.https.ssl.truststore.location={certificates.CaFile}",

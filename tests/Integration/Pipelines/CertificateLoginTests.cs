@@ -50,10 +50,11 @@ public sealed class CertificateLoginTests(SecuredPostgres secured, BinlogServers
         await TestDatabase.CreateAsync(postgres, "planned");
         var planned = PostgresUrl("planned", $"sslcert={secured.PathOf("client.p12")}");
         printed += await server.RunAsync(0, "replicate", first, planned, "--name", "planned", "--dry-run");
-        Assert.Contains("first change database.sslpassword of connector",
-            await server.RunAsync(1, "replicate", first + "-changed", middle, "--name", "there"));
-        Assert.Contains("StorePassword of connector there",
-            await server.RunAsync(1, "replicate", first, middle + "-changed", "--name", "there"));
+        Assert.Contains("cannot use the source",
+            await server.RunAsync(2, "replicate", first + "-changed", middle, "--name", "there"));
+        Assert.Contains("cannot use the target",
+            await server.RunAsync(2, "replicate", first, middle + "-changed", "--name", "there"));
+        printed += await server.RunAsync(0, "pipeline", "verify", "there");
         Assert.DoesNotContain(SecuredPostgres.Password, printed + server.Errors);
         await server.RunAsync(0, "pipeline", "delete", "back");
         await server.RunAsync(0, "pipeline", "delete", "there");

@@ -106,8 +106,8 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         Assert.Equal(2, await LeftAtTheSourceAsync()); // one slot and one publication
         Assert.Equal(300, await MaskedAsync(Copy));
         await RunAsync(0, ["replicate", Url(_name), Url(Copy), .. options]);
-        Assert.Contains("change connection.url",
-            await RunAsync(1, ["replicate", Url(_name), $"{Url(Copy)}?sslmode=verify-full", .. options]));
+        Assert.Contains("cannot use the target",
+            await RunAsync(2, ["replicate", Url(_name), $"{Url(Copy)}?sslmode=verify-full", .. options]));
 
         await PipelineAsync(0, "pause", second);
         await PipelineAsync(0, "delete", _name);

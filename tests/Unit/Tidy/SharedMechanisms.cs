@@ -74,6 +74,17 @@ public sealed class SharedMechanisms
     [InlineData(@"[nN]otices\.(InProgress|TableCompleted)Async")]
     public void NoSourceHasItsOwnControlFlow(string pattern) => OnlyItsOwnerDoesIt("src/Connect/Cdc/", pattern);
 
+    /// <summary>Each plugin translates its own URLs, and declares what a pipeline needs to know of it.</summary>
+    [Fact]
+    public void PipelinesNameNoProduct()
+    {
+        const string Products = "(?i)postgres|mysql|mariadb|mongo|sql ?server|redshift|redis(?!t|c)|elasticsearch"
+            + @"|opensearch|iceberg|bigquery|snowflake|\bpg_";
+        var naming = Matching(Products).ToList();
+        Assert.Contains("src/Connect.Jdbc/JdbcScheme.cs", naming);
+        Assert.DoesNotContain(naming, path => path.StartsWith("src/Pipelines/", StringComparison.Ordinal));
+    }
+
     /// <summary>A broker setting with a fixed name is read by its key, so that a misspelt name does not compile.
     /// </summary>
     [Fact]
@@ -102,7 +113,7 @@ public sealed class SharedMechanisms
     [Fact]
     public void PipelinesAndTheFlowPageReadSharedPropertiesByTheirKeys()
     {
-        string[] folders = ["src/Connect/Pipelines/", "src/Connect/Config/NearbySource.cs", "src/Web/Ui/Flow/"];
+        string[] folders = ["src/Pipelines/", "src/Connect/Config/NearbySource.cs", "src/Web/Ui/Flow/"];
         const string Shared = @"(topics?|transactions|snapshot|connector|consumer)\.[a-z.]+|topics";
         const string Read = $@"(\[|(GetValueOrDefault|TryGetValue|ContainsKey|Given)\()""({Shared})""[\]),]";
 

@@ -137,7 +137,8 @@ internal sealed partial class DefinitionOptions
     private static string VariableOf(string role) => $"MILLRACE_{role.ToUpperInvariant()}_PASSWORD";
 
     private static Option<string?> PasswordFile(string role) => Text(
-        $"--{role}-password-file", "FILE", $"A file with the {role}'s password, if its URL has none. [${VariableOf(role)}]");
+        $"--{role}-password-file", "FILE",
+        $"A file with the {role}'s password, if its URL has none. [${VariableOf(role)}]");
 
     private static string? Password(string role, string? url, string? file)
     {

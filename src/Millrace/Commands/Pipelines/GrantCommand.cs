@@ -33,9 +33,11 @@ internal static partial class GrantCommand
     private static List<Acl> AclsOf(string user, string prefix)
     {
         if (!StartOfName().IsMatch(prefix))
-            throw new UsageException("--prefix: give lower-case letters, digits, _ and -, and begin with a letter or digit.");
+            throw new UsageException(
+                "--prefix: give lower-case letters, digits, _ and -, and begin with a letter or digit.");
         if (SharedNames.FirstOrDefault(shared => Begins(shared, prefix) || Begins(prefix, shared)) is { } covered)
-            throw new UsageException($"--prefix {prefix}: that could cover the server's topics {covered}*. Give another.");
+            throw new UsageException(
+                $"--prefix {prefix}: that could cover the server's topics {covered}*. Give another.");
         var principal = Begins(user, "User:") ? user : $"User:{user}";
         return
         [

@@ -13,7 +13,7 @@ namespace Millrace.Commands.Pipelines;
 /// <param name="Embedded">The server, if it runs in this process and so ends with the command.</param>
 internal sealed partial record PipelineCall(RestCall Rest, string? Data, EmbeddedServer? Embedded)
 {
-    public const string Stopped = "stopped";
+    private const string Stopped = "stopped";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromMilliseconds(100);
 
     private readonly long _startedAt = Stopwatch.GetTimestamp();
@@ -23,8 +23,13 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     public static string PathOf(string pipeline) => "pipelines/" + RestCall.PathOf(pipeline).Split('/')[1];
 
     /// <summary>Adds --data to each quoted command of a text, so that it runs as it is printed.</summary>
-    public static string Runnable(string text, string? data) => data is null ? text : QuotedCommand().Replace(text,
-        command => $"{command.Value} --data {(PlainWord().IsMatch(data) ? data : $"\"{Special().Replace(data, @"\$0")}\"")}");
+    public static string Runnable(string text, string? data)
+    {
+        if (data is null)
+            return text;
+        var word = PlainWord().IsMatch(data) ? data : '"' + Special().Replace(data, @"\$0") + '"';
+        return QuotedCommand().Replace(text, command => $"{command.Value} --data {word}");
+    }
 
     public string Runnable(string text) => Runnable(text, Data);
 
@@ -51,7 +56,8 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
             return status;
         using var timer = new PeriodicTimer(Interval);
         while (status.State is not (PipelineStatus.Failed or PipelineStatus.Paused or PipelineStatus.Following)
-            && Stopwatch.GetElapsedTime(_startedAt) < StartTimeout && await timer.WaitForNextTickAsync(Embedded.Stopped))
+            && Stopwatch.GetElapsedTime(_startedAt) < StartTimeout
+            && await timer.WaitForNextTickAsync(Embedded.Stopped))
             status = await StatusAsync(name);
         if (status.State == PipelineStatus.Following && status.History is [.., { Kind: "failure" }])
             status = await StatusAsync(name, waits: true);

@@ -28,7 +28,8 @@ internal static class PipelineCommand
         });
 
     private static DocumentedCommand Status() => Named("status",
-        "Show a pipeline's state, lag, tables and history. The exit code is 1 unless it is healthy.", async (call, name) =>
+        "Show a pipeline's state, lag, tables and history. The exit code is 1 unless it is healthy.",
+        async (call, name) =>
         {
             var status = await call.LastingStatusAsync(name);
             call.Answer.Show(status, text => PipelineText.Write(status, text));
@@ -49,7 +50,8 @@ internal static class PipelineCommand
     private static DocumentedCommand Verify()
     {
         var repair = Flag("--repair", "Copy the rows that differ again, and delete those that only the target has.");
-        return Named("verify", "Compare the target with the source while both change. The exit code is 1 if they differ.",
+        return Named(
+            "verify", "Compare the target with the source while both change. The exit code is 1 if they differ.",
             (call, name) => CompareAsync(call, name, $"/verify?repair={call.Rest.Value(repair)}"), repair);
     }
 
@@ -77,7 +79,8 @@ internal static class PipelineCommand
         var keep = Flag("--keep-capture", "Leave the source connector and its topics, for other consumers.");
         return Named("delete", "End a pipeline, and remove its slot, publication and topics unless another pipeline "
             + "shares them. The target keeps its tables.",
-            (call, name) => DidAsync(call, HttpMethod.Delete, name, $"?keep_capture={call.Rest.Value(keep)}", "deleted"),
+            (call, name) =>
+                DidAsync(call, HttpMethod.Delete, name, $"?keep_capture={call.Rest.Value(keep)}", "deleted"),
             keep);
     }
 
@@ -89,7 +92,8 @@ internal static class PipelineCommand
         return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
     }
 
-    private static async Task<int> DidAsync(PipelineCall call, HttpMethod method, string name, string action, string done)
+    private static async Task<int> DidAsync(
+        PipelineCall call, HttpMethod method, string name, string action, string done)
     {
         await call.Rest.SendAsync(method, PipelineCall.PathOf(name) + action);
         call.Answer.Did(done, name);

@@ -41,7 +41,8 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
             var status = await call.StatusAsync(name);
             Show(status.State == PipelineStatus.Following ? await call.StatusAsync(name, waits: true) : status, line);
         }
-        while (_shown.State is not (PipelineStatus.Following or PipelineStatus.Failed) && await timer.WaitForNextTickAsync());
+        while (_shown.State is not (PipelineStatus.Following or PipelineStatus.Failed)
+            && await timer.WaitForNextTickAsync());
         return Code;
     }
 

@@ -36,7 +36,8 @@ internal sealed class PipelineServer
     }
 
     /// <summary>Like <see cref="RunAsync"/>, for a command that creates no data directory.</summary>
-    public Task<int> RunOnExistingAsync(ParseResult result, PipelineRequest? request, Func<PipelineCall, Task<int>> action)
+    public Task<int> RunOnExistingAsync(
+        ParseResult result, PipelineRequest? request, Func<PipelineCall, Task<int>> action)
     {
         var data = result.GetValue(Data);
         return data is null || File.Exists(Path.Combine(data, AddressFile)) ? RunAsync(result, data, request, action)

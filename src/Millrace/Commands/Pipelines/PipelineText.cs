@@ -38,7 +38,8 @@ internal static class PipelineText
             text.WriteLine($"last compared: {verified:u}");
         foreach (var warning in status.Warnings)
             text.WriteLine($"warning: {warning}");
-        WriteTable(text, status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables).Select(it => new
+        var tables = status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables);
+        WriteTable(text, tables.Select(it => new
         {
             Table = it.Name,
             it.State,

@@ -56,7 +56,8 @@ internal sealed class ReplicateCommand
             ? Directory.CreateTempSubdirectory("millrace-") : null;
         try
         {
-            return await _server.RunAsync(result, scratch?.FullName ?? data, request, call => ReplicateAsync(call, request));
+            return await _server.RunAsync(
+                result, scratch?.FullName ?? data, request, call => ReplicateAsync(call, request));
         }
         finally
         {
@@ -67,7 +68,8 @@ internal sealed class ReplicateCommand
     private async Task<int> ReplicateAsync(PipelineCall call, PipelineRequest request)
     {
         var isDryRun = call.Rest.Value(_dryRun);
-        var plan = await call.SendAsync<PipelinePlan>(HttpMethod.Post, $"pipelines?dry_run={isDryRun}", BodyOf(request));
+        var plan =
+            await call.SendAsync<PipelinePlan>(HttpMethod.Post, $"pipelines?dry_run={isDryRun}", BodyOf(request));
         var code = PipelineText.Show(call.Answer, plan, isDryRun);
         if (isDryRun)
             return code;

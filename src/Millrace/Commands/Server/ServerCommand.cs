@@ -76,7 +76,8 @@ internal static class ServerCommand
             var settings = options.Read(command.Parse(given));
             var paths = settings.Given.Where(it => it.Key == AllowedPaths).Select(it => it.Text).Concat(secretFiles);
             if (secretFiles.Count > 0)
-                settings = options.Read(command.Parse([.. given, "--set", $"{AllowedPaths}={string.Join(',', paths)}"]));
+                settings =
+                    options.Read(command.Parse([.. given, "--set", $"{AllowedPaths}={string.Join(',', paths)}"]));
             return Serve(settings, work);
         }
         catch (Exception wrong) when (wrong is DataDirectoryException or InvalidConfigException)

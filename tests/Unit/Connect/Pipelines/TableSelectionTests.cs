@@ -46,8 +46,10 @@ public sealed class TableSelectionTests
         var scheme = Plugins.All.SourceOf("postgres://");
         for (var round = 0; round < 300; round++)
         {
-            string[] names = [.. "abc".Select(first => $"s.{first}" + random.GetString("Qu.,|\\()[]{}$^#& \n\u00a0é", 4))];
-            var request = new PipelineRequest { Tables = names[..2], Exclude = names[2..], Mask = [.. names.Select(Column)] };
+            string[] names =
+                [.. "abc".Select(first => $"s.{first}" + random.GetString("Qu.,|\\()[]{}$^#& \n\u00a0é", 4))];
+            var request =
+                new PipelineRequest { Tables = names[..2], Exclude = names[2..], Mask = [.. names.Select(Column)] };
             var capture = SourceProperties.OfSelection(scheme, request);
             var selection = new TableSelection(capture);
             var read = PipelineDefinition.Of(new Dictionary<string, string>(), capture);

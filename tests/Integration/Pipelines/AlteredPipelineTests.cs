@@ -1,0 +1,182 @@
+using System.Text.Json.Nodes;
+using Millrace.Integration.Migrations;
+using Millrace.Shared;
+using static Millrace.Integration.Pipelines.PipelineCommands;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>Changes of a pipeline's definition, its logins and its directory, for users who are no superusers.
+/// </summary>
+public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixture<PipelineServers>, IDisposable
+{
+    private const string Shop = """
+        CREATE TABLE accounts (id serial PRIMARY KEY, email text, note text);
+        CREATE TABLE orders (id int PRIMARY KEY, total int);
+        CREATE TABLE docs (id int PRIMARY KEY, account int REFERENCES accounts);
+        INSERT INTO accounts (email, note) VALUES ('a', 'n'); INSERT INTO orders VALUES (1, 1);
+        INSERT INTO docs VALUES (1, 1)
+        """;
+
+    private readonly string _name = "a" + Guid.NewGuid().ToString("N")[..8];
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("altered-");
+
+    private string Data => Path.Combine(_folder.FullName, "data");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public async Task TablesAndMasksChangeOnlyAsFarAsTheyAreNamed()
+    {
+        await using var pipeline = await PipelineAsync();
+        var (source, target, capture) = (pipeline.Source, pipeline.Target, $"connectors/{_name}-source/config");
+        await pipeline.ReplicateAsync("--tables", "accounts,orders", "--no-topics");
+        await pipeline.SendAsync(HttpMethod.Patch, capture, new JsonObject { ["compression.type"] = "zstd" });
+        Assert.Contains("exists, and continues", await pipeline.ReplicateAsync("--tables", "orders,accounts"));
+
+        string[] change = ["--tables", "accounts,docs", "--mask", "accounts.email"];
+        var stored = await pipeline.SendAsync(HttpMethod.Get, capture);
+        Assert.Contains(
+            "copied: public.docs, public.accounts\nno longer followed, and left in the target: public.orders",
+            await pipeline.CommandAsync(0, "alter", [.. change, "--dry-run"]));
+        Assert.Contains("part of the key", await pipeline.CommandAsync(2, "alter", "--exclude-columns", "orders.id"));
+        Assert.Equal(stored, await pipeline.SendAsync(HttpMethod.Get, capture));
+
+        await pipeline.CommandAsync(0, "alter", change);
+        await source.RunAsync("UPDATE orders SET total = 2; UPDATE accounts SET email = 'b'");
+        Assert.Contains("keeps its --mask accounts.email", await pipeline.ReplicateAsync());
+        Assert.Equal(["***|1|1"], await target.LinesAsync("SELECT email, total, account FROM accounts, orders, docs"));
+        Assert.Contains("masked columns", await pipeline.CommandAsync(1, "cutover"));
+
+        await pipeline.CommandAsync(0, "alter", "--tables", "*", "--unmask", "accounts.email");
+        Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover"));
+        await pipeline.UntilEqualAsync();
+        Assert.Contains("zstd", await pipeline.SendAsync(HttpMethod.Get, capture));
+    }
+
+    [Fact]
+    public async Task ADatabaseIsKnownByItsIdentityAndReplacedOnlyWithConsent()
+    {
+        await using var pipeline = await PipelineAsync();
+        var port = (await servers.PostgresAsync()).Port;
+        await pipeline.ReplicateAsync();
+        await pipeline.Source.RunAsync($"CREATE ROLE {_name}2 LOGIN REPLICATION IN ROLE {_name}; DELETE FROM orders");
+        pipeline.SourceUrl = $"postgresql://{_name}2@localhost:{port},127.0.0.1:{port}/{_name}";
+        pipeline.TargetUrl = pipeline.TargetUrl.Replace("127.0.0.1", "localhost");
+        Assert.Contains("the same database\ncopied: no table", await pipeline.ReplicateAsync());
+        Assert.Empty(await pipeline.Target.LinesAsync("TABLE orders"));
+        Assert.Contains($"postgresql://localhost:{port},", await pipeline.CommandAsync(0, "status"));
+        Assert.Contains(
+            "are one database", await pipeline.CommandAsync(2, "alter", "--target", UrlOf(pipeline.Source)));
+
+        var restored = await DatabaseAsync("_restored", $"{Shop}; INSERT INTO orders VALUES (7, 7)");
+        Assert.Contains("--overwrite-target'", await pipeline.CommandAsync(1, "alter", "--source", UrlOf(restored)));
+        Assert.Contains("has rows", await pipeline.CommandAsync(2, "alter", "--target", UrlOf(restored)));
+        await pipeline.CommandAsync(0, "alter", "--target", UrlOf(restored), "--adopt");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.Equal(await pipeline.Source.ContentsAsync(withDdl: true), await restored.ContentsAsync(withDdl: true));
+
+        var other = await DatabaseAsync("_other", $"{Shop}; INSERT INTO orders VALUES (8, 8)");
+        await pipeline.CommandAsync(0, "alter", "--source", UrlOf(other), "--overwrite-target");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.Equal(await other.ContentsAsync(withDdl: true), await restored.ContentsAsync(withDdl: true));
+    }
+
+    [Fact]
+    public async Task ASharedCaptureKeepsItsSelectionAndOutlivesAFailedDelete()
+    {
+        await using var pipeline = await PipelineAsync();
+        var (server, second) = (await servers.MillraceAsync(), await DatabaseAsync("_second"));
+        string[] options = ["--exclude-columns", "accounts.note"];
+        await pipeline.ReplicateAsync(options);
+        await pipeline.Source.RunAsync("ALTER TABLE accounts RENAME email TO mail");
+        await server.RunAsync(0, ["replicate", pipeline.SourceUrl, UrlOf(second), .. options]);
+        Assert.Equal(["id=1|mail=a"], await second.LinesAsync("TABLE accounts", withNames: true));
+        Assert.Contains("also reads connector", await pipeline.CommandAsync(1, "alter", "--exclude", "docs"));
+        Assert.Contains("lacks the excluded columns", await pipeline.CommandAsync(1, "cutover"));
+        await server.RunAsync(0, "pipeline", "delete", $"{_name}-2");
+
+        await pipeline.Target.RunAsync("DELETE FROM orders; DELETE FROM docs");
+        await Task.WhenAll(ResyncAsync("orders"), ResyncAsync("docs"));
+        await pipeline.CommandAsync(0, "verify");
+        await pipeline.Source.RunAsync($"ALTER ROLE {_name} NOLOGIN");
+        Assert.Contains("nothing was deleted", await pipeline.CommandAsync(2, "delete"));
+        await pipeline.Source.RunAsync($"ALTER ROLE {_name} LOGIN; UPDATE orders SET total = 5");
+        await Poll.Until(async () => await pipeline.Target.LinesAsync("TABLE orders") is ["1|5"], () => server.Errors);
+
+        await pipeline.CommandAsync(0, "delete");
+        Assert.DoesNotContain(_name, await RunAsync(0, "topic", "list", "--bootstrap", server.Bootstrap));
+        Assert.Contains("has rows", await server.RunAsync(2, "replicate", pipeline.SourceUrl, pipeline.TargetUrl));
+
+        Task ResyncAsync(string table) =>
+            pipeline.SendAsync(HttpMethod.Post, $"pipelines/{_name}/resync?table={table}");
+    }
+
+    [Fact]
+    public async Task ANewDirectoryContinuesAndIsRepairedByThePrintedCommand()
+    {
+        var (source, target) = (await DatabaseAsync("", Shop), await DatabaseAsync("_copy"));
+        var passwordFile = Path.Combine(_folder.FullName, "password");
+        await SetPasswordAsync(Password);
+        await (await servers.PostgresAsync()).RequireAsync($"host {_name}_copy {_name} 127.0.0.1/32 scram-sha-256");
+        string[] replicate =
+            ["replicate", UrlOf(source), UrlOf(target), "--target-password-file", passwordFile, "--data", Data];
+        await RunUntilAsync("following", 0, [.. replicate, "--mask", "accounts.email"]);
+
+        // A copy would remove this row.
+        await target.RunAsync("INSERT INTO orders VALUES (9, 9)");
+        await source.RunAsync("ALTER TABLE orders ADD n int; UPDATE orders SET n = 3");
+        Directory.Delete(Data, recursive: true);
+        Assert.Contains("--mask accounts.email", await RunAsync(2, replicate));
+        await RunUntilAsync("following", 0, [.. replicate, "--mask", "accounts.email"]);
+        await SetPasswordAsync($"new{Password}");
+        await RunAsync(0, "pipeline", "resume", _name, "--data", Data);
+        Assert.Equal(["1|1|3", "9|9|NULL"], await target.LinesAsync("TABLE orders"));
+        Assert.Contains("\nstopped", await RunAsync(1, "pipeline", "status", _name, "--data", Data));
+
+        await source.RunAsync("ALTER TABLE orders DROP total");
+        await RunUntilAsync("Changes are still captured", 1, [.. replicate, "--keep-running"]);
+        var status = await RunAsync(1, "pipeline", "status", _name, "--data", Data);
+        Assert.Contains("\nfailed", status);
+        await RunAsync(0, status.Split("'millrace ")[1].Split('\'')[0].Split(' '));
+        await RunAsync(0, "pipeline", "resync", _name, "--tables", "ord*", "--data", Data);
+        Assert.Equal(["1|3"], await target.LinesAsync("TABLE orders"));
+
+        async Task SetPasswordAsync(string password)
+        {
+            await source.RunAsync($"ALTER ROLE {_name} PASSWORD '{password}'");
+            await File.WriteAllTextAsync(passwordFile, $"{password}\n", TestContext.Current.CancellationToken);
+        }
+    }
+
+    private static async Task RunUntilAsync(string line, int code, string[] arguments)
+    {
+        await using var command = MillraceServer.Run(arguments);
+        await Poll.Until(() => command.Errors.Contains($"\n{line}")
+            || command.Errors.Contains("Stopped."), () => command.Errors);
+        Assert.True(command.Errors.Contains($"\n{line}"), command.Errors);
+        Assert.Equal(code, await command.Terminate());
+    }
+
+    private string UrlOf(TestDatabase database) => database.Url.Replace("//postgres@", $"//{_name}@");
+
+    private async Task<TestPipeline> PipelineAsync()
+    {
+        var (source, target) = (await DatabaseAsync("", Shop), await DatabaseAsync("_copy"));
+        return new TestPipeline(await servers.MillraceAsync(), _name, source, target)
+        {
+            SourceUrl = UrlOf(source),
+            TargetUrl = UrlOf(target),
+        };
+    }
+
+    /// <summary>The first database, which has no suffix, also creates the owner of all.</summary>
+    private async Task<TestDatabase> DatabaseAsync(string suffix, string contents = "")
+    {
+        var database = await TestDatabase.CreateAsync(await servers.PostgresAsync(), _name + suffix);
+        if (suffix.Length == 0)
+            await database.RunAsync(
+                $"CREATE ROLE {_name} LOGIN REPLICATION; GRANT SET ON PARAMETER session_replication_role TO {_name}");
+        await database.RunAsync($"ALTER DATABASE {_name}{suffix} OWNER TO {_name}; SET LOCAL ROLE {_name}; {contents}");
+        return database;
+    }
+}
