@@ -66,7 +66,7 @@ internal sealed class CaptureSetup(
 
     private bool HasPolicies(IReadOnlyDictionary<string, string> capture) =>
         SourceProperties.OfPolicies(Scheme, request)
-        .All(policy => capture.GetValueOrDefault(policy.Key, "") == (policy.Value ?? ""));
+            .All(policy => capture.GetValueOrDefault(policy.Key, "") == (policy.Value ?? ""));
 
     /// <summary>Whether a connector reads the request's database with its login, apart from the password.</summary>
     private async Task<bool> IsSameAsync(NearbySource source, CancellationToken cancellation)

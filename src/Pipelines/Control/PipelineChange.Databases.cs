@@ -1,7 +1,10 @@
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Control;
 
@@ -9,6 +12,7 @@ namespace Millrace.Pipelines.Control;
 internal sealed partial class PipelineChange
 {
     private const string LoginRemedy = "check the URL, and give the right password, or none to use the stored one";
+    private static readonly TimeSpan OldSourceTimeout = TimeSpan.FromSeconds(10);
 
     private DatabaseIdentities Identities => new(connectors, cancellation);
 
@@ -55,8 +59,9 @@ internal sealed partial class PipelineChange
                 + $"'millrace pipeline alter {stored.Name} --source {url.WithoutSecrets} --overwrite-target'");
         _hasOtherSource = true;
         if (_pair.Source.RetainsLog)
-            _found.Add(new Finding("old_source", $"{stored.Status.Source} keeps its log for this pipeline",
-                "if that database still exists, drop the pipeline's replication slot there")
+            _found.Add(new Finding("old_source",
+                $"if {stored.Status.Source} cannot be reached now, it keeps its log for this pipeline",
+                "when it is back, drop the pipeline's replication slot there")
             { Severity = Severity.Hint });
     }
 
@@ -96,6 +101,38 @@ internal sealed partial class PipelineChange
             _changes.Add(ChangeOf("target", known, url, isSame: !_hasOtherTarget));
         }
         sink.Properties = new PasswordFile(url, request.TargetPasswordFile).Refer(connectors, sink.Properties, _found);
+    }
+
+    /// <summary>The notes may be the old target's checkpoint, which must not be taken for the new one's.</summary>
+    private Task MoveSinkAsync(ConnectorDraft sink) => WhileStoppedAsync(stored.Name, async () =>
+    {
+        var capture = await connectors.ConfigAsync(stored.Status.Capture, CancellationToken.None);
+        using var notes = new StateTopic(capture, connectors.BootstrapServers);
+        await notes.ForgetAsync(stored.Name, CancellationToken.None);
+        await sink.StoreAsync();
+    });
+
+    /// <summary>The old slot would retain its log for ever, and on the same server it has the new one's name.</summary>
+    private Task MoveCaptureAsync(ConnectorDraft capture) => WhileStoppedAsync(stored.Status.Capture, async () =>
+    {
+        var old = await connectors.ConfigAsync(stored.Status.Capture, CancellationToken.None);
+        await capture.StoreAsync();
+        using var timeout = new CancellationTokenSource(OldSourceTimeout);
+        var run = ((CapturePlugin)connectors.Plugins.Of(old.Given)).Kind.NewRun(old, new SourceProgress(), _ => { });
+        var removal = _pair.Source.RemoveAsync(old, isRehearsal: false, timeout.Token);
+        await Task.WhenAll(removal, run.ForgetAsync(timeout.Token))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    });
+
+    private async Task WhileStoppedAsync(string connector, Func<Task> change)
+    {
+        var isPaused = connectors.States.Any(it => it.Name == connector && it.State is "PAUSED" or "STOPPED");
+        PipelineException.ThrowIf(await connectors.TargetAsync(connector, TargetState.Stopped));
+        var changing = change();
+        await changing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var refusal = await connectors.TargetAsync(connector, isPaused ? TargetState.Paused : TargetState.Started);
+        await changing;
+        PipelineException.ThrowIf(refusal);
     }
 
     /// <summary>A property that only the earlier URL has named returns to its default.</summary>

@@ -6,7 +6,6 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Repairs;
-using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Control;
 
@@ -45,7 +44,7 @@ internal sealed partial class PipelineChange(
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
         if (IsRepeated)
-            _found.AddRange(KeptOptions());
+            _found.AddRange(_wanted.KeptBeside(request));
         _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
         plan = plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
         if (isDryRun || plan.Findings.Any(finding => finding.IsError))
@@ -80,9 +79,9 @@ internal sealed partial class PipelineChange(
         if (capture.Set(SourceProperties.OfPolicies(_pair.Source, request).Given()))
             RequireOwnCapture("policies");
         sink.Set(_pair.OfPolicies(request).Given());
-        if (request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name)
-            && CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name])
-                .ToList() is [_, ..] sinks)
+        var endsTopics = request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name);
+        var sinks = CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList();
+        if (endsTopics && sinks.Count > 0)
             throw new PipelineException(RefusalKind.Conflict,
                 $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
     }
@@ -164,26 +163,6 @@ internal sealed partial class PipelineChange(
         return schema;
     }
 
-    /// <summary>Warns of the lists' names that a repeated command does not have.</summary>
-    private IEnumerable<Finding> KeptOptions()
-    {
-        return
-        [
-            .. Kept("--tables", _wanted.Tables.Except(request.Tables), "--tables \"*\""),
-            .. Kept("--exclude", _wanted.Exclude.Except(request.Exclude), "--include"),
-            .. Kept("--mask", _wanted.Mask.Except(request.Mask), "--unmask"),
-            .. Kept("--exclude-columns", _wanted.ExcludeColumns.Except(request.ExcludeColumns), "--include-columns"),
-        ];
-
-        static IEnumerable<Finding> Kept(string option, IEnumerable<string> names, string opposite)
-        {
-            if (NameList.Of(names) is { Length: > 0 } list)
-                yield return new Finding("option_kept", $"the pipeline keeps its {option} {list}",
-                    $"none is needed. To end that, give {opposite} to the command pipeline alter")
-                { Severity = Severity.Hint };
-        }
-    }
-
     /// <summary>If this is interrupted, the same request completes it.</summary>
     private async Task StoreAsync(ConnectorDraft capture, ConnectorDraft sink)
     {
@@ -197,19 +176,9 @@ internal sealed partial class PipelineChange(
         if (capture.Changes.Count > 0)
             _ = capture.Resolve();
 
-        // The notes may be the old target's checkpoint, which must not be taken for the new one's.
-        if (_hasOtherTarget)
-        {
-            PipelineException.ThrowIf(await connectors.TargetAsync(stored.Name, TargetState.Stopped));
-            using var notes = new StateTopic(capture.Resolve(), connectors.BootstrapServers);
-            await notes.ForgetAsync(stored.Name, CancellationToken.None);
-        }
-
         // The sink comes first, because its policies apply to the copies that the capture then orders.
-        await sink.StoreAsync();
-        await capture.StoreAsync();
-        if (_hasOtherTarget)
-            PipelineException.ThrowIf(await connectors.TargetAsync(stored.Name, TargetState.Started));
+        await (_hasOtherTarget ? MoveSinkAsync(sink) : sink.StoreAsync());
+        await (_hasOtherSource ? MoveCaptureAsync(capture) : capture.StoreAsync());
         if (_wanted.Source != stored.Definition.Source)
             await NoteSourceAsync();
     }

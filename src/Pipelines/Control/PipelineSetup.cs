@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -25,6 +26,9 @@ internal sealed partial class PipelineSetup(
         DatabaseUrl.OfTarget(connectors.Plugins, request.Target ?? "", request.TargetPassword);
 
     private readonly List<Finding> _found = [];
+
+    /// <summary>What the user has given, if the request also has the lists that the target remembers.</summary>
+    private PipelineRequest Given { get => field ?? request; init; }
 
     private TargetProperties Pair => new((SourceScheme)_source.Scheme, (TargetScheme)_target.Scheme);
 
@@ -64,11 +68,15 @@ internal sealed partial class PipelineSetup(
         var survey = new SourceSurvey(connectors.Plugins, capture);
         var tables = await survey.TablesAsync(cancellation);
         _found.AddRange(
-            [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(request, tables, cancellation)]);
+            [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
 
         var sink = SinkOf(session, prefix, tables).With(TargetProperties.OfDefinition(await DefineAsync(capture)));
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
+        if (checkpoint is not null && Given == request && WithListsOf(checkpoint) is { } kept)
+            return await new PipelineSetup(connectors, kept with { Name = name }, cancellation) { Given = request }
+                .CreateAsync(isDryRun);
+        _found.AddRange(request.KeptBeside(Given));
         await CheckCaptureAsync(
             capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
         if (shared is null)
@@ -104,6 +112,22 @@ internal sealed partial class PipelineSetup(
         [JournalProperties.StartState.Name] = Core.TargetState.Parse(checkpoint.State).SourceState ?? "",
     };
 
+    /// <summary>The lost pipeline may have hidden more than the request says. Null if it has not.</summary>
+    private PipelineRequest? WithListsOf(Checkpoint checkpoint)
+    {
+        if (Core.TargetState.Parse(checkpoint.State).SourceState is not { } state
+            || CaptureState.ListsIn(Core.StoredJson.Unpack(state)) is not { } lists)
+            return null;
+        var kept = PipelineDefinition.Of(sink: new Dictionary<string, string>(), lists).With(request);
+        return !kept.KeptBeside(request).Any() ? null : request with
+        {
+            Tables = kept.Tables,
+            Exclude = kept.Exclude,
+            Mask = kept.Mask,
+            ExcludeColumns = kept.ExcludeColumns,
+        };
+    }
+
     private Dictionary<string, string> CaptureOf(string prefix)
     {
         var source = SourceProperties.Of(connectors.Plugins, prefix, _source, request)
@@ -115,8 +139,8 @@ internal sealed partial class PipelineSetup(
         return source;
     }
 
-    private Dictionary<string,
-    string> SinkOf(Dictionary<string, string> session, string prefix, List<SurveyedTable> tables)
+    private Dictionary<string, string> SinkOf(
+        Dictionary<string, string> session, string prefix, List<SurveyedTable> tables)
     {
         var hasSchemas = tables.DistinctBy(table => table.Names.Schema).Count() > 1;
         var sink = session.With([new(SinkProperties.TopicsRegex, "")])

@@ -84,9 +84,10 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             texts.GetValueOrDefault(option) is { Length: > 0 } text ? text : "not set";
 
         static Dictionary<string, string> TextsOf(PipelineOptions options) =>
-            JsonSerializer.SerializeToNode(options, Json)!.AsObject().ToDictionary(it => it.Key, it =>
-                it.Value is JsonArray names ? string.Join(
-                    ", ", names.GetValues<string>().Order(Names)) : $"{it.Value}");
+            JsonSerializer.SerializeToNode(options, Json)!.AsObject().ToDictionary(it => it.Key, it => Of(it.Value));
+
+        static string Of(JsonNode? value) =>
+            value is JsonArray names ? string.Join(", ", names.GetValues<string>().Order(Names)) : $"{value}";
     }
 
     /// <summary>JSON in which nothing looks like a reference to a secret, or like a secret that is masked.</summary>

@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Definitions;
@@ -78,6 +79,26 @@ public abstract record PipelineOptions
         {
             if (!isValid)
                 throw new ConnectorException($"the value of {option} is not possible", $"give {possible}");
+        }
+    }
+
+    /// <summary>Warns of the lists' names that a repeated command does not have.</summary>
+    internal IEnumerable<Finding> KeptBeside(PipelineOptions request)
+    {
+        return
+        [
+            .. Kept("--tables", Tables.Except(request.Tables), "--tables \"*\""),
+            .. Kept("--exclude", Exclude.Except(request.Exclude), "--include"),
+            .. Kept("--mask", Mask.Except(request.Mask), "--unmask"),
+            .. Kept("--exclude-columns", ExcludeColumns.Except(request.ExcludeColumns), "--include-columns"),
+        ];
+
+        static IEnumerable<Finding> Kept(string option, IEnumerable<string> names, string opposite)
+        {
+            if (NameList.Of(names) is { Length: > 0 } list)
+                yield return new Finding("option_kept", $"the pipeline keeps its {option} {list}",
+                    $"none is needed. To end that, give {opposite} to the command pipeline alter")
+                { Severity = Severity.Hint };
         }
     }
 

@@ -126,11 +126,11 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         await target.RunAsync("INSERT INTO orders VALUES (9, 9)");
         await source.RunAsync("ALTER TABLE orders ADD n int; UPDATE orders SET n = 3");
         Directory.Delete(Data, recursive: true);
-        Assert.Contains("--mask accounts.email", await RunAsync(2, replicate));
-        await RunUntilAsync("following", 0, [.. replicate, "--mask", "accounts.email"]);
+        await RunUntilAsync("following", 0, replicate);
         await SetPasswordAsync($"new{Password}");
         await RunAsync(0, "pipeline", "resume", _name, "--data", Data);
         Assert.Equal(["1|1|3", "9|9|NULL"], await target.LinesAsync("TABLE orders"));
+        Assert.Equal(["***"], await target.LinesAsync("SELECT email FROM accounts"));
         Assert.Contains("\nstopped", await RunAsync(1, "pipeline", "status", _name, "--data", Data));
 
         await source.RunAsync("ALTER TABLE orders DROP total");
@@ -151,8 +151,8 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
     private static async Task RunUntilAsync(string line, int code, string[] arguments)
     {
         await using var command = MillraceServer.Run(arguments);
-        await Poll.Until(() => command.Errors.Contains($"\n{line}")
-            || command.Errors.Contains("Stopped."), () => command.Errors);
+        await Poll.Until(
+            () => command.Errors.Contains($"\n{line}") || command.Errors.Contains("Stopped."), () => command.Errors);
         Assert.True(command.Errors.Contains($"\n{line}"), command.Errors);
         Assert.Equal(code, await command.Terminate());
     }

@@ -23,7 +23,7 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     public StreamStart Start =>
         new(Log, Stored.Source is { } state ? JsonNode.Parse(state.ToJson(), null, Deep) : null);
 
-    private static JsonDocumentOptions Deep => new() { MaxDepth = 256 };
+    public static JsonDocumentOptions Deep => new() { MaxDepth = 256 };
 
     /// <summary>Parses a position and a state. <see cref="IsMalformed"/> knows its errors.</summary>
     public static CaptureOffset Of(Func<JsonObject, LogPosition> parse, byte[] position, byte[]? state)
@@ -68,6 +68,9 @@ internal sealed record CaptureState(ISourceOffset? Source, IReadOnlyDictionary<s
 {
     /// <summary>Nothing is stored, or the source sets a state in a form of its own at the writer.</summary>
     public static CaptureState None { get; } = new(null, null);
+
+    public static Dictionary<string, string>? ListsIn(string json) =>
+        JsonNode.Parse(json, null, CaptureOffset.Deep)?["lists"].Deserialize<Dictionary<string, string>>();
 
     public byte[] ToJson() =>
     [
