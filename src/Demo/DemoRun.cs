@@ -130,10 +130,28 @@ internal sealed class DemoRun : IDisposable
             await LoseNodeAsync(await _millrace.ConnectorNodeAsync(_cancelled));
         await UntilAtAsync(clock, 0.7);
         await CrashAsync(_database.Name, _database.Kill, () => _database.StartAsync(_cancelled));
+        if (_sinks.Analytics is { } analytics)
+        {
+            await DamageAsync(analytics, "the pipeline's replication slot", analytics.DropSlotAsync);
+            await DamageAsync(analytics, "the table order_lines of the pipeline's target", analytics.DropTableAsync);
+        }
+
         await UntilAtAsync(clock, 1);
         await _application.StopAsync();
         _screen.Report($"the application stopped after {_application.Committed} commits; services catch up");
         await CatchUpAsync();
+    }
+
+    private async Task DamageAsync(AnalyticsCopy copy, string what, Func<CancellationToken, Task> drop)
+    {
+        SetCalm(false);
+        await UntilAsync("the pipeline follows", () => copy.CopiedAt is not null);
+        var begun = DateTimeOffset.UtcNow;
+        await drop(_cancelled);
+        _screen.Report($"dropped {what}");
+        await UntilAsync("the pipeline has healed", () => copy.CopiedAt > begun);
+        _screen.Report($"the pipeline has healed itself after {(DateTimeOffset.UtcNow - begun).TotalMilliseconds:0} ms");
+        SetCalm(true);
     }
 
     /// <summary>Changes flow again when the sink has passed the position that it had when its target returned.

@@ -107,15 +107,18 @@ internal sealed class PrivateMillrace : IDisposable
     }
 
     /// <summary>The sum of a sink's committed offsets; null while no node can tell.</summary>
-    public async Task<long?> PositionAsync(string sink, CancellationToken cancelled)
+    public async Task<long?> PositionAsync(string sink, CancellationToken cancelled) =>
+        (await AskAsync($"connectors/{sink}/offsets", cancelled))?["offsets"]!.AsArray()
+        .Sum(one => (long)one!["offset"]!["kafka_offset"]!);
+
+    /// <summary>Reads a route of the REST API; null while no node answers.</summary>
+    public async Task<JsonNode?> AskAsync(string route, CancellationToken cancelled)
     {
         foreach (var node in Nodes)
         {
             try
             {
-                var text = await _http.GetStringAsync(
-                    new Uri($"http://{node.Http}/connectors/{sink}/offsets"), cancelled);
-                return JsonNode.Parse(text)!["offsets"]!.AsArray().Sum(one => (long)one!["offset"]!["kafka_offset"]!);
+                return JsonNode.Parse(await _http.GetStringAsync(new Uri($"http://{node.Http}/{route}"), cancelled));
             }
             catch (Exception e) when (e is HttpRequestException or IOException or TaskCanceledException)
             {

@@ -40,7 +40,8 @@ internal sealed class SinkCopies : IDisposable
     {
         for (var stop = _disposed.Token; ; await Task.Delay(PollInterval, stop))
         {
-            foreach (var copy in _all)
+            Analytics?.Show(await millrace.AskAsync($"pipelines/{Analytics.Name}", stop));
+            foreach (var copy in _all.OfType<ServerCopy>())
                 copy.Position = await millrace.PositionAsync(copy.Name, stop) ?? copy.Position;
         }
     }

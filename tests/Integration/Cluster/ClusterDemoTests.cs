@@ -16,6 +16,7 @@ public sealed class ClusterDemoTests
         var output = await demo.Output.ReadToEndAsync(TestContext.Current.CancellationToken);
         Assert.True(await demo.Exit(TestContext.Current.CancellationToken) == 0, output + demo.Errors);
         Assert.Matches(@"(?s)killed (node \d) .* deleted its disk.* on two nodes.*\1 has refilled itself", output);
+        Assert.Matches("(?s)dropped .* slot.*healed itself.*dropped the table.*healed itself", output);
         Assert.Matches(@"analytics +\d+ rows equal in PostgreSQL", output);
         Assert.Matches(@"cache +\d+ rows equal in Redis", output);
         Assert.Contains("(twice in a topic: 0,", output, StringComparison.Ordinal);
