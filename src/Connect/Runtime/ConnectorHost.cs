@@ -28,4 +28,10 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
     public IPipelineHost? Pipelines { get; init; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    internal Task<IReadOnlyList<ConnectorOffset>> OffsetsAsync(
+        IConnectorPlugin plugin, ConnectorConfig config, CancellationToken cancellation) =>
+        Pipelines?.IsPipeline(config) == true
+            ? Task.FromResult(Pipelines.OffsetsOf(config))
+            : plugin.OffsetsAsync(config, BootstrapServers, cancellation);
 }

@@ -207,8 +207,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     });
 
     public Task<Outcome<IReadOnlyList<ConnectorOffset>>> OffsetsAsync(string connector) =>
-        PluginCalls.RunAsync(connector, _all.GetValueOrDefault(connector), _host,
-            (plugin, config, timeout) => plugin.OffsetsAsync(config, _host.BootstrapServers, timeout));
+        PluginCalls.RunAsync(connector, _all.GetValueOrDefault(connector), _host, _host.OffsetsAsync);
 
     public Task<ConnectorRefusal?> AlterOffsetsAsync(string connector, IReadOnlyList<ConnectorOffset>? offsets) =>
         ChangeAsync(async () =>
@@ -220,6 +219,9 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
                     + $"'/connectors/{connector}/stop' endpoint");
             return (await PluginCalls.RunAsync(connector, found, _host, async (plugin, config, timeout) =>
             {
+                if (_host.Pipelines?.IsPipeline(config) == true)
+                    throw new NotSupportedException("A pipeline's position is stored with its rows. To write them "
+                        + $"again, run 'millrace pipeline resync {connector}'");
                 await plugin.AlterOffsetsAsync(config, _host.BootstrapServers, offsets, timeout);
                 _log(Notice.Audit($"the offsets of connector {connector.As("connector")} were changed"));
                 return connector;

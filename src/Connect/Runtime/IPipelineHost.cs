@@ -9,6 +9,9 @@ public interface IPipelineHost
     /// <summary>Whether a connector is a pipeline's sink, which has one task of this host.</summary>
     bool IsPipeline(ConnectorConfig config);
 
+    /// <summary>The position of a pipeline's target in its journal.</summary>
+    IReadOnlyList<ConnectorOffset> OffsetsOf(ConnectorConfig config);
+
     /// <summary>Returns what runs in the place of a plugin's connector, and owns that; it may be the same.</summary>
     IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log);
 

@@ -64,8 +64,9 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         {
             Log = notice => log(notice.From("connector", name)),
             Found = Progress.Find,
-            Altered = sql => Record("ddl", "PipelineDdl", $"Changed the target's schema: {sql}"),
-            Repaired = (table, rows) => Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed"),
+            Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
+            Repaired = (table, rows) =>
+                Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed", NoticeLevel.Info),
             Notes = _state.NotesOf(name),
         };
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
@@ -115,9 +116,9 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         _isLoaded = true;
     }
 
-    private void Record(string kind, string action, string text)
+    private void Record(string kind, string action, string text, NoticeLevel? level)
     {
-        Progress.Note(kind, text);
+        Progress.Note(kind, text, level);
         Progress.Advance(table: "", rows: 0);
         var user = host.Connectors.Properties(name) is { } properties ? ConnectorLogin.UserOf(properties) : null;
         host.Audit(new PipelineAction(name, user, action, text));

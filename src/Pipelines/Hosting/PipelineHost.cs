@@ -1,6 +1,7 @@
 using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Hosting;
@@ -19,6 +20,15 @@ public sealed class PipelineHost : IPipelineHost
     public Action<PipelineAction> Audit { get; init; } = _ => { };
 
     public bool IsPipeline(ConnectorConfig config) => new PipelineSettings(config.Given).Capture is not null;
+
+    public IReadOnlyList<ConnectorOffset> OffsetsOf(ConnectorConfig config)
+    {
+        var reports = new PipelineStates(Connectors).ReportsOf(config.Name);
+        var journal = reports.SourceProperties.GetValueOrDefault(JournalProperties.Topic.Name);
+        return reports.Run.Position is { Offset: var offset }
+            ? [new(new() { ["kafka_partition"] = 0, ["kafka_topic"] = journal }, new() { ["kafka_offset"] = offset })]
+            : [];
+    }
 
     public IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log) =>
         IsPipeline(config) ? new PipelineConnector(plain, Connectors, config)

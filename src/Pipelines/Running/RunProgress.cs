@@ -68,12 +68,15 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     }
 
     /// <summary>Adds an event to the history and the log, unless it repeats the last one.</summary>
-    public void Note(string kind, string text, NoticeLevel level = NoticeLevel.Info)
+    /// <param name="level">Null if the log has the event already.</param>
+    public void Note(string kind, string text, NoticeLevel? level = NoticeLevel.Info)
     {
         var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)]);
         if (Summary.History is [.., var last] && last == happened with { Time = last.Time })
             return;
         Update(report => report with { History = [.. report.History.TakeLast(MaxEvents - 1), happened] });
+        if (level is null)
+            return;
         log(level switch { NoticeLevel.Error => Notice.Error(text), NoticeLevel.Info => Notice.Info(text), _ => text });
     }
 

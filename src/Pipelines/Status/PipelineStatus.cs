@@ -15,8 +15,8 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// <summary>False if it retries or has failed, a table is set aside, or a comparison has found differences.</summary>
     public bool IsHealthy { get; init; }
 
-    /// <summary>The time since the target was last known to be current.</summary>
-    public double LagSeconds { get; init; }
+    /// <summary>The time since the target was last known to be current. Only older servers give null.</summary>
+    public double? LagSeconds { get; init; }
 
     /// <summary>During a copy, about the rows that are loaded or were found equal.</summary>
     public long? CopiedRows { get; init; }

@@ -125,7 +125,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         CallOwnerAsync(new(ConnectorVerb.Replay, connector) { Topic = topic });
 
     public Task<Outcome<IReadOnlyList<ConnectorOffset>>> OffsetsAsync(string connector) =>
-        ReadAsync(connector, (plugin, config, timeout) => plugin.OffsetsAsync(config, _host.BootstrapServers, timeout));
+        ReadAsync(connector, _host.OffsetsAsync);
 
     public Task<Outcome<IReadOnlyList<DeadLetter>>> DeadLettersAsync(string connector, int max) => ReadAsync(
         connector, (plugin, config, timeout) => plugin.DeadLettersAsync(config, _host.BootstrapServers, max, timeout));
