@@ -2,38 +2,40 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Verifying;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Fitting;
 
 /// <summary>How a target's definitions differ from the source's, as lines of a report.</summary>
-/// <param name="Differences">The tables, columns and types that may not hold the source's values.</param>
-/// <param name="Warnings">The missing indexes and constraints.</param>
-internal sealed record SchemaComparison(List<string> Differences, List<string> Warnings)
+internal static class SchemaComparison
 {
-    public static async Task<SchemaComparison> OfAsync(
-        Database database, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    /// <summary>What may not hold the source's values is a problem, and a missing index is a warning.</summary>
+    /// <param name="resultOf">Takes a table's full name in the source.</param>
+    public static async Task ReportAsync(Database database, IReadOnlyList<DescribedTable> tables,
+        Func<string, TableResult> resultOf, CancellationToken cancellation)
     {
-        var (result, catalog) = (new SchemaComparison([], []), new TargetDefinitions(database));
+        var catalog = new TargetDefinitions(database);
         var wanted = await WantedTables.OfAsync(database, tables, new Tables(database, _ => { }).NameOf, cancellation);
         var defined = wanted.All.FindAll(table => table.Definition is not null);
         var found = defined.Count == 0 ? [] : await catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
+        var hasTypes = defined.SelectMany(table => table.Prerequisites).Any(sql => TypeOf(sql) is not null);
+        var theirs = hasTypes ? await catalog.ObjectsAsync(cancellation) : [];
         foreach (var table in defined.Select(table => new TableDifference(table, null, database.Dialect)))
         {
+            var result = resultOf(table.Table.FullName);
             if (!found.TryGetValue(table.Name, out var present))
             {
-                result.Differences.Add($"the target lacks the table {table.Name}");
+                result.AddProblem($"the target lacks the table {table.Name}");
                 continue;
             }
-            result.Differences.AddRange(OfColumns(table, present, database.Dialect));
-            result.Warnings.AddRange(
+            var types = table.Table.Prerequisites.Except(theirs).Join(theirs, TypeOf, TypeOf,
+                (own, other) => $"type {TypeOf(own)} differs. The source has {own}, and the target {other}");
+            foreach (var difference in OfColumns(table, present, database.Dialect).Concat(types))
+                result.AddProblem(difference);
+            result.Lines.AddRange(
                 table.Additions(present, _ => true).Select(step => $"warning: the target lacks {step.Sql}"));
         }
-        var types = defined.SelectMany(table => table.Prerequisites).Where(sql => TypeOf(sql) is not null).ToHashSet();
-        var theirs = types.Count == 0 ? [] : await catalog.ObjectsAsync(cancellation);
-        result.Differences.AddRange(types.Except(theirs).Join(theirs, TypeOf, TypeOf,
-            (own, other) => $"type {TypeOf(own)} differs. The source has {own}, and the target {other}"));
-        return result;
     }
 
     /// <summary>Names the columns that a target's table lacks, or has with a type that may change values.</summary>

@@ -33,21 +33,27 @@ internal sealed record PairedTable(
         if (table is not { Creation: { } creation, Row.Fields: { } fields } || !keepsValues || fields.Any(IsAltered)
             || target.Dialect is not (PostgresDialect or MySqlDialect))
             return null;
-        SqlDialect dialect = creation.Product == TypeMapping.Postgres
-            ? new PostgresDialect(new Dictionary<string, string>())
-            : new MySqlDialect(creation.Product == TypeMapping.MariaDb);
         var columns = new List<PairedColumn>();
         foreach (var name in table.Key.Union(fields.Select(field => field.Name)))
         {
             if (creation.Table.Columns.FirstOrDefault(it => it.Name == name) is not { IsMasked: false } defined
                 || copy.Columns.FirstOrDefault(it => it.Name == name) is not { } stored)
                 return null;
-            var mapped = TypeMapping.Of(creation.Product, defined.BaseType ?? defined.Type, target.Dialect);
-            var source = mapped is null && HasType(stored, defined) ? stored : ColumnOf(defined, dialect);
             if (!stored.IsComputed || table.Key.Contains(name))
-                columns.Add(new PairedColumn(source, stored, mapped));
+                columns.Add(Pair(creation, defined, stored, target.Dialect));
         }
-        return new PairedTable(table.Table, dialect, copy, columns, table.Key.Count);
+        return new PairedTable(table.Table, DialectOf(creation), copy, columns, table.Key.Count);
+    }
+
+    public static SqlDialect DialectOf(Migration creation) => creation.Product == TypeMapping.Postgres
+        ? new PostgresDialect(new Dictionary<string, string>())
+        : new MySqlDialect(creation.Product == TypeMapping.MariaDb);
+
+    public static PairedColumn Pair(Migration creation, ColumnDefinition defined, Column stored, SqlDialect target)
+    {
+        var mapped = TypeMapping.Of(creation.Product, defined.BaseType ?? defined.Type, target);
+        var source = mapped is null && HasType(stored, defined) ? stored : ColumnOf(defined, DialectOf(creation));
+        return new PairedColumn(source, stored, mapped);
     }
 
     private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };

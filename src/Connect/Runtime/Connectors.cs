@@ -254,6 +254,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation)
     {
         var config = _all[connector].Config();
+        if (_host.Pipelines?.IsPipeline(config) == true)
+            return _host.Pipelines.VerifyAsync(connector, report, cancellation);
         return Plugins.Of(config.Given).VerifyAsync(config,
             [.. sources.Select(source => VerifiedSource.Of(this, _all[source].Config()))],
             _host.BootstrapServers, report, cancellation);

@@ -16,4 +16,7 @@ public interface IPipelineHost
     IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log);
 
     IConnectorTask CreateTask(ConnectorConfig config, Action<Notice> log);
+
+    /// <summary>Compares a pipeline's target with its source. Returns the number of differences.</summary>
+    Task<long> VerifyAsync(string pipeline, Action<string> report, CancellationToken cancellation);
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Pipelines.Hosting;
 
@@ -36,6 +37,14 @@ public sealed class PipelineHost : IPipelineHost
         : plain;
 
     public IConnectorTask CreateTask(ConnectorConfig config, Action<Notice> log) => new PipelineTask(this, config, log);
+
+    public async Task<long> VerifyAsync(string pipeline, Action<string> report, CancellationToken cancellation)
+    {
+        var verdict = await new PipelineVerification(Connectors, pipeline).RunAsync(repairs: false, cancellation);
+        foreach (var line in verdict.Report)
+            report(line);
+        return verdict.Differences + (verdict.IsStalled ? 1 : 0);
+    }
 }
 
 /// <param name="User">The user as whom the pipeline runs; null for the server.</param>

@@ -134,6 +134,8 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation)
     {
         var config = await ConfigAsync(connector, cancellation);
+        if (_host.Pipelines?.IsPipeline(config) == true)
+            return await _host.Pipelines.VerifyAsync(connector, report, cancellation);
         var found = new List<VerifiedSource>();
         foreach (var source in sources)
             found.Add(VerifiedSource.Of(this, await ConfigAsync(source, cancellation)));
