@@ -1,6 +1,7 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Checking;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.MySql;
@@ -10,16 +11,18 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.SqlServer;
 using Millrace.Connect.Jdbc.Target;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget
 {
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
@@ -72,6 +75,15 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
     {
         await using var database = await ConnectAsync(config, cancellation);
         return await JdbcPreflight.RunAsync(database, cancellation);
+    }
+
+    async Task<List<JournalTable>> IChecksumTarget.CompareAsync(
+        VerificationPass pass, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(pass.Config, cancellation);
+        await using var source =
+            pass.Source.NewVerification(pass.Capture, pass.Connectors.BootstrapServers).NewScanner();
+        return await new ChecksumVerification(database, source, pass).RunAsync(tables, cancellation);
     }
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,

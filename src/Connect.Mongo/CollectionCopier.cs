@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
-using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Mongo.Source;
 using Millrace.Pipelines.Control;
 using MongoDB.Bson;
 using MongoDB.Bson.IO;
@@ -7,36 +8,30 @@ using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo;
 
-/// <summary>Gives a database the collections and indexes of another. Its statements are commands in extended JSON.
-/// </summary>
-internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
+/// <summary>Says how a database gets the collections and indexes of another, as commands in extended JSON.</summary>
+/// <param name="source">Null if the source is no MongoDB.</param>
+internal sealed class CollectionCopier(MongoServer? source, MongoConnection target)
 {
-    private const int NamespaceExists = 48;
     private static readonly JsonWriterSettings Json = new() { OutputMode = JsonOutputMode.RelaxedExtendedJson };
 
-    public async Task<SchemaPlan> PlanAsync(DatabasePair pair, CancellationToken cancellation)
+    /// <param name="tables">Each with the name of its collection in the target.</param>
+    public async Task<SchemaPlan> PlanAsync(
+        Dictionary<JournalTable, string> tables, bool adopts, CancellationToken cancellation)
     {
-        using var source = await OpenAsync("source", pair.Source, cancellation);
-        using var target = await OpenAsync("target", pair.Target, cancellation);
         var (plan, weakened) = (new SchemaPlan(), new List<string>());
         var existing = await UuidsAsync(target.Database, cancellation);
-        foreach (var collection in await CollectionsAsync(source.Database, cancellation))
+        foreach (var (table, name) in tables)
         {
-            var name = collection["name"].AsString;
-            var fullName = $"{source.Database.DatabaseNamespace.DatabaseName}.{name}";
-            if (!pair.Selection.Includes(fullName))
-                continue;
-            if (!name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'))
+            var fullName = table.FullName;
+            if (!table.Name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'))
                 plan.Findings.Add(new Finding("name_not_possible", $"the name of collection {fullName} has a character "
                     + "that its topic cannot have", $"rename it, or leave it out with --exclude {fullName}"));
             if (!existing.ContainsKey(name))
-                plan.Before.Add(Creation(name, collection["options"].AsBsonDocument, weakened));
-            else if (await target.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
+                plan.Before.Add(await CreationAsync(table, name, weakened, cancellation));
+            else if (!adopts && await target.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
                 plan.Findings.Add(new Finding("target_not_empty", $"the target's collection {name} has documents",
-                    "empty it, give another target, or leave the collection out with --exclude"));
-            if (!existing.ContainsKey(name) || await IndexesAsync(target.Database, name, cancellation) is [])
-                plan.After.AddRange((await IndexesAsync(source.Database, name, cancellation))
-                    .Select(index => Indexing(name, index, weakened)));
+                    "give --adopt to replace them, empty it, or leave the collection out with --exclude"));
+            plan.After.AddRange(await IndexingAsync(table, name, weakened, cancellation));
         }
 
         if (weakened.Count > 0)
@@ -46,31 +41,29 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
         return plan;
     }
 
-    public async Task CreateAsync(
-        ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation)
+    /// <param name="weakened">Receives what is left out.</param>
+    public async Task<string> CreationAsync(
+        JournalTable table, string name, List<string> weakened, CancellationToken cancellation)
     {
-        using var mongo = await MongoConnection.OpenAsync(new MongoSettings(target, flavor), cancellation);
-        foreach (var command in statements)
-        {
-            try
-            {
-                await mongo.Database.RunCommandAsync<BsonDocument>(BsonDocument.Parse(command), null, cancellation);
-            }
-            catch (MongoCommandException exists) when (exists.Code == NamespaceExists)
-            {
-                // An earlier attempt has created it.
-            }
-            catch (MongoCommandException refused) when (!new MongoSink(flavor).IsTransient(refused))
-            {
-                throw new ConnectorException($"the target refuses {command}: {refused.ErrorMessage}",
-                    "grant the role readWrite, or remove the cause, and run the command again", refused);
-            }
-        }
+        if (source is null)
+            return Creation(name, [], weakened);
+        using var found = await source.Client.GetDatabase(table.Schema)
+            .ListCollectionsAsync(new() { Filter = new BsonDocument("name", table.Name) }, cancellation);
+        var collection = await found.FirstOrDefaultAsync(cancellation);
+        return Creation(name, collection?["options"].AsBsonDocument ?? [], weakened);
     }
 
-    /// <summary>An index that exists is no error.</summary>
-    public Task FinishAsync(ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation) =>
-        CreateAsync(target, statements, cancellation);
+    /// <summary>A collection with an index that the source lacks has the indexes that its user has chosen.</summary>
+    public async Task<List<string>> IndexingAsync(
+        JournalTable table, string name, List<string> weakened, CancellationToken cancellation)
+    {
+        if (source is null)
+            return [];
+        var wanted = await IndexesAsync(source.Client.GetDatabase(table.Schema), table.Name, cancellation);
+        var present = (await IndexesAsync(target.Database, name, cancellation)).Select(it => it["name"]).ToHashSet();
+        return !present.IsSubsetOf(wanted.Select(index => index["name"])) ? []
+            : [.. wanted.ExceptBy(present, index => index["name"]).Select(index => Indexing(name, index, weakened))];
+    }
 
     /// <summary>The UUID of each collection, which changes when the collection is created again.</summary>
     public static async Task<Dictionary<string, BsonValue>> UuidsAsync(
@@ -95,7 +88,7 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
     }
 
     /// <summary>A validator may be newer than some documents, and a capped collection takes no transactions.</summary>
-    public static string Creation(string name, BsonDocument options, List<string> weakened)
+    private static string Creation(string name, BsonDocument options, List<string> weakened)
     {
         weakened.AddRange(options.Names.Intersect(["validator", "capped", "expireAfterSeconds"])
             .Select(option => $"{option} of {name}"));
@@ -105,24 +98,11 @@ internal sealed class CollectionCopier(MongoFlavor flavor) : ISchemaCopier
 
     /// <summary>An update arrives with the document as it is later, so two can have one unique value for a moment.
     /// </summary>
-    public static string Indexing(string collection, BsonDocument index, List<string> weakened)
+    private static string Indexing(string collection, BsonDocument index, List<string> weakened)
     {
         string[] acting = ["unique", "expireAfterSeconds"];
         weakened.AddRange(index.Names.Intersect(acting).Select(it => $"{it} of index {index["name"]} of {collection}"));
         var kept = new BsonDocument(index.Where(it => !acting.Contains(it.Name) && it.Name is not ("v" or "ns")));
         return new BsonDocument { ["createIndexes"] = collection, ["indexes"] = new BsonArray { kept } }.ToJson(Json);
-    }
-
-    private async Task<MongoConnection> OpenAsync(string role, ConnectorConfig config, CancellationToken cancellation)
-    {
-        try
-        {
-            return await MongoConnection.OpenAsync(new MongoSettings(config, flavor), cancellation);
-        }
-        catch (Exception e) when (e is MongoException or TimeoutException)
-        {
-            throw new ConnectorException($"cannot use the {role}: {e.Message}",
-                $"check the hosts, user, password and authSource of the {role}", e);
-        }
     }
 }

@@ -1,7 +1,10 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -9,15 +12,13 @@ using MongoDB.Driver;
 namespace Millrace.Connect.Mongo;
 
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
-public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITargetFactory
+public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITargetFactory
 {
     public IEnumerable<ConfigDefinition> Properties => MongoProperties.Of(flavor);
 
     public bool IsFamily(string key) => key.StartsWith(MongoProperties.Override, StringComparison.Ordinal);
 
     public OriginalProperties Original => MongoOriginals.All;
-
-    public ISchemaCopier Copier => new CollectionCopier(flavor);
 
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
@@ -134,6 +135,17 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget, ITar
             return null;
         var mongo = await MongoConnection.OpenAsync(settings, cancellation);
         return settings.Events == MongoEvents.Debezium ? new CopyReader(mongo) : new RowReader(mongo);
+    }
+
+    async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
+        IReadOnlyList<DescribedTable> tables, bool adopts, CancellationToken cancellation)
+    {
+        using var source = await MongoServer.OpenAsync(capture, cancellation);
+        using var target = await MongoConnection.OpenAsync(new MongoSettings(sink, flavor), cancellation);
+        var records = new TableRecords(this, sink);
+        var names = tables.Select(table => table.Table.Names)
+            .ToDictionary(table => table, table => target.Settings.CollectionOf(records.RoutedTopicOf(table)));
+        return await new CollectionCopier(source, target).PlanAsync(names, adopts, cancellation);
     }
 
     async Task<ITarget?> ITargetFactory.OpenTargetAsync(TargetContext context, CancellationToken cancellation)

@@ -33,6 +33,8 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
 
     public bool RunsBesideWrites => true;
 
+    private CollectionCopier Copier => new(_source, setup.Mongo);
+
     public async Task StageAsync(CancellationToken cancellation)
     {
         if (setup.Mongo.Settings.Events == MongoEvents.Debezium)
@@ -40,8 +42,8 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
         var existing = await CollectionCopier.UuidsAsync(_database, cancellation);
         foreach (var repair in _repairs.Where(repair => !existing.ContainsKey(repair.Collection)))
         {
-            var options = await OptionsAsync(repair.Table, cancellation);
-            await RunAsync(repair.Table, CollectionCopier.Creation(repair.Collection, options, []), cancellation);
+            var creation = await Copier.CreationAsync(repair.Table, repair.Collection, [], cancellation);
+            await RunAsync(repair.Table, creation, cancellation);
         }
         _uuids = await CollectionCopier.UuidsAsync(_database, cancellation);
         await ForEachAsync((repair, token) => repair.StageAsync(token), cancellation);
@@ -71,30 +73,11 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
             _repairs, new ParallelOptions { MaxDegreeOfParallelism = setup.Order.Jobs, CancellationToken = cancellation },
             (repair, token) => new ValueTask(work(repair, token)));
 
-    private async Task<BsonDocument> OptionsAsync(JournalTable table, CancellationToken cancellation)
-    {
-        if (_source is null)
-            return [];
-        using var found = await _source.Client.GetDatabase(table.Schema)
-            .ListCollectionsAsync(new() { Filter = new BsonDocument("name", table.Name) }, cancellation);
-        return (await found.FirstOrDefaultAsync(cancellation))?["options"].AsBsonDocument ?? [];
-    }
-
-    /// <summary>A collection with an index that the source lacks has the indexes that its user has chosen.</summary>
     private async Task IndexAsync(CollectionRepair repair, CancellationToken cancellation)
     {
-        if (_source is null)
-            return;
-        var table = repair.Table;
-        setup.Order.Progress.Index(table.FullName);
-        var wanted = await CollectionCopier.IndexesAsync(
-            _source.Client.GetDatabase(table.Schema), table.Name, cancellation);
-        var present = (await CollectionCopier.IndexesAsync(_database, repair.Collection, cancellation))
-            .Select(index => index["name"]).ToHashSet();
-        if (!present.IsSubsetOf(wanted.Select(index => index["name"])))
-            return;
-        foreach (var index in wanted.Where(index => !present.Contains(index["name"])))
-            await RunAsync(table, CollectionCopier.Indexing(repair.Collection, index, []), cancellation);
+        setup.Order.Progress.Index(repair.Table.FullName);
+        foreach (var command in await Copier.IndexingAsync(repair.Table, repair.Collection, [], cancellation))
+            await RunAsync(repair.Table, command, cancellation);
     }
 
     private async Task RunAsync(JournalTable table, string command, CancellationToken cancellation)

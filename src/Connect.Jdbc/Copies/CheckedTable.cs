@@ -96,11 +96,6 @@ internal sealed class CheckedTable
         IReadOnlyList<string[]> keys, CancellationToken cancellation) => keys.Count == 0 ? []
         : (await ReadAsync(Among(keys), cancellation)).DistinctBy(row => row.Id).ToDictionary(row => row.Id);
 
-    /// <summary>Deletes rows, unless they have changed since they were read.</summary>
-    public Task DeleteAsync(IReadOnlyList<CheckedRow> rows, CancellationToken cancellation) =>
-        _database.QueryAsync($"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} "
-            + $"AND {_sql.Checksum(_texts)} IN ({string.Join(", ", rows.Select(row => row.Checksum))})", cancellation);
-
     /// <summary>The condition for the rows of a range.</summary>
     public string Within(KeyRange range) =>
         (range.After is null ? "TRUE" : _sql.Compare(_keyNames, Constants(range.After), isAfter: true))

@@ -33,8 +33,7 @@ internal sealed class TableOwners(TargetContext context)
             throw new TableRefusedException(
                 table.FullName, $"tables {owner} and {table.FullName} would both be copied to {place}")
             {
-                Remedy = $"run 'millrace pipeline alter {context.Config.Name} "
-                    + $"--rename {table.FullName}={table.Schema}_{table.Name}'",
+                Remedy = $"run 'millrace pipeline alter {context.Config.Name} --exclude {table.FullName}'",
             };
         _owners[place] = table.FullName;
         _hasChanged = true;

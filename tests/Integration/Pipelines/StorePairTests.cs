@@ -125,6 +125,17 @@ public sealed class StorePairTests(Servers servers)
         await using var table = new BigQueryTarget(Sinks.Delivery.Keyed, bigQuery.Properties, bigQuery);
         Assert.Single(await table.ReadAsync("orders"));
         await Poll.Until(() => Operations() == "rrud", () => Operations() + server.Errors);
+
+        // The kill is likely to come before the checkpoint, so that the insert is read again.
+        await Postgres.SqlAsync(_name, "INSERT INTO orders VALUES (2, 1)");
+        await Poll.Until(() => Operations() == "rrudc", Operations);
+        await server.Kill();
+        await server.StartAgain();
+        await Postgres.SqlAsync(_name, Change);
+        await server.RunAsync(0, "pipeline", "verify", _name);
+        await server.RunAsync(0, "pipeline", "resync", _name);
+        await Poll.Until(() => Operations() == "rrudcudr", () => Operations() + server.Errors);
+        Assert.Contains("has got its rows once more", await server.RunAsync(0, "pipeline", "status", $"{_name}-2"));
         await server.RunAsync(0, "pipeline", "delete", _name);
         await server.RunAsync(0, "pipeline", "delete", $"{_name}-2");
 
@@ -182,6 +193,15 @@ public sealed class StorePairTests(Servers servers)
             await server.RunAsync(0, "replicate", PostgresUrl, target));
         await Postgres.SqlAsync(_name, Change);
         Assert.Contains("1 rows of the source, 0 differ", await server.RunAsync(0, "pipeline", "verify", _name));
+
+        // Only the copy can remove a row whose delete the target passes over.
+        await Postgres.SqlAsync(_name, "INSERT INTO orders VALUES (3, 1)");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+        await server.RunAsync(0, "pipeline", "pause", _name);
+        await Postgres.SqlAsync(_name, "DELETE FROM orders WHERE id = 3");
+        await server.RunAsync(0, "pipeline", "resync", _name);
+        await server.RunAsync(0, "pipeline", "resume", _name);
+        await server.RunAsync(0, "pipeline", "verify", _name);
     }
 
     private async Task CreateOrdersAsync()

@@ -1,0 +1,111 @@
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Copies;
+using Millrace.Connect.Jdbc.Fitting;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Target;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Verifying;
+using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Checking;
+
+/// <summary>Compares a target of PostgreSQL, MySQL or MariaDB with a source that is one too. Single use.</summary>
+internal sealed class ChecksumVerification(Database target, ITableScanner source, VerificationPass pass)
+{
+    private readonly Tables _names = new(target, _ => { });
+    private readonly List<JournalTable> _unread = [];
+    private readonly List<string> _incomparable = [];
+
+    /// <inheritdoc cref="IChecksumTarget.CompareAsync"/>
+    public async Task<List<JournalTable>> RunAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    {
+        await SchemaComparison.ReportAsync(target, tables, pass.ResultOf, cancellation);
+        var hasChecksums = target.Settings.Url.Product is Product.Postgres or Product.MySql;
+        if (!hasChecksums || tables.Any(table => table.Creation is null))
+            return [.. tables.Select(table => table.Table.Names)];
+        await source.OpenAsync(cancellation);
+        if (target.Settings.Url.Product == Product.MySql)
+            await target.QueryAsync(ChecksumSql.Of(target).Settings, cancellation);
+        var ranges = new ChecksumRanges(pass);
+        foreach (var table in tables)
+        {
+            var result = pass.ResultOf(table.Table.Names.FullName);
+            try
+            {
+                if (await PairAsync(table, result, cancellation) is { } pair)
+                    await ranges.CompareAsync(pair, cancellation);
+            }
+            catch (ConnectorException refused)
+            {
+                result.AddProblem($"{result.Name}: not compared: {refused.Problem}");
+            }
+        }
+        await ranges.SettleAsync(cancellation);
+        if (_incomparable.Count > 0)
+            pass.Notes.Add($"note: checksums cannot compare {string.Join(", ", _incomparable)}, so each row is read");
+        return _unread;
+    }
+
+    /// <summary>Returns null if checksums cannot compare the table's rows.</summary>
+    private async Task<CheckedPair?> PairAsync(DescribedTable table, TableResult result, CancellationToken cancellation)
+    {
+        var names = table.Table.Names;
+        if (table.Creation is not { } creation
+            || await target.DescribeAsync(_names.NameOf(names), cancellation) is not { } copy)
+        {
+            result.Problems = Math.Max(result.Problems, 1); // The comparison of the definitions names it.
+            return null;
+        }
+        var key = creation.Table.Key;
+        var shared = CopiedColumns.Of(creation, target.Dialect).Select(it => it.Source).Where(it => !it.IsMasked)
+            .Join(copy.Columns, own => own.Name, stored => stored.Name,
+                (own, stored) => PairedTable.Pair(creation, own, stored, target.Dialect))
+            .ToDictionary(column => column.Target.Name);
+        if (key.Count == 0 || !key.All(shared.ContainsKey))
+        {
+            result.AddProblem($"{names.FullName}: not compared: it has no key that the target has too");
+            return null;
+        }
+        var incomparable = shared.Keys.Where(name => shared[name].Mapped?.IsComparable == false).ToList();
+        _incomparable.AddRange(incomparable.Select(column => $"{names.FullName}.{column}"));
+        if (incomparable.Count > 0)
+            _unread.Add(names);
+        if (incomparable.Exists(key.Contains))
+            return null;
+        var columns = key.Union(shared.Keys.Except(incomparable)).Select(name => shared[name]).ToList();
+        var forms = columns.Select((it, i) => CheckedTable.FormOf(it.Source, it.Mapped is not null, i < key.Count));
+        return new CheckedPair(result,
+            Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source),
+            Side(CheckedDatabase.Of(target), copy.Name, column => column.Target),
+            columns.Take(key.Count).All(SortsAlike));
+
+        CheckedTable Side(CheckedDatabase database, TableName name, Func<PairedColumn, Column> side) =>
+            new(database, name, [.. columns.Select(side).Zip(forms)], key.Count);
+    }
+
+    private static bool SortsAlike(PairedColumn key) => key.Mapped is null || key.Source.Logical
+        is { IsNumeric: true } or { IsTemporal: true } or { Kind: LogicalKind.Bytes or LogicalKind.Uuid };
+
+    private CheckedDatabase SourceOf(Migration creation)
+    {
+        var dialect = PairedTable.DialectOf(creation);
+        return new(dialect, async (sql, cancellation) =>
+        {
+            try
+            {
+                return await source.QueryAsync(ChecksumSql.Of(dialect).Settings, sql, cancellation);
+            }
+            catch (Exception refused) when (source.IsOfOneTable(refused))
+            {
+                throw new ConnectorException($"the source refuses a query: {refused.Message}", "verify again", refused);
+            }
+        });
+    }
+}
