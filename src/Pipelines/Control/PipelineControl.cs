@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -68,6 +69,15 @@ public sealed class PipelineControl(IConnectors connectors)
         PipelineOptions.CheckList("tables", tables);
         if (overwritesTarget && tables.Count > 0)
             throw new ConnectorException("--overwrite-target copies all tables", "remove --tables");
+
+        // A capture keeps the name of the pipeline or SQL source that has created it, and may outlive that.
+        var capture = SourceProperties.NameOf(name);
+        if (tables.Count == 0 && connectors.Properties(name) is null
+            && connectors.Properties(capture) is { } kept && JournalProperties.HasJournal(kept))
+        {
+            await PipelineRepairs.RequestOfCaptureAsync(connectors, capture, name, overwritesTarget);
+            return;
+        }
         var named = tables.Count == 0 ? null : await FullNamesAsync(Status(name), tables);
         await PipelineRepairs.RequestAsync(connectors, name, named, overwritesTarget);
     }

@@ -21,6 +21,19 @@ internal static class PipelineRepairs
         await RestartFailedAsync(connectors, pipeline);
     }
 
+    /// <summary>The same for all tables of a capture whose messages name a pipeline that does not exist.</summary>
+    public static async Task RequestOfCaptureAsync(
+        IConnectors connectors, string capture, string name, bool overwritesTarget)
+    {
+        var change = new Dictionary<string, string?>
+        {
+            [JournalProperties.Repairs.Name] = Encode(name, tables: null, overwritesTarget),
+        };
+        PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
+        if (connectors.States.Any(it => it.Name == capture && it.State == "FAILED"))
+            PipelineException.ThrowIf(await connectors.RestartAsync(capture));
+    }
+
     /// <summary>A request as a patch of the capture, which appends it to the earlier ones.</summary>
     public static string Encode(string pipeline, IReadOnlyList<string>? tables, bool overwritesTarget)
     {

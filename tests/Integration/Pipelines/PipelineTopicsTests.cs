@@ -116,9 +116,8 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         await _pipeline.CommandAsync(0, "delete");
         await ChangeAndCompareAsync("DELETE FROM orders WHERE id = 4");
         var failure = await LoseAsync("DELETE FROM orders WHERE id = 5");
-        Assert.Contains("gap.policy=resync", failure);
-        await _pipeline.SendAsync(
-            HttpMethod.Patch, $"{Capture}/config", new Dictionary<string, string> { ["gap.policy"] = "resync" });
+        Assert.Contains($"millrace pipeline resync {_name}", failure);
+        await _pipeline.CommandAsync(0, "resync");
         await CompareAsync();
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
         await Poll.Until(() => !Admin.GetMetadata(Librdkafka.Timeout).Topics.Exists(it => it.Topic.Contains(_name)),
