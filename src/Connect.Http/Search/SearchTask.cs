@@ -25,6 +25,9 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
 
     public bool SweepsKeys => true;
 
+    public async Task<string?> TableIdAsync(string topic, CancellationToken cancellation) =>
+        (await client.UuidsAsync(settings.IndexOf(topic), cancellation)).Min(StringComparer.Ordinal);
+
     public SinkTargetName TargetOf(string topic, Struct? source) =>
         new(settings.IndexOf(topic), settings.GivenIndexOf(topic))
         {

@@ -35,6 +35,10 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
 
     public bool SweepsKeys => true;
 
+    public async Task<string?> TableIdAsync(string topic, CancellationToken cancellation) =>
+        _settings.OfTopic(topic) is [var name, ..]
+            ? (await _catalog.LoadAsync(name, _settings.Branch(name), cancellation))?.Uuid : null;
+
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
     public SinkTargetName TargetOf(string topic, Struct? source)
     {

@@ -23,6 +23,11 @@ public interface ISinkTask : IAsyncDisposable
     /// <summary>Whether the target still has the offsets that the task has stored. Asked each second.</summary>
     Task<bool> HasOffsetsAsync(CancellationToken cancellation) => Task.FromResult(true);
 
+    /// <summary>An id of a topic's table that changes when the table is created again; null if there is none.</summary>
+    /// <param name="topic">The topic after transforms.</param>
+    /// <param name="cancellation">Cancels the request.</param>
+    Task<string?> TableIdAsync(string topic, CancellationToken cancellation) => Task.FromResult<string?>(null);
+
     /// <summary>
     /// For a sink with <see cref="ISink.KeysByOffset"/>: the origins of a table's rows. They belong to no connector,
     /// and a reset of offsets keeps them.

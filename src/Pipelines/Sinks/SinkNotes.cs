@@ -8,7 +8,8 @@ namespace Millrace.Pipelines.Sinks;
 /// <param name="Next">The offset of the first change after the checkpoint; 0 if the numbering starts again.</param>
 /// <param name="Limit">No record has ever had this offset or a higher one.</param>
 /// <param name="IsWritten">Whether the target has the record before <paramref name="Next"/>.</param>
-internal readonly record struct Numbering(long Next, long Limit, bool IsWritten);
+/// <param name="TableId">See <see cref="Connect.Sinks.ISinkTask.TableIdAsync"/>.</param>
+internal readonly record struct Numbering(long Next, long Limit, bool IsWritten, string? TableId = null);
 
 /// <summary>
 /// The checkpoint of a sink, in two notes. The large one is written with each new state. The small one has what has

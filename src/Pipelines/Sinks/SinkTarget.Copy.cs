@@ -15,7 +15,6 @@ internal sealed partial class SinkTarget
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         var tables = order.Tables.Select(table => table.Table.Names).ToList();
-        await FlushAsync(isFinal: true, cancellation);
         await AssignAsync(tables.ConvertAll(table => table.Topic), cancellation);
         var filled = await FilledAsync(tables, order, cancellation);
         foreach (var table in tables)
@@ -42,8 +41,11 @@ internal sealed partial class SinkTarget
             var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(place);
 
             // A sweep reads all keys anyway, so they are not counted before it.
-            var hasRows = reader is not null && (isNew || !_writer.Current.SweepsKeys)
-                ? await reader.HasRowsAsync(_records.RoutedTopicOf(table), cancellation) : !isNew;
+            var hasRows = !isNew;
+            if (reader is not null && (isNew || !_writer.Current.SweepsKeys))
+                hasRows = await reader.HasRowsAsync(_records.RoutedTopicOf(table), cancellation);
+            else if (KeepsHistory)
+                hasRows &= _owners.IsKnown(place) || !order.Incomplete.Contains(table.FullName);
             if (hasRows && isNew)
                 throw TableRecords.NotEmpty(table, place);
             if (hasRows)
@@ -77,7 +79,8 @@ internal sealed partial class SinkTarget
             await TruncateAsync(table, copied, cancellation);
         else
             ReportOldRows(table.FullName);
-        _context.Repaired(table.FullName, count + (copied?.Extra ?? 0));
+        if (!KeepsHistory && !order.Incomplete.Contains(table.FullName))
+            _context.Repaired(table.FullName, count + (copied?.Extra ?? 0));
     }
 
     private async Task TruncateAsync(JournalTable table, CopiedKeys? kept, CancellationToken cancellation)
@@ -117,7 +120,14 @@ internal sealed partial class SinkTarget
 
         public Task SwitchAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-        public Task FinishAsync(CancellationToken cancellation) => Task.CompletedTask;
+        public async Task FinishAsync(CancellationToken cancellation)
+        {
+            foreach (var table in order.Tables.Select(described => described.Table.Names))
+            {
+                await target.HasSameTableAsync(table, cancellation);
+                order.Progress.Advance(table.FullName, 0);
+            }
+        }
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -13,6 +13,9 @@ namespace Millrace.Pipelines.Sinks;
 /// </summary>
 internal sealed partial class SinkTarget : ITarget
 {
+    /// <summary>Each table costs a request, so they take turns.</summary>
+    private const int TablesPerCheck = 20;
+
     private readonly ISink _sink;
     private readonly TargetContext _context;
     private readonly SinkNotes _notes;
@@ -21,6 +24,7 @@ internal sealed partial class SinkTarget : ITarget
     private readonly TableRecords _records;
     private readonly TableOwners _owners;
     private readonly HashSet<string> _claimed = [];
+    private long _checks;
 
     private SinkTarget(ISink sink, TargetContext context)
     {
@@ -92,8 +96,21 @@ internal sealed partial class SinkTarget : ITarget
         ? migration is { IsDeparture: false } and ({ FillsRows: true } or { RenamesTable: true })
         : TableRecords.AreOutdatedBy(migration);
 
+    public async Task<IReadOnlyList<string>> LostAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        var lost = new List<string>();
+        for (var i = 0; i < Math.Min(tables.Count, TablesPerCheck); i++)
+        {
+            var table = tables[(int)(_checks++ % tables.Count)];
+            if (!await HasSameTableAsync(table, cancellation))
+                lost.Add(table.FullName);
+        }
+        return lost;
+    }
+
     public Task<string?> ActivityAsync(CancellationToken cancellation) =>
-        Task.FromResult(_writer.MayBeCommitting ? "the target commits the rows that the sink has gathered" : null);
+        Task.FromResult(_writer.IsInSlowCall ? "the target commits or deletes many rows" : null);
 
     public ValueTask DisposeAsync() => _writer.DisposeAsync();
 
@@ -110,7 +127,8 @@ internal sealed partial class SinkTarget : ITarget
             {
                 _owners.Claim(table, PlaceOf(table));
                 await _owners.StoreAsync(cancellation);
-                await AssignAsync([table.Topic], cancellation);
+                if (!_writer.Has(table.Topic))
+                    await AssignAsync([table.Topic], cancellation);
             }
             await WriteAsync(table, rows, null, cancellation);
         }
@@ -141,14 +159,22 @@ internal sealed partial class SinkTarget : ITarget
         _progress.Advance(_writer.IsDurable);
     }
 
+    /// <summary>Opens a new task, which also knows nothing of tables that have been dropped since.</summary>
     private async Task AssignAsync(List<string> topics, CancellationToken cancellation)
     {
-        if (topics.TrueForAll(_writer.Has))
-            return;
         await FlushAsync(isFinal: true, cancellation);
         await _writer.OpenAsync(topics, cancellation);
         foreach (var topic in topics.Where(topic => !_notes.Topics.ContainsKey(topic)))
             _notes[topic] = new Numbering(0, _writer.Stored.GetValueOrDefault(new(topic, 0)), IsWritten: false);
+    }
+
+    /// <summary>A write creates a dropped table again, so only its id shows the loss. The first id is noted.</summary>
+    private async Task<bool> HasSameTableAsync(JournalTable table, CancellationToken cancellation)
+    {
+        var id = await _writer.Current.TableIdAsync(_records.RoutedTopicOf(table), cancellation);
+        if (id is not null && _notes[table.Topic].TableId is null)
+            _notes[table.Topic] = _notes[table.Topic] with { TableId = id };
+        return id == _notes[table.Topic].TableId;
     }
 
     private bool AppliesTruncates(JournalTable table) => NameOf(table) is { AppliesTruncates: true, IsRouted: false };

@@ -18,7 +18,7 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
 {
     /// <summary>A partition whose offset is written only once, so that it stays absent after a loss.</summary>
     private static readonly TopicPartition Mark = new("millrace-pipeline", 0);
-    private static readonly TimeSpan MaxCommitTime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxCallTime = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<TopicPartition, long> _written = new() { [Mark] = 0 };
     private readonly Dictionary<string, JournalTable> _tables = [];
@@ -41,9 +41,9 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
 
     public ISinkTask Current => _task ?? throw new InvalidOperationException("The target is not claimed.");
 
-    /// <summary>Whether a sink that buffers may be committing, which takes long and has its own timeouts.</summary>
-    public bool MayBeCommitting => Buffers && Volatile.Read(ref _busySince) is var since and not 0
-        && Stopwatch.GetElapsedTime(since) < MaxCommitTime;
+    /// <summary>Whether the sink may be committing or truncating, which takes long and has its own timeouts.</summary>
+    public bool IsInSlowCall => Volatile.Read(ref _busySince) is var since and not 0
+        && Stopwatch.GetElapsedTime(since) < MaxCallTime;
 
     public static SinkContext ContextOf(TargetContext target) => new(target.Config, 0, [], target.Log)
     {
@@ -100,7 +100,7 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
             cancellation);
     }
 
-    public Task FlushAsync(bool isFinal, CancellationToken cancellation) => RunAsync(async () =>
+    public Task FlushAsync(bool isFinal, CancellationToken cancellation) => RunAsync(Buffers, async () =>
     {
         if (await Current.FlushAsync(isFinal, cancellation) is not { } flushed)
             return;
@@ -135,17 +135,18 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
             Tolerates = config.ToleratesErrors,
             Copied = copied,
         };
+        var isSlow = Buffers || Array.Exists(items, item => item.Record?.Kind == ChangeKind.Truncate);
         var size = config[SinkProperties.BatchSize];
         for (var at = 0; at < items.Length; at += size)
         {
             var batch = new ArraySegment<SinkItem>(items, at, Math.Min(size, items.Length - at));
-            await RunAsync(() => delivery.WriteAsync(batch, cancellation), cancellation);
+            await RunAsync(isSlow, () => delivery.WriteAsync(batch, cancellation), cancellation);
         }
     }
 
-    private async Task RunAsync(Func<Task> call, CancellationToken cancellation)
+    private async Task RunAsync(bool isSlow, Func<Task> call, CancellationToken cancellation)
     {
-        Volatile.Write(ref _busySince, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _busySince, isSlow ? Stopwatch.GetTimestamp() : 0);
         await call().WaitAsync(cancellation);
         Volatile.Write(ref _busySince, 0);
     }

@@ -33,7 +33,9 @@ internal sealed class TableOwners(TargetContext context)
             throw new TableRefusedException(
                 table.FullName, $"tables {owner} and {table.FullName} would both be copied to {place}")
             {
-                Remedy = $"run 'millrace pipeline alter {context.Config.Name} --exclude {table.FullName}'",
+                // Only a copy knows whether the other table still exists.
+                Remedy = order is null ? null
+                    : $"run 'millrace pipeline alter {context.Config.Name} --exclude {table.FullName}'",
             };
         _owners[place] = table.FullName;
         _hasChanged = true;

@@ -161,6 +161,10 @@ public sealed class StorePairTests(Servers servers)
         var found = await search.SendAsync(HttpMethod.Get, "shop_orders/_search");
         var hit = Assert.Single(found["hits"]!["hits"]!.AsArray());
         Assert.Equal(7, (decimal)hit!["_source"]!["total"]!);
+
+        await search.SendAsync(HttpMethod.Delete, "shop_orders");
+        await Poll.Until(() => server.Errors.Contains("has lost it", StringComparison.Ordinal), () => server.Errors);
+        await server.RunAsync(0, "pipeline", "verify", _name);
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
