@@ -70,7 +70,8 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
 
     private Task ForEachAsync(Func<CollectionRepair, CancellationToken, Task> work, CancellationToken cancellation) =>
         Parallel.ForEachAsync(
-            _repairs, new ParallelOptions { MaxDegreeOfParallelism = setup.Order.Jobs, CancellationToken = cancellation },
+            _repairs,
+            new ParallelOptions { MaxDegreeOfParallelism = setup.Order.Jobs, CancellationToken = cancellation },
             (repair, token) => new ValueTask(work(repair, token)));
 
     private async Task IndexAsync(CollectionRepair repair, CancellationToken cancellation)

@@ -71,7 +71,8 @@ internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, Targ
         {
             if (record.Kind != ChangeKind.Upsert || record.HasUnchangedFields)
                 return null;
-            var bytes = settings.Events == MongoEvents.None ? OfRow(record) : DocumentChange.OfDebezium(record).Document;
+            var bytes =
+                settings.Events == MongoEvents.None ? OfRow(record) : DocumentChange.OfDebezium(record).Document;
             if (bytes is null)
                 return null;
             using var storable = RawDocuments.Storable(bytes);

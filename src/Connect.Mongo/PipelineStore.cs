@@ -75,7 +75,7 @@ internal sealed class PipelineStore(MongoConnection mongo)
         return UpsertAsync(session, PartOf(table), new() { ["table"] = table, ["uuid"] = uuid }, cancellation);
     }
 
-    /// <summary>Lets a session of its own copy a table. A later claim either finds its document, or is seen here.</summary>
+    /// <summary>Lets another session copy a table. A later claim either finds its document, or is seen here.</summary>
     public async Task ClaimTableAsync(IClientSessionHandle session, string table, CancellationToken cancellation)
     {
         await UpsertAsync(session, PartOf(table), new("session", session.ServerSession.Id), cancellation);
@@ -104,7 +104,8 @@ internal sealed class PipelineStore(MongoConnection mongo)
         return bytes.ToArray();
     }
 
-    private BsonDocument IdOf(string part) => new("_id", new BsonDocument { ["pipeline"] = _pipeline, ["part"] = part });
+    private BsonDocument IdOf(string part) =>
+        new("_id", new BsonDocument { ["pipeline"] = _pipeline, ["part"] = part });
 
     private BsonDocument Owned(string part) => IdOf(part).Add("owner", _owner);
 

@@ -53,8 +53,9 @@ internal sealed class ChecksumRanges(VerificationPass pass)
         _ => Comparison.DifferenceIn(table.Source.Differences(own, copy)),
     };
 
-    /// <summary>Looks the rows of one side up in the other. Of the target's, only those without a match count.</summary>
-    private async Task CompareRowsAsync(CheckedPair table, KeyRange range, bool ofSource, CancellationToken cancellation)
+    /// <summary>Looks one side's rows up in the other. Of the target's, only those without a match count.</summary>
+    private async Task CompareRowsAsync(
+        CheckedPair table, KeyRange range, bool ofSource, CancellationToken cancellation)
     {
         var (side, other) = ofSource ? (table.Source, table.Target) : (table.Target, table.Source);
         while (await side.PageAsync(range, KeysAtOnce, cancellation) is [.., var last] page)
@@ -79,7 +80,8 @@ internal sealed class ChecksumRanges(VerificationPass pass)
     private async Task RecheckAsync(IReadOnlyList<Suspect> suspects, CancellationToken cancellation)
     {
         await pass.CatchUpAsync(cancellation);
-        foreach (var some in suspects.Cast<SuspectRow>().GroupBy(row => row.Table).SelectMany(it => it.Chunk(KeysAtOnce)))
+        var byTable = suspects.Cast<SuspectRow>().GroupBy(row => row.Table);
+        foreach (var some in byTable.SelectMany(rows => rows.Chunk(KeysAtOnce)))
         {
             var (table, keys) = (some[0].Pair, Array.ConvertAll(some, row => row.Key));
             var copies = await table.Target.FindAsync(keys, cancellation);
@@ -87,7 +89,8 @@ internal sealed class ChecksumRanges(VerificationPass pass)
             foreach (var row in some)
             {
                 var (own, copy) = (originals.GetValueOrDefault(row.Id), copies.GetValueOrDefault(row.Id));
-                row.Difference = DifferenceOf(table, row.Rows.Own, copy) is null ? null : DifferenceOf(table, own, copy);
+                var hasEarlierRow = DifferenceOf(table, row.Rows.Own, copy) is null;
+                row.Difference = hasEarlierRow ? null : DifferenceOf(table, own, copy);
                 row.HasChanged = own?.Checksum != row.Rows.Own?.Checksum || copy?.Checksum != row.Rows.Copy?.Checksum;
                 row.Rows = (own, copy);
             }

@@ -32,7 +32,7 @@ public sealed class SinkBatch(
     /// </summary>
     public bool IsPartial { get; init; }
 
-    /// <summary>Set while a pipeline copies a table over its old rows: see <see cref="ISinkTask.SweepsKeys"/>.</summary>
+    /// <summary>Set while a pipeline copies a table over old rows: see <see cref="ISinkTask.SweepsKeys"/>.</summary>
     internal CopiedKeys? Copied { get; init; }
 
     /// <summary>

@@ -19,7 +19,7 @@ internal interface IChecksumTarget
         VerificationPass pass, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation);
 }
 
-/// <summary>One comparison of a pipeline's tables: what its readers need, and their results. Owned by one task.</summary>
+/// <summary>One comparison of a pipeline: what its readers need, and their results. Owned by one task.</summary>
 /// <param name="timeShare">See <see cref="PipelineVerification.TimeShare"/>.</param>
 internal sealed class VerificationPass(
     IConnectors connectors, ConnectorConfig capture, ConnectorConfig config, double timeShare)

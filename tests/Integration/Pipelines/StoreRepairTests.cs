@@ -6,7 +6,7 @@ using MongoDB.Driver;
 
 namespace Millrace.Integration.Pipelines;
 
-/// <summary>Damaged targets that are not relational, without the tables' topics. Their own clients judge them.</summary>
+/// <summary>Damaged targets that are not relational, without topics. Their own clients judge them.</summary>
 public sealed class StoreRepairTests(Servers servers)
 {
     private readonly string _name = "r" + Guid.NewGuid().ToString("N")[..8];

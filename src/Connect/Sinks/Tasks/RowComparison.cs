@@ -57,7 +57,7 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
                 $"note: {topic.Name}: the target's rows are not counted, so one that no record names is not found");
     }
 
-    /// <summary>Judges the differences, once each topic knows all that has changed since the comparison began.</summary>
+    /// <summary>Judges the differences, once each topic knows what has changed since the comparison began.</summary>
     public Task SettleAsync(CancellationToken cancellation)
     {
         foreach (var topic in Topics.Values.Where(topic => !topic.Changed.Contains(null)))
