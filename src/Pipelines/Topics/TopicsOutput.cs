@@ -38,7 +38,7 @@ internal sealed class TopicsOutput : IDisposable
     /// <summary>Whether records follow the last checkpoint.</summary>
     public bool HasRecords { get; private set; }
 
-    /// <summary>A read of Kafka that reports no progress, and has the client's deadlines; otherwise null.</summary>
+    /// <summary>A wait that reports no progress and has deadlines of its own; otherwise null.</summary>
     public string? Activity { get; set; }
 
     public TransactionWriter Writer => _output.Writer;
@@ -68,7 +68,7 @@ internal sealed class TopicsOutput : IDisposable
             throw await _failure.Task;
         }
 
-        // Fencing is retried: the capture does it before it begins its journal, and so may a former owner.
+        // Fencing is retried: a former owner may have done it, and the journal decides between two instances.
         catch (ClusterException e) when (e.Code is not (ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch))
         {
             throw KafkaErrors.Translate(e, _context.Capture);

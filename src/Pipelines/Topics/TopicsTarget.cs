@@ -27,6 +27,7 @@ internal sealed class TopicsTarget : ITarget
 
     /// <summary>How often any other progress mark is stored, so that the journal can be trimmed.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+    private static readonly ExponentialBackoff Pauses = new(FirstMs: 20, MaxMs: 250);
     private readonly TargetContext _context;
     private readonly TopicAccess _access;
     private readonly RequestRouter _router;
@@ -89,6 +90,7 @@ internal sealed class TopicsTarget : ITarget
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
+        await AwaitJournalAsync(cancellation);
         _output.Activity = "the position of the tables' topics is being read";
         await _output.GuardAsync(async stop =>
         {
@@ -156,6 +158,15 @@ internal sealed class TopicsTarget : ITarget
         _output.Dispose();
         _router.Dispose();
         return default;
+    }
+
+    /// <summary>The capture fences the topics' producer before it begins its journal.</summary>
+    private async Task AwaitJournalAsync(CancellationToken cancellation)
+    {
+        _output.Activity = "the capture has not begun its journal";
+        using var journal = new CaptureJournal(_context.Capture, _context.BootstrapServers);
+        for (var attempt = 0; await journal.EndAsync(cancellation) is null; attempt++)
+            await Task.Delay(Pauses.Delay(attempt), cancellation);
     }
 
     private async Task AppendAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
