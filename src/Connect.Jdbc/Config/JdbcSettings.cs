@@ -168,7 +168,8 @@ internal sealed class JdbcSettings
 
     /// <summary>The sink's transforms that name a topic by its name alone; null if it has none.</summary>
     public Transforms.TransformChain? NewRouters() => Transforms.TransformChain.Of(
-        new Dictionary<string, string>(_config.All)
+        new Dictionary<string, string>(
+            _config.All.Where(it => it.Key.Split('.', 3) is not ["transforms", var name, _] || IsRouter(name)))
         {
             [SinkProperties.Transforms] = string.Join(',', _config[SinkProperties.Transforms].Where(IsRouter)),
         },
