@@ -50,8 +50,10 @@ internal sealed partial class ColumnDifference(
     /// <summary>Returns columns that take the source's rows beside the old ones.</summary>
     public List<ColumnDefinition> Loose(TableDefinition present)
     {
+        var isAlike = !IsTranslated && present.Options == wanted.Options;
         var columns = present.Columns.Where(column => !NeedsExpression(column))
-            .Select(column => wanted.Find(column.Name) is { } goal ? Fitted(column, goal) : OfUser(column)).ToList();
+            .Select(column => wanted.Find(column.Name) is { } goal ? Fitted(column, goal, isAlike) : OfUser(column))
+            .ToList();
         var isReordered = !former.Columns.Select(it => it.Id).Where(id => id > 0).Order()
             .SequenceEqual(former.Columns.Select(it => it.Id).Where(id => id > 0));
         var place = 0;
@@ -97,7 +99,8 @@ internal sealed partial class ColumnDifference(
         wanted.Find(present.Name) is { Generated: { } expression } goal && present.Generated != expression
         && (present.Generated is null || former.Find(goal.Id)?.Generated != expression);
 
-    private ColumnDefinition Fitted(ColumnDefinition present, ColumnDefinition goal)
+    /// <param name="isAlike">Whether a clause of MySQL means the same in both tables.</param>
+    private ColumnDefinition Fitted(ColumnDefinition present, ColumnDefinition goal, bool isAlike)
     {
         var source = creation.Table.Find(goal.Id) ?? goal;
         var old = former.Find(goal.Id) ?? source;
@@ -118,7 +121,7 @@ internal sealed partial class ColumnDifference(
             Generated = old.Generated is not null && goal.Generated is null ? null : present.Generated,
             IsRewritten = isRetyped && !isKey && present.Generated is null,
         };
-        var hasOtherClause = IsTranslated || present.Type != goal.Type ? goal.IsCounted && !present.IsCounted
+        var hasOtherClause = !isAlike || present.Type != goal.Type ? goal.IsCounted && !present.IsCounted
             : ImpliedCharset().Replace(present.Clause ?? "", "") != ImpliedCharset().Replace(goal.Clause ?? "", "");
         if (goal.Clause is null || (fitted == present && !hasOtherClause))
             return fitted;

@@ -52,7 +52,9 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         if (await new SourceCode(database).FindAsync([.. _plan.Before, .. _plan.After], cancellation) is { } code)
             Checks.Refuse("source_code", StepRunner.CodeProblem(code), "give the target a user who is no superuser. "
                 + "Or, if you trust all who own tables in the source, give --allow-source-code");
-        if (_plan.Findings.TrueForAll(finding => finding.Severity == Severity.Hint))
+
+        // The sink's preflight reports a session that cannot write.
+        if (_plan.Findings.Concat(await database.CheckAsync(cancellation)).All(it => it.Severity == Severity.Hint))
             await RehearseAsync([.. _rehearsed, .. IsPostgres && found.Count == 0 ? _foreignKeys : []], cancellation);
         return _plan;
     }

@@ -19,6 +19,7 @@ internal sealed class TableFilter
     private readonly IReadOnlyList<UserPattern> _tableInclude;
     private readonly IReadOnlyList<UserPattern> _tableExclude;
     private readonly IReadOnlyList<UserPattern> _rowState;
+    private readonly bool _isOfPipeline;
     private volatile ImmutableHashSet<string> _added = []; // One task adds; any task reads.
     private ImmutableHashSet<string> _inherited = [];
 
@@ -32,6 +33,7 @@ internal sealed class TableFilter
         ViaRoot = config[PostgresProperties.PublishViaPartitionRoot];
         Lists = string.Join('\n', ChoosingProperties.Select(name => config.All[name]));
         _rowState = config.Regexes(PostgresProperties.RowStateIncludeList);
+        _isOfPipeline = JournalProperties.HasJournal(config.Given);
         Keys = new RecordKeys(config);
         NeedsOldRows = !config[CaptureProperties.SkippedOperations].ToHashSet().IsSupersetOf(["u", "d"]);
         if (config[SnapshotProperties.SignalDataCollection] is { Length: > 0 } signals)
@@ -77,6 +79,10 @@ internal sealed class TableFilter
     {
         if (ViaRoot && table.IsPartition && table.Lineage.Any(parent => Excludes(parent.Schema, parent.Name)))
             return false;
+
+        // A pipeline excludes a table within its include list, which still matches the names of its partitions.
+        if (ViaRoot && _isOfPipeline && table is { IsPartition: true, Lineage: [.., var root] })
+            return IsListed(root.Schema, root.Name) && !Excludes(table.Schema, table.Name);
         foreach (var (_, schema, name) in table.Lineage.Prepend(new ParentTable(table.Oid, table.Schema, table.Name)))
         {
             if (IsListed(schema, name))

@@ -16,7 +16,8 @@ internal static partial class MySqlDefinitions
         var whole = Statement().Match(Blanked(created)).Groups;
         var lines = whole["line"].Captures.Select(line => At(created, line)).ToLookup(line => line[0] == '`');
         var ids = lines[true].Index().ToDictionary(it => NamesIn(it.Item)[0], it => it.Index + 1);
-        List<ColumnDefinition> columns = [.. lines[true].Select(line => ColumnOf(line, ids))];
+        var collation = TableCollation().Match(whole["options"].Value).Value;
+        List<ColumnDefinition> columns = [.. lines[true].Select(line => ColumnOf(line, ids, collation))];
         List<PartDefinition> parts = [.. lines[false].Select(line => PartOf(line, database, ids))];
 
         // The server lists unique indexes as it chooses them for a missing primary key.
@@ -50,11 +51,16 @@ internal static partial class MySqlDefinitions
     private static List<int> IdsIn(string sql, Dictionary<string, int> ids) =>
         [.. NamesIn(sql).Join(ids, name => name, id => id.Key, (_, id) => id.Value, StringComparer.OrdinalIgnoreCase)];
 
-    private static ColumnDefinition ColumnOf(string line, Dictionary<string, int> ids)
+    private static ColumnDefinition ColumnOf(string line, Dictionary<string, int> ids, string collation)
     {
         var (name, blanked) = (NamesIn(line)[0], Blanked(line));
         var found = Column().Match(blanked).Groups;
         var (id, clause) = (ids[name], line[found["type"].Index..]);
+
+        // MySQL prints a collation that the column inherits. Repeating it would make it the column's own.
+        var (inherited, typeEnd) = ($" COLLATE {collation}", found["type"].Length);
+        if ($"{clause[typeEnd..]} ".StartsWith($"{inherited} ", StringComparison.Ordinal))
+            clause = clause.Remove(typeEnd, inherited.Length);
         return new ColumnDefinition(id, name, At(line, found["type"]))
         {
             Clause = clause,
@@ -92,6 +98,9 @@ internal static partial class MySqlDefinitions
                 NamesIn(At(line, found["theirs"])), found["actions"].Value.Trim()),
         };
     }
+
+    [GeneratedRegex(@"(?<= COLLATE=)\w+")]
+    private static partial Regex TableCollation();
 
     [GeneratedRegex(@"`(?>[^`]|``)*`|'(?>[^'\\]|\\.|'')*'", RegexOptions.Singleline)]
     private static partial Regex Quoted();
