@@ -12,8 +12,8 @@ namespace Millrace.Connect.Mongo;
 internal sealed record CopySetup(
     ISink Sink, MongoConnection Mongo, PipelineStore Store, TargetContext Context, CopyOrder Order)
 {
-    /// <summary>Well within the minute and the cache that a transaction has.</summary>
-    private const long MaxStagedBytes = 32 << 20;
+    /// <summary>A server with a cache of 256 MB refuses a transaction of 26 MB.</summary>
+    private const long MaxStagedBytes = 8 << 20;
 
     private long _stagedBytes;
 

@@ -132,6 +132,7 @@ public sealed class StorePairTests(Servers servers)
         await server.Kill();
         await server.StartAgain();
         await Postgres.SqlAsync(_name, Change);
+        await Poll.Until(() => Operations() == "rrudcud", () => Operations() + server.Errors);
         await server.RunAsync(0, "pipeline", "verify", _name);
         await server.RunAsync(0, "pipeline", "resync", _name);
         await Poll.Until(() => Operations() == "rrudcudr", () => Operations() + server.Errors);

@@ -81,17 +81,17 @@ public sealed class StoreRepairTests(Servers servers)
         await using var server = await MillraceServer.Start();
         await ReplicateAsync(server, $"mongodb://127.0.0.1:{mongo.Port}/copy");
         await servers.Postgres.SqlAsync(_name,
-            "TRUNCATE users; INSERT INTO users SELECT n, n, repeat('x', 1000000) FROM generate_series(1, 40) n");
+            "TRUNCATE users; INSERT INTO users SELECT n, n, repeat('x', 1000000) FROM generate_series(1, 12) n");
         await server.RunAsync(0, "pipeline", "verify", _name);
         var users = mongo.Collection("users");
-        foreach (var id in Enumerable.Range(1, 40))
-            await users.ReplaceOneAsync($"{{id: {id}}}", new("email", $"{41 - id}"), cancellationToken: Token);
+        foreach (var id in Enumerable.Range(1, 12))
+            await users.ReplaceOneAsync($"{{id: {id}}}", new("email", $"{13 - id}"), cancellationToken: Token);
         await MakeEmailsUniqueAsync(users);
 
         await server.RunAsync(0, "pipeline", "verify", _name, "--repair");
 
         Assert.Contains("differs too much for one transaction", server.Errors);
-        Assert.Equal(string.Join(' ', Enumerable.Range(1, 40)), await EmailsOfAsync(users));
+        Assert.Equal(string.Join(' ', Enumerable.Range(1, 12)), await EmailsOfAsync(users));
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
