@@ -31,7 +31,7 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
     private Dictionary<string, BsonValue> _uuids = [];
     private MongoServer? _source;
 
-    public bool RunsBesideWrites => true;
+    public bool RunsBesideWrites => setup.Order.Filters.Count == 0;
 
     private CollectionCopier Copier => new(_source, setup.Mongo);
 

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Sessions.Io;
+using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
 using Millrace.Schemas.Types;
 
@@ -17,6 +18,8 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
     internal override bool HasDefinitions => true;
 
     internal override bool HidesCascades => true;
+
+    internal override FilterDialect Filters => new MySqlFilters();
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
     {

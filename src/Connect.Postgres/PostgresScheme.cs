@@ -2,6 +2,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
 using Millrace.Schemas.Types;
 using Npgsql;
@@ -26,6 +27,8 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
     internal override bool OmitsUnchangedValues => true;
 
     internal override bool CarriesCode => true;
+
+    internal override FilterDialect Filters => new PostgresFilters();
 
     /// <summary>A new table has no rows in the target until this check.</summary>
     internal override Dictionary<string, string> PipelineProperties => new() { ["gap.check.interval.ms"] = "2000" };

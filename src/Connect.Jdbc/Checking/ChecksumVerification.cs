@@ -81,13 +81,14 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             return null;
         var columns = key.Union(shared.Keys.Except(incomparable)).Select(name => shared[name]).ToList();
         var forms = columns.Select((it, i) => CheckedTable.FormOf(it.Source, it.Mapped is not null, i < key.Count));
+        var filter = pass.Rules.ConditionOf(table);
         return new CheckedPair(result,
-            Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source),
-            Side(CheckedDatabase.Of(target), copy.Name, column => column.Target),
+            Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source, filter),
+            Side(CheckedDatabase.Of(target), copy.Name, column => column.Target, rows: null),
             columns.Take(key.Count).All(SortsAlike));
 
-        CheckedTable Side(CheckedDatabase database, TableName name, Func<PairedColumn, Column> side) =>
-            new(database, name, [.. columns.Select(side).Zip(forms)], key.Count);
+        CheckedTable Side(CheckedDatabase database, TableName name, Func<PairedColumn, Column> side, string? rows) =>
+            new(database, name, [.. columns.Select(side).Zip(forms)], key.Count) { Filter = rows };
     }
 
     private static bool SortsAlike(PairedColumn key) => key.Mapped is null || key.Source.Logical

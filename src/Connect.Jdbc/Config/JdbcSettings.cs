@@ -2,6 +2,8 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
+using Millrace.Pipelines;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
 
@@ -68,6 +70,9 @@ internal sealed class JdbcSettings
 
     /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
     public bool IsPipeline => _config.Given.ContainsKey(PipelineSettings.CaptureProperty);
+
+    /// <summary>A pipeline's row filters and target names, by the tables' full names.</summary>
+    public IReadOnlyDictionary<string, TableRule> Rules => field ??= PipelineDefinition.RulesOf(_config.Given);
 
     public bool FollowsTransactions => IsPipeline || _config[SinkProperties.Transactions].Length > 0;
 
@@ -166,14 +171,21 @@ internal sealed class JdbcSettings
 
     private IReadOnlyList<string> Excluded { get; }
 
+    public bool IsFiltered(string table) => Rules.GetValueOrDefault(table)?.Where is not null;
+
     /// <summary>The sink's transforms that name a topic by its name alone; null if it has none.</summary>
-    public Transforms.TransformChain? NewRouters() => Transforms.TransformChain.Of(
-        new Dictionary<string, string>(
-            _config.All.Where(it => it.Key.Split('.', 3) is not ["transforms", var name, _] || IsRouter(name)))
+    /// <remarks>Those of --rename are left out, so that a table's usual name stays known.</remarks>
+    public Transforms.TransformChain? NewRouters()
+    {
+        var routers = _config[SinkProperties.Transforms].Where(IsRouter)
+            .Where(name => !name.StartsWith(TargetProperties.RenamingRouter, StringComparison.Ordinal));
+        var listed = new Dictionary<string, string>(_config.All)
         {
-            [SinkProperties.Transforms] = string.Join(',', _config[SinkProperties.Transforms].Where(IsRouter)),
-        },
-        _ => { });
+            [SinkProperties.Transforms] = string.Join(',', routers),
+        };
+        return Transforms.TransformChain.Of(
+            listed.Where(it => !Transforms.TransformChain.IsUnlisted(listed, it.Key)).ToDictionary(), _ => { });
+    }
 
     public bool Includes(string topic, string field) => !Excluded.Contains(field)
         && !Excluded.Contains($"{topic}:{field}")

@@ -59,6 +59,11 @@ internal sealed class CheckedTable
             : _sql.Text(it.Column, asJson: it.Form == ValueForm.Json))];
     }
 
+    /// <summary>The condition for the rows that count. Bounds ignore it, so that they read only the key.</summary>
+    public string? Filter { get; init; }
+
+    private string Filtered => Filter is null ? $"{_table} WHERE" : $"{_table} WHERE {Filter} AND";
+
     /// <param name="isMapped">Whether the target is of another product.</param>
     public static ValueForm FormOf(Column source, bool isMapped, bool isKey) => source.Kind switch
     {
@@ -82,7 +87,7 @@ internal sealed class CheckedTable
     public async Task<(long Rows, string? Sum)> ChecksumAsync(KeyRange range, CancellationToken cancellation)
     {
         var found = await _database.QueryAsync(
-            $"SELECT COUNT(*), CONCAT(SUM({_sql.Checksum(_texts)})) FROM {_table} WHERE {Within(range)}", cancellation);
+            $"SELECT COUNT(*), CONCAT(SUM({_sql.Checksum(_texts)})) FROM {Filtered} {Within(range)}", cancellation);
         var rows = long.Parse(found[0][0]!, CultureInfo.InvariantCulture);
         return (rows, rows == 0 ? null : found[0][1]);
     }
@@ -138,7 +143,7 @@ internal sealed class CheckedTable
     private async Task<List<CheckedRow>> ReadAsync(string condition, CancellationToken cancellation)
     {
         var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
-            + $"FROM {_table} WHERE {condition}", cancellation);
+            + $"FROM {Filtered} {condition}", cancellation);
         return found.ConvertAll(row =>
         {
             var key = Array.ConvertAll(row[.._key.Length], text => text ?? "");

@@ -81,7 +81,8 @@ internal sealed class MissedTables(
         var to = after is null ? from : nameOf(after.Schema, after.Name);
         if (to != from && await database.DescribeAsync(to, cancellation) is not null)
             return; // The copy refuses that table if it is the user's and has rows.
-        await editor.RunAsync(before.FullName, from, StepsOf(existing, after is null ? null : to), cancellation);
+        await editor.RunAsync(
+            before.FullName, from, StepsOf(database, existing, after is null ? null : to), cancellation);
         await _followed.WriteAsync(from, null, cancellation);
         if (after is null)
             return;
@@ -90,7 +91,8 @@ internal sealed class MissedTables(
             to, known with { Source = known.Source with { Schema = after.Schema, Name = after.Name } }, cancellation);
     }
 
-    private List<MigrationStep> StepsOf(Table existing, TableName? name)
+    /// <summary>Renames a table, or drops it if the name is null.</summary>
+    public static List<MigrationStep> StepsOf(Database database, Table existing, TableName? name)
     {
         var dialect = database.Dialect;
         var bare = new TableDefinition("", "", [], []);

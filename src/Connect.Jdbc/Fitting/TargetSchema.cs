@@ -46,7 +46,9 @@ internal sealed class TargetSchema(
         if (wanted.Collision(database.IgnoresCaseOfTables) is var (second, problem))
             throw _editor.Refused(second, problem, "give one another name with --rename, or",
                 $"--exclude {NameList.Argument(second)}");
-        await FollowMissedAsync(order, cancellation);
+        var ruled = new RuledTables(database, _editor, Followed);
+        await FollowMissedAsync(await ruled.RenameAsync(order, wanted, cancellation), cancellation);
+        await ruled.UnlinkAsync(wanted, cancellation);
         var known = await Followed.ReadAsync(wanted.All.ConvertAll(table => table.Name), cancellation);
         foreach (var table in wanted.All.Where(IsForeign))
             known.Remove(table.Name);

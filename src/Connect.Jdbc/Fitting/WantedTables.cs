@@ -57,9 +57,11 @@ internal sealed record WantedTables(List<WantedTable> All, List<string> Untransl
 
         TableName NameOf(string ofSchema, string table) => names[$"{ofSchema}.{table}"];
 
-        bool HasParent(PartDefinition part) => part.Parent is null || names.ContainsKey(part.Parent.FullName);
+        bool HasParent(PartDefinition part) => part.Parent is not { FullName: var parent }
+            || (names.ContainsKey(parent) && !database.Settings.IsFiltered(parent));
 
-        IEnumerable<string> LeftOutOf(TableDefinition table) => table.AllParts.Where(part => !HasParent(part))
+        IEnumerable<string> LeftOutOf(TableDefinition table) => table.AllParts
+            .Where(part => part.Parent is { } parent && !names.ContainsKey(parent.FullName))
             .Concat(table.LeftOut ?? []).Select(part => $"{part.BareName} of {table.FullName}");
 
         PartDefinition WithParentsName(PartDefinition part) => part.Parent is not { } parent ? part

@@ -18,8 +18,12 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
 
     private readonly List<TableLoad> _loads = [];
 
-    /// <summary>The cascades of the other tables' changes would miss the rows that are being loaded.</summary>
-    public bool RunsBesideWrites => Database.Settings is { AppliesCascades: false, Url.Product: not Product.Redshift };
+    /// <summary>
+    /// The cascades of the other tables' changes would miss the rows that are being loaded, and a filtered table's
+    /// changes after the view could order its copy again each time.
+    /// </summary>
+    public bool RunsBesideWrites =>
+        order.Filters.Count == 0 && Database.Settings is { AppliesCascades: false, Url.Product: not Product.Redshift };
 
     private Database Database => target.Database;
 

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -10,6 +11,8 @@ namespace Millrace.Connect.Jdbc.Target;
 internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) : ITarget
 {
     public JournalPosition? Durable => target.Durable;
+
+    public bool RefusesPartialRows => true;
 
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
@@ -42,8 +45,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
     public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
-        IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
-        sessions.GetAsync(token => target.LinkedAsync(tables, token), cancellation);
+        IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation) =>
+        sessions.GetAsync(token => target.LinkedAsync(tables, former, token), cancellation);
 
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         sessions.GetAsync(token => target.LostAsync(tables, token), cancellation);

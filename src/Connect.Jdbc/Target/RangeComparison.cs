@@ -17,7 +17,10 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
 
     private readonly CheckedTable _source = new(CheckedDatabase.Of(order.View, table.SourceDialect),
         new TableName(table.Original.Names.Schema, table.Original.Names.Name),
-        [.. table.Columns.Select((column, i) => (column.Source, FormOf(column, isKey: i < table.Keys)))], table.Keys);
+        [.. table.Columns.Select((column, i) => (column.Source, FormOf(column, isKey: i < table.Keys)))], table.Keys)
+    {
+        Filter = order.Filters.GetValueOrDefault(table.Original.Names.FullName),
+    };
 
     private readonly ConcurrentQueue<DifferingRange> _differing = [];
     private long _targetRows;

@@ -8,6 +8,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -122,11 +123,13 @@ internal sealed class TargetWriter
         || migration is { Before.Key.Count: 0, After.Key.Count: > 0 };
 
     public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
-        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+        IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation)
     {
         if (!Database.Settings.AppliesCascades)
             return [];
-        var names = tables.ToLookup(table => _catalog.KeyOf(NameOf(table) with { Schema = null }), it => it.FullName);
+        var names = tables.Select(table => (Name: NameOf(table), table.FullName))
+            .Union(former.Select(rule => (Name: _tables.NameUnder(rule), rule.Table.FullName)))
+            .ToLookup(it => _catalog.KeyOf(it.Name with { Schema = null }), it => it.FullName);
         var groups = await _catalog.CascadingGroupsAsync(cancellation);
         return [.. groups.Select(group => group.SelectMany(key => names[key]).ToList()).Where(it => it.Count > 1)];
     }

@@ -6,6 +6,7 @@ using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Transforms;
+using Millrace.Pipelines;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;
@@ -36,10 +37,15 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
 
     /// <summary>The table that the events of a pipeline's table are written to.</summary>
-    public TableName NameOf(JournalTable table)
+    public TableName NameOf(JournalTable table) =>
+        NameUnder(_settings.Rules.GetValueOrDefault(table.FullName) ?? new TableRule(table));
+
+    /// <summary>The same under a rule that the pipeline may no longer have.</summary>
+    public TableName NameUnder(TableRule rule)
     {
+        var table = rule.Table;
         var topic = _routers.Value?.Apply(new ConnectRecord(table.Topic))?.Topic ?? table.Topic;
-        return NameOf(topic, Tombstones.SourceOf(table.Schema, table.Name));
+        return NameOf(topic, Tombstones.SourceOf(table.Schema, table.Name), rule);
     }
 
     public TableName NameOf(string topic, Struct? source)
@@ -50,7 +56,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             return known.Name;
         if (_names.Count > MaxCached)
             _names.Clear();
-        var name = Qualified(names.Table(topic, source));
+        var table = $"{source?["schema"].Text ?? source?["db"].Text}.{source?["table"].Text}";
+        var name = NameOf(topic, source, _settings.Rules.GetValueOrDefault(table));
         _names[topic] = (new SourceTable(source, names.SourceFields), name);
         return name;
     }
@@ -274,6 +281,12 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         && database.Dialect.Fits(name) ? name
             : throw new SinkRecordException($"{database.Dialect.Product} cannot have a column of this name, which is "
                 + "empty, too long or has a forbidden character. Rename it with ReplaceField", field.Name, record);
+
+    private TableName NameOf(string topic, Struct? source, TableRule? rule)
+    {
+        var name = _settings.Names.Table(rule?.Name ?? topic, source);
+        return Qualified(_settings.Names.UsesSource && rule?.Name is { } given ? name with { Name = given } : name);
+    }
 
     private TableName Qualified(TableName name) =>
         new(name.Schema is null ? _settings.Driver.DefaultSchema : database.Folded(name.Schema),

@@ -37,14 +37,15 @@ internal sealed partial class PipelineChange(
         ChangePolicies(capture, sink);
         var hasOtherLogin = await ChangeSourceAsync(capture);
         await ChangeTargetAsync(sink, capture);
+        var hasOtherRules = await ChangeRulesAsync(capture, sink);
         var plan = new PipelinePlan(stored.Name, Exists: true);
-        if (hasOtherSelection || _hasOtherSource || _hasOtherTarget)
+        if (hasOtherSelection || hasOtherRules || _hasOtherSource || _hasOtherTarget)
             plan = await PlanTablesAsync(plan, capture.Resolve(), sink.Resolve());
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
         if (IsRepeated)
-            _found.AddRange(_wanted.KeptBeside(request));
+            _found.AddRange(_wanted.KeptBeside(request).Concat(new RuleOptions(request).KeptOf(_wanted.Rules.Values)));
         _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
         plan = plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
         if (isDryRun || plan.Findings.Any(finding => finding.IsError))
@@ -86,6 +87,23 @@ internal sealed partial class PipelineChange(
                 $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
     }
 
+    /// <summary>Only the sink has the rules, and its next session orders the copies.</summary>
+    private async Task<bool> ChangeRulesAsync(ConnectorDraft capture, ConnectorDraft sink)
+    {
+        var (options, before) = (new RuleOptions(request), _wanted.Rules);
+        if (!options.IsEmpty && !(IsRepeated && options.AreMetBy(before.Values)))
+        {
+            var tables = await new SourceSurvey(connectors.Plugins, capture.Resolve()).NamesAsync(cancellation);
+            _wanted = _wanted with { Rules = options.Apply(before, tables) };
+        }
+
+        var changes = !before.ToHashSet().SetEquals(_wanted.Rules);
+        if (changes)
+            sink.Set([new(PipelineDefinition.Property, _wanted.Encode())]);
+        sink.Set(TargetProperties.OfNames(sink.Properties, _wanted.Rules.Values));
+        return changes;
+    }
+
     private void RequireOwnCapture(string subject)
     {
         if (stored.OtherReader is { } reader)
@@ -102,7 +120,13 @@ internal sealed partial class PipelineChange(
         var tables = await survey.TablesAsync(cancellation);
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
-        var copied = added.Union(tables.Where(table => _hasOtherSource || HasOtherColumns(table))).ToList();
+        var rules = new RulePlan(connectors, _pair, sink, stored.Definition.Rules);
+        var copied = added.Union(tables.Where(it => _hasOtherSource || HasOtherColumns(it) || rules.Changes(it)))
+            .ToList();
+        _changes.AddRange(rules.Lines());
+        _found.AddRange(rules.Check(tables, copied));
+        if (request.MoveRules.Count == 0)
+            _found.AddRange(await rules.CheckNewNamesAsync(capture, tables.Except(added), cancellation));
 
         // A stored name may have lost its table or column since, and a table may be left out because it is gone.
         var known = stored.Status.Tables.Select(table => table.Name).ToList();
@@ -133,7 +157,8 @@ internal sealed partial class PipelineChange(
     private async Task<SchemaPlan> PlanAddedAsync(
         ConnectorConfig capture, ConnectorConfig sink, List<SurveyedTable> added, List<SurveyedTable> all)
     {
-        var byName = all.ToLookup(table => table.Names.Name, table => table.Listed);
+        var byName = all.Where(table => _wanted.Rules.GetValueOrDefault(table.Names.FullName)?.Name is null)
+            .ToLookup(table => table.Names.Name, table => table.Listed);
         foreach (var same in added.Select(table => byName[table.Names.Name]).Distinct())
         {
             if (same.Count() > 1 && !TargetProperties.NamesSchemas(sink.Given))

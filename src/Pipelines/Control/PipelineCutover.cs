@@ -20,6 +20,11 @@ internal sealed class PipelineCutover(IConnectors connectors, string name)
         if (stored.Status.Tables.Where(table => table.State == PipelineTable.SetAside).ToList() is [_, ..] aside)
             return new PipelineVerdict(false, [.. (aside[0].Reason ?? "").Split('\n'),
                 $"Do not switch: these tables are set aside: {NameList.Of(aside.Select(table => table.Name))}."]);
+        var filtered = stored.Status.Tables.Select(table => table.Name)
+            .Where(table => stored.Definition.Rules.GetValueOrDefault(table)?.Where is not null).ToList();
+        if (filtered.Count > 0)
+            return new PipelineVerdict(false, [$"Do not switch: --where leaves out rows of {NameList.Of(filtered)}."]);
+
         var capture = await connectors.ConfigAsync(stored.Status.Capture, cancellation);
         var (verdict, isWritten) = await CompareAsync(capture, cancellation);
         var obstacle = isWritten ? "the source is still being written. Stop its writers, and run the cutover again"

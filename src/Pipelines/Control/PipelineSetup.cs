@@ -70,13 +70,18 @@ internal sealed partial class PipelineSetup(
         _found.AddRange(
             [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
 
-        var sink = SinkOf(session, prefix, tables).With(TargetProperties.OfDefinition(await DefineAsync(capture)));
+        var definition = await DefineAsync(capture);
+        var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
         if (checkpoint is not null && Given == request && WithListsOf(checkpoint) is { } kept)
             return await new PipelineSetup(connectors, kept with { Name = name }, cancellation) { Given = request }
                 .CreateAsync(isDryRun);
         _found.AddRange(request.KeptBeside(Given));
+        sink = WithRules(sink, definition, tables, checkpoint);
+        _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
+            .Check(tables, copied: tables));
+        _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
         await CheckCaptureAsync(
             capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
         if (shared is null)
@@ -148,6 +153,16 @@ internal sealed partial class PipelineSetup(
         if (((SinkPlugin)connectors.Plugins.Of(sink)).Sink.HoldsTransactions(connectors.Resolve(session).Config))
             sink[SinkProperties.Transactions] = $"{prefix}.transaction";
         return sink.With(Pair.OfPolicies(request).Given());
+    }
+
+    /// <summary>Adds the definition. A target whose pipeline was lost keeps its row filters and names.</summary>
+    private Dictionary<string, string> WithRules(Dictionary<string, string> sink, PipelineDefinition definition,
+        List<SurveyedTable> tables, Checkpoint? checkpoint)
+    {
+        var kept = checkpoint is null ? [] : Core.TargetState.Parse(checkpoint.State).Rules;
+        var rules = new RuleOptions(request).Apply(kept, tables.Select(table => table.Names));
+        return sink.With(TargetProperties.OfDefinition(definition with { Rules = rules }))
+            .With(TargetProperties.OfNames(sink, rules.Values));
     }
 
     private async Task<PipelineDefinition> DefineAsync(ConnectorConfig capture) => new PipelineDefinition(

@@ -3,6 +3,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
 
@@ -69,12 +70,11 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     private async Task<List<Finding>> CheckEmptyAsync(List<SurveyedTable> tables, CancellationToken cancellation)
     {
         var found = new List<Finding>();
+        var records = new TableRecords(_plugin.Sink, sink);
         await using var reader = await _plugin.Sink.OpenReaderAsync(sink, cancellation);
         foreach (var table in tables)
         {
-            var name = sink.Given.GetValueOrDefault(TargetProperties.RoutedName, table.Names.Topic)
-                .Replace("$1", TopicCharacters.Sanitised(table.Names.Schema), StringComparison.Ordinal)
-                .Replace("$2", TopicCharacters.Sanitised(table.Names.Name), StringComparison.Ordinal);
+            var name = records.RoutedTopicOf(table.Names);
             if (reader is not null && await reader.HasRowsAsync(name, cancellation))
                 found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
                     "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));

@@ -99,8 +99,8 @@ internal sealed record CopyPlan(TargetState Start)
         Invariant.That(state.Due.ToHashSet().SetEquals(Names.Concat(Gone)));
         foreach (var table in Tables)
         {
-            state = state.Change([table.Names.FullName], it =>
-                it with { Phase = TablePhase.Stale, Names = table.Names, IsOwned = true, WasComplete = true });
+            state = state.Change([table.Names.FullName], it => it with
+            { Phase = TablePhase.Stale, Names = table.Names, IsOwned = true, WasComplete = true, Former = null });
         }
 
         var forgotten = Gone.Where(name => !state.Tables[name].IsOwned).Union(Dropped.Select(it => it.FullName));

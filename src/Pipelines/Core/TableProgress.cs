@@ -33,6 +33,9 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Whether the target has ever had all of its rows.</summary>
     public bool WasComplete { get; init; }
 
+    /// <summary>The rules under whose names the target may still have it, oldest first; null after its copy.</summary>
+    public IReadOnlyList<TableRule>? Former { get; init; }
+
     /// <summary>What the user must do for a table that is set aside; null if a copy is enough.</summary>
     public string? Remedy { get; init; }
 

@@ -18,6 +18,9 @@ internal sealed record TargetState
 
     public ImmutableDictionary<string, TableProgress> Tables { get; init; } = [];
 
+    /// <summary>The row filters and names with which the followed tables are written.</summary>
+    public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
+
     /// <summary>Why the next copy also takes all tables that are not known here; null if it does not.</summary>
     public string? CopiesAll { get; init; }
 
@@ -51,6 +54,9 @@ internal sealed record TargetState
     /// <summary>Whether a further transaction would show readers some tables later than others.</summary>
     [JsonIgnore]
     public bool MustStandStill => CopiesAll is not null || Tables.Values.Any(it => it.Phase == TablePhase.Stale);
+
+    [JsonIgnore]
+    public List<TableRule> Former => [.. Tables.Values.SelectMany(table => table.Former ?? [])];
 
     public static TargetState Parse(string json) => StoredJson.Read<TargetState>(json);
 

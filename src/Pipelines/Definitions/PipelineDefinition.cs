@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -23,6 +24,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
     };
+
+    /// <summary>The row filters and target names, by the tables' full names.</summary>
+    public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
+
+    public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
+        sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 
     /// <summary>
     /// Reads a pipeline's definition, or derives it if the sink has none. The lists are those that the connectors
@@ -93,6 +100,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     /// <summary>JSON in which nothing looks like a reference to a secret, or like a secret that is masked.</summary>
     public string Encode() => JsonSerializer.Serialize(this, Json)
         .Replace("$", @"\u0024", StringComparison.Ordinal)
+        .Replace("=", @"\u003D", StringComparison.Ordinal)
         .Replace("://", @":\/\/", StringComparison.Ordinal)
         .Replace("_key\"", "\\u005Fkey\"", StringComparison.Ordinal);
 

@@ -31,12 +31,22 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
     /// <summary>The names to take out of <see cref="PipelineOptions.ExcludeColumns"/>.</summary>
     public IReadOnlyList<string> IncludeColumns { get; init; } = [];
 
+    /// <summary>Row filters, as TABLE:CONDITION. An empty condition removes a table's filter.</summary>
+    public IReadOnlyList<string> Where { get; init; } = [];
+
+    /// <summary>Names in the target, as TABLE=NAME. An empty name restores the usual one.</summary>
+    public IReadOnlyList<string> Rename { get; init; } = [];
+
+    /// <summary>As OLD=NEW: the tables that the source has renamed, and that keep their filter and name.</summary>
+    public IReadOnlyList<string> MoveRules { get; init; } = [];
+
     /// <summary>Accepts a source that is another database, whose rows then replace the target's.</summary>
     public bool? OverwriteTarget { get; init; }
 
     public override void Check()
     {
         base.Check();
+        new RuleOptions(this).Check();
         CheckList("tables to include", Include);
         CheckList("masks to remove", Unmask);
         CheckList("columns to include", IncludeColumns);

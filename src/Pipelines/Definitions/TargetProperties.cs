@@ -1,4 +1,6 @@
+using System.Text.RegularExpressions;
 using Millrace.Connect;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Transforms;
@@ -15,8 +17,13 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
 
     /// <summary>A table's name in the target, with $1 for its schema and $2 for its name in the source.</summary>
     public const string RoutedName = "transforms.name.replacement";
+
+    /// <summary>How the names of the transforms begin that give single tables another name.</summary>
+    public const string RenamingRouter = "millrace_rename_";
     private const string TableFormat = "collection.name.format";
     private const string CodeEnabled = "migrations.code.enabled";
+    private const string InOwnSchema = "${source.schema}.${source.table}";
+    private const string Router = "org.apache.kafka.connect.transforms.RegexRouter";
 
     public bool HasDefinitions => Source.HasDefinitions && Target.HasDefinitions;
 
@@ -111,10 +118,46 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         [PipelineDefinition.Property] = definition.Encode(),
     };
 
+    /// <summary>The routers that give tables their own names, for a sink that routes its topics.</summary>
+    public static Dictionary<string, string> OfNames(
+        IReadOnlyDictionary<string, string> sink, IEnumerable<TableRule> rules)
+    {
+        if (!sink.ContainsKey(RoutedName))
+            return [];
+        var properties = sink.Keys
+            .Where(key => key.StartsWith($"transforms.{RenamingRouter}", StringComparison.Ordinal))
+            .ToDictionary(key => key, _ => "");
+        var routers = new List<string>();
+        foreach (var rule in rules.Where(it => it.Name is not null).OrderBy(it => it.Name, StringComparer.Ordinal))
+        {
+            routers.Add($"{RenamingRouter}{routers.Count}");
+            properties[$"transforms.{routers[^1]}.type"] = Router;
+            properties[$"transforms.{routers[^1]}.regex"] = Regex.Escape(rule.Table.Topic);
+            properties[$"transforms.{routers[^1]}.replacement"] = PlaceOf(sink, rule);
+        }
+
+        var others = ConnectorConfig.Split(sink.GetValueOrDefault(SinkProperties.Transforms, ""))
+            .Where(name => !name.StartsWith(RenamingRouter, StringComparison.Ordinal));
+        properties[SinkProperties.Transforms] = string.Join(',', routers.Concat(others));
+        return properties;
+    }
+
+    /// <summary>A table's name in the target, for a sink whose naming no user has changed.</summary>
+    public static string PlaceOf(IReadOnlyDictionary<string, string> sink, TableRule rule)
+    {
+        var (_, schema, table, _) = rule.Table;
+        if (sink.TryGetValue(RoutedName, out var routed))
+            return rule.Name is { } name ? routed.Split('$')[0] + name : routed
+                .Replace("$1", TopicCharacters.Sanitised(schema), StringComparison.Ordinal)
+                .Replace("$2", TopicCharacters.Sanitised(table), StringComparison.Ordinal);
+        return sink.GetValueOrDefault(TableFormat) == InOwnSchema ? $"{schema}.{rule.Name ?? table}"
+            : rule.Name ?? (NamesSchemas(sink) ? $"{schema}_{table}" : table);
+    }
+
     private string FormatOf(bool hasSchemas)
     {
         if (Source.KeepsSchemas && Target.KeepsSchemas)
-            return "${source.schema}.${source.table}";
+            return InOwnSchema;
         return hasSchemas ? "${source.schema}_${source.table}" : "${source.table}";
     }
 
@@ -126,7 +169,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         var properties = new Dictionary<string, string>
         {
             [SinkProperties.Transforms] = flattening is null ? "name" : "name,row",
-            ["transforms.name.type"] = "org.apache.kafka.connect.transforms.RegexRouter",
+            ["transforms.name.type"] = Router,
             ["transforms.name.regex"] = prefix + (Source.NamesDatabase ? @"\.[^.]+" : "") + @"\.([^.]+)\.(.+)",
             [RoutedName] = RoutedNameOf(url, hasSchemas),
         };

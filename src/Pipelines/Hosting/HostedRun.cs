@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Status;
@@ -75,8 +76,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
                 ?? await SinkTarget.OpenAsync(sink, context, cancellation);
         var journal = new CaptureJournal(source, servers);
-        return new RunParts(journal, database, Target)
+        var rules = new TableRules(plugins.SourceOf(source), config.Given);
+        return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
+            Rules = rules.All,
             Selects = new TableSelection(source).Includes,
             IsOutdated = Outdating(),
             TakeOver = token => name == capture

@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Pipelines.Filters;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Products;
@@ -29,6 +30,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
 
     /// <summary>The transform that turns documents into rows; null for a source of rows.</summary>
     internal virtual string? Flattening => null;
+
+    /// <summary>Null if the source's rows cannot be filtered.</summary>
+    internal virtual FilterDialect? Filters => null;
 
     /// <summary>What a capture needs besides <see cref="PropertiesOf"/> if a pipeline reads it.</summary>
     internal virtual Dictionary<string, string> PipelineProperties => [];

@@ -98,7 +98,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             plan = entries.Aggregate(plan, (sofar, entry) => sofar.After(entry));
         _progress.Await("the databases to describe their tables");
         var known = cursor.State.NamesOf(_ => true).Union(view.Tables.Select(table => table.Names));
-        return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cancellation));
+        return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cursor.State.Former, cancellation));
     }
 
     private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, CancellationToken cancellation)
@@ -115,6 +115,8 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             Incomplete = plan.NamesWhere(table => !table.WasComplete),
             Current = state.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key)
                 .Concat(plan.Names).ToHashSet(),
+            Former = state.Tables.Where(it => it.Value.Former is not null)
+                .ToDictionary(it => it.Key, it => it.Value.Former ?? []),
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
         };

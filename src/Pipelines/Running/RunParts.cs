@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
@@ -10,6 +11,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
 {
     /// <summary>Whether the capture selects a table of this full name, so that one that is gone was dropped.</summary>
     public Func<string, bool> Selects { get; init; } = _ => true;
+
+    /// <summary>The row filters and names that the target applies, by the tables' full names.</summary>
+    public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
 
     /// <summary>Whether the capture's definition has changed since the source was made from it.</summary>
     public Func<CancellationToken, Task<bool>> IsOutdated { get; init; } = _ => Task.FromResult(false);

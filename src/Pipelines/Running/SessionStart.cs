@@ -24,6 +24,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         var cursor = await parts.Target.ClaimAsync(cancellation) is { } stored
             ? new TargetCursor(parts, policy, progress, stored.Position, TargetState.Parse(stored.State))
             : await BeginAsync(cancellation);
+        cursor.State = cursor.State.Under(parts.Rules);
         if (IsFirst)
             cursor.State = cursor.State.Resume();
         var isRequested = cursor.TakeRepairs();
@@ -89,14 +90,14 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
     {
         var table = refused.Table;
         if (refused.IsExpected)
-            return state.Order([table], "a migration has changed its rows");
+            return state.Order([table], refused.CopyReason);
 
         var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
             throw new ConnectorException(refused.Message, remedy, refused);
 
         // Cascades of a table that stands still would no longer reach the others of its group.
-        var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), cancellation);
+        var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), state.Former, cancellation);
         var problem = $"table {table} is set aside: {refused.Message}";
         progress.Note("set_aside", $"{problem}\n  Fix: {remedy}", NoticeLevel.Warning);
         return state.SetAside(groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem, refused.Remedy);

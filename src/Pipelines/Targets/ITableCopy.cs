@@ -45,6 +45,12 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
 
     /// <summary>The followed tables that the source has dropped meanwhile.</summary>
     public IReadOnlyList<Connect.Journal.JournalTable> Dropped { get; init; } = [];
+
+    /// <summary>The row filters in the source's SQL. The view applies them to its reads, but not to queries.</summary>
+    public Dictionary<string, string> Filters { get; init; } = [];
+
+    /// <summary>For each table that the user has given another name, its earlier rules, oldest first.</summary>
+    public Dictionary<string, IReadOnlyList<TableRule>> Former { get; init; } = [];
 }
 
 /// <summary>Any thread may report. Each report also shows that the copy's connections are alive.</summary>

@@ -23,6 +23,9 @@ internal interface ITarget : IAsyncDisposable
     /// </summary>
     bool KeepsHistory => false;
 
+    /// <summary>Whether it refuses an update that lacks a value, with no remedy, if it does not have the row.</summary>
+    bool RefusesPartialRows => false;
+
     /// <summary>The last position that survives a crash. It trails the commits in a target that buffers.</summary>
     JournalPosition? Durable { get; }
 
@@ -44,8 +47,9 @@ internal interface ITarget : IAsyncDisposable
     bool NeedsRows(Migration migration);
 
     /// <summary>The groups of tables that change each other in the target, and so are copied together.</summary>
+    /// <param name="former">The earlier rules under whose names it may still have some of them.</param>
     Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
-        IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<IReadOnlyList<string>>>([]);
 
     /// <summary>The followed tables that someone has removed from the target. Called every few seconds.</summary>
@@ -75,4 +79,7 @@ internal sealed class TableRefusedException(string table, string problem, Except
 
     /// <summary>Whether the refused transaction itself orders a copy of the table, so that no user is needed.</summary>
     public bool IsExpected { get; init; }
+
+    /// <summary>Why that copy is needed, as a clause for the pipeline's history.</summary>
+    public string CopyReason { get; init; } = "a migration has changed its rows";
 }

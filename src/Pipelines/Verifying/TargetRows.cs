@@ -2,6 +2,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Changes;
 
@@ -60,6 +61,8 @@ internal sealed class TargetRows(VerificationPass pass)
     {
         var result = rows.Of(_records.RoutedTopicOf(table));
         var unjudged = source.Unjudged;
+        source.Selects = pass.Rules.FilterOf(table.FullName) is not { } filter ? null
+            : record => record.Row is not { } row || filter.Of(row) is Truth.True or Truth.Undecided;
         await source.ScanAsync([table.FullName], reader, rows, cancellation);
         await rows.CountAsync(result, isWhole: source.Unjudged == unjudged, cancellation);
         result.Scanned.Clear();

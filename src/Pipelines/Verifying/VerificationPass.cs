@@ -7,6 +7,8 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;
@@ -39,6 +41,8 @@ internal sealed class VerificationPass(
     public ICapturePlugin Source { get; } = (ICapturePlugin)connectors.Plugins.Of(capture.Given);
 
     public ISink Sink { get; } = ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
+
+    public TableRules Rules { get; } = new(connectors.Plugins.SourceOf(capture), config.Given);
 
     /// <summary>The results, by the tables' full names.</summary>
     public OrderedDictionary<string, TableResult> Tables { get; } = [];

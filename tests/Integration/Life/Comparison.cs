@@ -12,12 +12,16 @@ internal sealed class Comparison(Scene scene)
     {
         var unjudged = scene.Definition.Excluded.Concat(ignored).Select(table => table.Name).ToList();
         var names = (await scene.Target.TablesAsync()).Where(it => !it.Contains("millrace", StringComparison.Ordinal));
-        var difference = Between("tables", (await scene.Source.TablesAsync()).Except(unjudged), names.Except(unjudged));
+        var expected = (await scene.Source.TablesAsync()).Except(unjudged).Select(scene.Definition.TargetNameOf);
+        var difference = Between("tables", expected, names.Except(unjudged));
         foreach (var table in scene.Copied.Append(Table.Ledger).Except(ignored))
         {
-            difference ??= Between($"definitions of {table.Name}",
-                await CatalogAsync(scene.Source, table), await CatalogAsync(scene.Target, table));
-            difference ??= await OfRowsAsync($"rows of {table.Name}", table, await scene.Target.RowsAsync(table));
+            // Definitions have the tables' names, so they are compared once those are restored.
+            if (scene.Definition.Renamed.Count == 0)
+                difference ??= Between($"definitions of {table.Name}",
+                    await CatalogAsync(scene.Source, table), await CatalogAsync(scene.Target, table));
+            var copy = new Table(table.Number, scene.Definition.TargetNameOf(table.Name), table.Key);
+            difference ??= await OfRowsAsync($"rows of {table.Name}", table, await scene.Target.RowsAsync(copy));
         }
         return difference;
     }
@@ -58,7 +62,11 @@ internal sealed class Comparison(Scene scene)
     {
         if (scene.Definition.Narrowed.TryGetValue(table, out var secret) && found.Any(it => it.ContainsValue(secret)))
             return $"the {subject} have a value of an excluded column";
-        var expected = scene.Definition.Expected(table, await scene.Source.RowsAsync(table));
+        var filter = isTopic ? null : scene.Definition.Filtered.GetValueOrDefault(table);
+        var rows = filter is not null && scene.Source is SqlDatabase sql
+            ? await sql.QueryAsync($"SELECT * FROM {table.Name} WHERE {filter}")
+            : await scene.Source.RowsAsync(table);
+        var expected = scene.Definition.Expected(table, rows);
         if (isTopic && scene.Source is SqlDatabase)
             FoldedTopics.Align(table, expected, found, scene.Millrace.MayHaveCompacted);
         return Between(subject, expected.Select(LineOf), found.Select(LineOf));

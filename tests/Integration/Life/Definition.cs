@@ -15,6 +15,12 @@ internal sealed class Definition
     /// <summary>The tables whose optional column is excluded, each with a value that must stay in the source.</summary>
     public Dictionary<Table, string> Narrowed { get; } = [];
 
+    /// <summary>The row filters. A repeated command leaves them out, and the pipeline must keep them.</summary>
+    public Dictionary<Table, string> Filtered { get; } = [];
+
+    /// <summary>The same for the names in the target.</summary>
+    public Dictionary<Table, string> Renamed { get; } = [];
+
     public Dictionary<string, string> Policies { get; } = [];
 
     public bool AllowsDrops { get; set; }
@@ -42,7 +48,10 @@ internal sealed class Definition
             yield return "--no-topics";
     }
 
-    public bool NamesColumnOf(Table table) => Masked.Contains(table) || Narrowed.ContainsKey(table);
+    public bool NamesColumnOf(Table table) => Masked.Contains(table) || Narrowed.ContainsKey(table)
+        || Filtered.ContainsKey(table) || Renamed.ContainsKey(table);
+
+    public string TargetNameOf(string table) => Renamed.FirstOrDefault(it => it.Key.Name == table).Value ?? table;
 
     /// <summary>The target may keep or drop a column that is no longer copied.</summary>
     public bool Copies(Table table, string column) => column != OptionalColumn || !Narrowed.ContainsKey(table);

@@ -82,6 +82,16 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
         });
     }
 
+    public async Task AlterFilterAsync()
+    {
+        if (OptionalTables().Any())
+            await LiveWithRuleAsync(random.Pick(OptionalTables()), Definition.Filtered, "--where", ':',
+                () => $"amount {random.Pick("<", ">=")} {random.Next(300_000, 700_000)} OR n < 1050");
+    }
+
+    public Task AlterNameAsync() => LiveWithRuleAsync(
+        random.Pick(scene.Copied), Definition.Renamed, "--rename", '=', () => $"other_{random.Next(1000)}");
+
     public async Task AlterAddressAsync()
     {
         var database = random.Pick(scene.Source, scene.Target);
@@ -106,6 +116,30 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
         var option = random.Pick<string>(Policies.Keys);
         Definition.Policies[option] = random.Pick(Policies[option]);
         return AlterAsync(option, Definition.Policies[option]);
+    }
+
+    /// <summary>Sets a rule just before a crash, changes it before another accident, and removes it.</summary>
+    private async Task LiveWithRuleAsync(
+        Table table, Dictionary<Table, string> rules, string option, char separator, Func<string> draw)
+    {
+        var accidents = new Accidents(scene, judge, random);
+        scene.Reader.Excuse(table);
+        rules[table] = draw();
+        await scene.User.RunAsync("pipeline", "alter", User.Pipeline, option, Value());
+        await accidents.KillMillraceAsync();
+        await judge.SettleAsync();
+
+        rules[table] = draw();
+        await AlterAsync(option, Value());
+        await random.Pick<Func<Task>>(accidents.LoseLogAsync, accidents.RestoreTargetAsync,
+            accidents.EmptyDirectoryAsync, () => new SchemaChanges(scene, random).MigrateAsync(mayRename: true))();
+        await scene.Application.WriteAsync(8);
+        await judge.SettleAsync();
+
+        rules.Remove(table);
+        await AlterAsync(option, Value());
+
+        string Value() => $"{table.Name}{separator}{rules.GetValueOrDefault(table)}";
     }
 
     private IEnumerable<Table> OptionalTables() => scene.Copied.Where(table =>

@@ -29,6 +29,8 @@ internal enum StepKind
     FreezeTarget,
     FullDisk,
     LongPause,
+    AlterFilter,
+    AlterName,
 }
 
 /// <summary>A step draws its details from its own seed when it runs, so that any subset of steps can run.</summary>
@@ -58,13 +60,18 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
         var random = new Random(seed);
         var product = options.Product ?? Products[seed % Products.Length];
         var possible = Enum.GetValues<StepKind>().Where(kind => IsPossible(kind, product, options)).ToList();
+        var rules = possible.FindAll(kind => kind is StepKind.AlterFilter or StepKind.AlterName);
         var kinds = options.Kinds?.Where(possible.Contains)
-            ?? [.. Enumerable.Range(0, random.Next(5, 10)).Select(_ => Draw(random, possible))];
+            ?? [.. Enumerable.Range(0, random.Next(5, 10)).Select(_ => Draw(random, possible.Except(rules)))];
         var steps = kinds.Prepend(StepKind.Replicate).Select((kind, number) => new Step(number, kind, random.Next())
         {
             Strike = options.Kinds is null && random.OneIn(3) ? Draw(random, Strikes) : null,
             IsQuiet = random.OneIn(5),
-        });
+        }).ToList();
+
+        // These steps have accidents of their own, so a history has at most one.
+        if (options.Kinds is null && rules.Count > 0 && random.OneIn(3))
+            steps.Add(new Step(steps.Count, Draw(random, rules), random.Next()));
         return new History(
             seed, product, [.. steps.Where(step => step.Number == 0 || options.Steps?.Contains(step.Number) != false)]);
     }
@@ -86,7 +93,8 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
     private static bool IsPossible(StepKind kind, string product, LifeOptions options) => kind switch
     {
         StepKind.Replicate => false,
-        StepKind.AlterMask or StepKind.AlterColumns => !options.IsReleased && product != "mongodb",
+        StepKind.AlterMask or StepKind.AlterColumns or StepKind.AlterFilter or StepKind.AlterName =>
+            !options.IsReleased && product != "mongodb",
         StepKind.AlterTables or StepKind.AlterAddress or StepKind.AlterUser or StepKind.AlterPolicies =>
             !options.IsReleased,
         StepKind.FullDisk => !options.IsCluster,

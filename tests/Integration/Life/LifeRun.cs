@@ -82,6 +82,8 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
             StepKind.AlterTables => definition.AlterTablesAsync(),
             StepKind.AlterMask => definition.AlterMaskAsync(),
             StepKind.AlterColumns => definition.AlterColumnsAsync(),
+            StepKind.AlterFilter => definition.AlterFilterAsync(),
+            StepKind.AlterName => definition.AlterNameAsync(),
             StepKind.AlterAddress => definition.AlterAddressAsync(),
             StepKind.AlterUser => definition.AlterUserAsync(),
             StepKind.AlterPolicies => definition.AlterPoliciesAsync(),

@@ -46,6 +46,31 @@ public sealed class StorePairTests(Servers servers)
     }
 
     [Fact]
+    public async Task RedisGetsTheFilteredRowsUnderTheGivenName()
+    {
+        await CreateOrdersAsync();
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await using var server = await MillraceServer.Start();
+        await Postgres.SqlAsync(_name, "UPDATE orders SET total = id");
+        await server.RunAsync(0, "replicate", PostgresUrl, $"redis://127.0.0.1:{redis.Port}",
+            "--where", "orders:total = 1", "--rename", "orders=sales");
+        await Postgres.SqlAsync(_name, "UPDATE orders SET total = total - 1");
+        await RequireKeysAsync("sales:2");
+
+        await server.RunAsync(0, "pipeline", "alter", _name, "--where", "orders:total = 0");
+        await RequireKeysAsync("sales:1");
+        Assert.Contains("old name stay", await server.RunAsync(0, "pipeline", "alter", _name, "--rename", "orders="));
+        await RequireKeysAsync("orders:1", "sales:1");
+        await server.RunAsync(0, "pipeline", "delete", _name);
+
+        async Task RequireKeysAsync(params string[] expected)
+        {
+            await server.RunAsync(0, "pipeline", "verify", _name);
+            Assert.Equal(expected, ((string[])(await redis.Database.ExecuteAsync("KEYS", "[os]*s:[0-9]*"))!).Order());
+        }
+    }
+
+    [Fact]
     public async Task MongoIsCopiedToMongoAndToPostgresFromOneCapture()
     {
         servers.Require();

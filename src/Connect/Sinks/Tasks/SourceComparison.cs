@@ -64,6 +64,9 @@ internal sealed class SourceComparison : IAsyncDisposable
     /// <summary>The number of reported problems, for which the result is incomplete.</summary>
     public long Unjudged { get; private set; }
 
+    /// <summary>Chooses the rows of the next scans that the target must have; null for all.</summary>
+    public Func<SinkRecord, bool>? Selects { get; set; }
+
     /// <inheritdoc cref="ITableScanner.OpenAsync(IEnumerable{string}, CancellationToken)"/>
     public async Task OpenAsync(IReadOnlyList<string> added, CancellationToken cancellation)
     {
@@ -111,7 +114,7 @@ internal sealed class SourceComparison : IAsyncDisposable
                 var schema = await _published.DescribeAsync(table, cancellation) ?? throw Changed(table);
                 if (_source.Config[SinkProperties.Transforms] is [] && !isSubscribed(schema.Topic))
                     continue;
-                comparison = new TableComparison(reader, rows, isSubscribed, Published(schema));
+                comparison = new TableComparison(reader, rows, isSubscribed, Published(schema)) { Selects = Selects };
                 if (!comparison.Probe(schema) && !Transforms("ContentBasedRouter", "EventRouter").Any())
                     continue;
                 var exact = await _exact.DescribeAsync(table, cancellation) ?? throw Changed(table);

@@ -22,6 +22,9 @@ internal sealed class TableComparison(
     /// <summary>The sink's topics that have rows of the table.</summary>
     public HashSet<string> Topics { get; } = [];
 
+    /// <inheritdoc cref="SourceComparison.Selects"/>
+    public Func<SinkRecord, bool>? Selects { get; init; }
+
     /// <summary>Finds what the transforms take from the event. Returns false if the sink does not read the table.
     /// </summary>
     /// <exception cref="UnreadableTableException">The event decides which row of the target is written.</exception>
@@ -60,6 +63,8 @@ internal sealed class TableComparison(
             _refused = (_refused.Count + 1, item.Failure?.Reason ?? "they have no key");
             return;
         }
+        if (Selects?.Invoke(record) == false)
+            return;
         var compared = rows.Of(record.Topic);
         if (!compared.Scanned.Add(key))
         {

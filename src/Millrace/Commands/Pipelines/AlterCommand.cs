@@ -20,6 +20,9 @@ internal sealed class AlterCommand
     private readonly Option<string[]> _includeColumns =
         List("--include-columns", ColumnList, "Take these names out of --exclude-columns.");
 
+    private readonly Option<string[]> _moveRules = List("--move-rules", "OLD=NEW,...",
+        "Keep --where and --rename for tables that the source has renamed.");
+
     private readonly Option<bool> _overwrite =
         Flag("--overwrite-target", "Accept a --source that is another database, whose rows replace the target's.");
 
@@ -32,7 +35,7 @@ internal sealed class AlterCommand
             "millrace pipeline alter shop --tables accounts,orders,docs --dry-run",
             "millrace pipeline alter shop --source postgresql://app@db3/shop")
         {
-            _name, _dryRun, _source, _target, _overwrite, _include, _includeColumns, _unmask,
+            _name, _dryRun, _source, _target, _overwrite, _include, _includeColumns, _unmask, _moveRules,
         };
         _definition.AddTo(command);
         _server.AddTo(command);
@@ -48,6 +51,7 @@ internal sealed class AlterCommand
             Include = Items(result.GetValue(_include)),
             IncludeColumns = Items(result.GetValue(_includeColumns)),
             Unmask = Items(result.GetValue(_unmask)),
+            MoveRules = Items(result.GetValue(_moveRules)),
             OverwriteTarget = result.GetValue(_overwrite),
         });
         return _server.RunOnExistingAsync(result, request, async call =>

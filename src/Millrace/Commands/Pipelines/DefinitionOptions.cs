@@ -24,6 +24,12 @@ internal sealed partial class DefinitionOptions
     private readonly Option<string[]> _columns = List("--exclude-columns", ColumnList, "Leave these columns out.");
     private readonly Option<string[]> _mask = List("--mask", ColumnList, "Write *** in place of these text columns.");
 
+    private readonly Option<string[]> _where = List("--where", "TABLE:CONDITION",
+        "Copy only these rows of a table, such as \"orders:shop IN (1, 2) AND paid\". TABLE: alone copies all again.");
+
+    private readonly Option<string[]> _rename = List("--rename", "TABLE=NAME,...",
+        "Give tables other names in the target. TABLE= alone restores the usual name.");
+
     private readonly Option<string[]> _skipped = List("--skip-migration", "ID,...",
         "Continue past a migration that has stopped the pipeline, after you have made it in the target.");
 
@@ -84,7 +90,7 @@ internal sealed partial class DefinitionOptions
         Option[] all =
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _adopt, _onGap,
-            _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped,
+            _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -100,6 +106,8 @@ internal sealed partial class DefinitionOptions
             Exclude = Items(result.GetValue(_exclude)),
             ExcludeColumns = Items(result.GetValue(_columns)),
             Mask = Items(result.GetValue(_mask)),
+            Where = result.GetValue(_where) ?? [],
+            Rename = Items(result.GetValue(_rename)),
             SkipMigrations = Items(result.GetValue(_skipped)),
             SourcePassword = Password("source", own.Source, sourceFile),
             TargetPassword = Password("target", own.Target, targetFile),

@@ -1,0 +1,119 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Rules;
+
+/// <summary>
+/// Applies a pipeline's row filters before any target, and guards its names. Whatever may not fit the rules is left to
+/// a copy, which checks the source as it is by then, so a user's change of either ends a stop.
+/// </summary>
+internal sealed partial class RuledTarget(ITarget target, TableRules rules, TargetContext context) : ITarget
+{
+    private readonly FilteredChanges _filtered = new(target, context.Found);
+    private readonly RuleGuard _guard = new(rules, context.Config.Name);
+    private readonly HashSet<string> _seen = [];
+
+    public JournalContent Content => target.Content;
+
+    public bool KeepsHistory => target.KeepsHistory;
+
+    public JournalPosition? Durable => target.Durable;
+
+    /// <summary>Has the run copy a table, without the user.</summary>
+    public static TableRefusedException CopyOf(string table, string reason) =>
+        new(table, $"table {table} is copied again: {reason}") { IsExpected = true, CopyReason = reason };
+
+    public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        WatchAsync(target.WriteAsync(Apply(changes), cancellation));
+
+    public Task CommitAsync(
+        IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
+        WatchAsync(target.CommitAsync(Apply(changes), position, state, cancellation));
+
+    public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var filters = await _guard.CheckAsync(order, cancellation);
+        return await target.BeginCopyAsync(
+            filters.Count == 0 ? order : order with { View = new FilteredView(order.View, filters), Filters = filters },
+            cancellation);
+    }
+
+    public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => target.ClaimAsync(cancellation);
+
+    public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
+
+    public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
+        IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation) =>
+        target.LinkedAsync(tables, former, cancellation);
+
+    public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        target.LostAsync(tables, cancellation);
+
+    public Task<string?> ActivityAsync(CancellationToken cancellation) => target.ActivityAsync(cancellation);
+
+    public ValueTask DisposeAsync() => target.DisposeAsync();
+
+    private async Task WatchAsync(Task writing)
+    {
+        try
+        {
+            await writing;
+        }
+        catch (TableRefusedException e) when (e.Remedy is null && _filtered.PartlyWritten.Contains(e.Table))
+        {
+            throw _filtered.NeedsCopy(e.Table);
+        }
+    }
+
+    private List<ChangeEntry> Apply(IReadOnlyList<ChangeEntry> changes) =>
+        [.. changes.Select(Apply).OfType<ChangeEntry>()];
+
+    private ChangeEntry? Apply(ChangeEntry change)
+    {
+        if (change.Table is not { FullName: var name } table)
+            return change;
+        if (_seen.Add(name) && _guard.CollisionOf(table) is { } collision)
+            throw KeepsHistory ? collision : CopyOf(change.Migration?.Before?.FullName ?? name, collision.Message);
+        if (change.Migration is { } migration)
+            return change with { Migration = Apply(migration) };
+        return rules.FilterOf(name) is { } filter ? _filtered.Apply(name, filter, change) : change;
+    }
+
+    private Migration Apply(Migration migration)
+    {
+        if (migration.After is not { } table)
+            return migration;
+        var former = (migration.Before ?? table).FullName;
+
+        // Such a target gets each change even before a copy.
+        if (KeepsHistory)
+            _guard.RequireKept(former, table.FullName);
+        else if (Concerns(migration, former))
+            throw CopyOf(former, "a migration may concern a row filter or a name in the target");
+        foreach (var warning in rules.LeftOutOf(table))
+            context.Found(warning);
+        return !table.AllParts.Any(rules.RefersToFiltered) ? migration : migration with
+        {
+            After = table with { Parts = [.. table.AllParts.Where(part => !rules.RefersToFiltered(part))] },
+        };
+    }
+
+    private bool Concerns(Migration migration, string former)
+    {
+        if (migration.Statement is { } sql && MayConcernOtherTable().IsMatch(sql))
+            return true;
+        if (migration.RenamesTable || migration.Before is null)
+            return rules.All.ContainsKey(former) || rules.All.ContainsKey(migration.Table.FullName);
+        var changed = migration.Kept
+            .Where(it => it.New.IsRewritten || (it.Old.Name, it.Old.Type) != (it.New.Name, it.New.Type))
+            .SelectMany(it => new[] { it.Old, it.New }).Concat(migration.Added).Concat(migration.Dropped);
+        return rules.FilterOf(former) is { } filter && (migration.RenamedLabels.Any()
+            || changed.Any(column => filter.Columns.Any(tested => tested.MayBe(column.Name))));
+    }
+
+    /// <summary>A source's own statement has the source's names, and may drop a foreign key that is left out.</summary>
+    [GeneratedRegex(@"\b(REFERENCES|LIKE|DROP\s+(FOREIGN|CONSTRAINT))\b", RegexOptions.IgnoreCase)]
+    private static partial Regex MayConcernOtherTable();
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using Millrace.Connect;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Rules;
+
+/// <summary>A pipeline's row filters and target names, and the checks that its commands and its copies share.
+/// Owned by one task.</summary>
+/// <param name="sink">The properties of the pipeline's sink.</param>
+internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string, string> sink)
+{
+    private readonly Dictionary<string, RowFilter> _filters = [];
+
+    /// <summary>By the tables' full names.</summary>
+    public ImmutableDictionary<string, TableRule> All { get; } = PipelineDefinition.RulesOf(sink);
+
+    public bool MayBreakCascades => source.HidesCascades && All.Keys.Any(IsFiltered);
+
+    public bool IsFiltered(string table) => All.GetValueOrDefault(table)?.Where is not null;
+
+    public RowFilter? FilterOf(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
+        : _filters.GetValueOrDefault(table) ?? (_filters[table] = RuleOptions.Parse(table, text));
+
+    /// <summary>A table's filter in the source's SQL; null if it has none.</summary>
+    /// <exception cref="ConnectorException">The filter does not fit the table.</exception>
+    public string? ConditionOf(DescribedTable table)
+    {
+        var name = table.Table.Names.FullName;
+        if (FilterOf(name) is not { } filter)
+            return null;
+        try
+        {
+            return source.Filters?.SqlOf(filter.Root, table) ?? throw new ConnectorException(
+                $"the rows of {name} cannot be filtered: {source.Name}:// does not support that", "remove --where");
+        }
+        catch (FilterException wrong)
+        {
+            throw new ConnectorException(
+                $"the row filter of {name} does not fit the table: {wrong.Message}", "give another --where", wrong);
+        }
+    }
+
+    /// <summary>Says which other table has been given this table's name in the target; null if none has.</summary>
+    public string? CollisionOf(JournalTable table)
+    {
+        var place = TargetProperties.PlaceOf(sink, All.GetValueOrDefault(table.FullName) ?? new TableRule(table));
+        var rival = All.Values.FirstOrDefault(rule => rule.Name is not null && rule.Table.FullName != table.FullName
+            && place.Equals(TargetProperties.PlaceOf(sink, rule), StringComparison.OrdinalIgnoreCase));
+        return rival is null ? null
+            : $"tables {rival.Table.FullName} and {table.FullName} would both be copied to {place}";
+    }
+
+    /// <summary>Names a cascade into this table that the target cannot repeat; null if there is none.</summary>
+    public string? BrokenCascadeOf(TableDefinition table)
+    {
+        foreach (var part in source.HidesCascades ? table.AllParts : [])
+        {
+            if (part.Parent is not { } parent)
+                continue;
+            var subject = $"the source does not log what the foreign key {part.BareName} changes in {table.FullName}";
+            if (IsFiltered(parent.FullName) && (Has("CASCADE") || Has("SET NULL")))
+                return $"{subject}, and the target cannot repeat it without all rows of {parent.FullName}";
+            var tested = FilterOf(table.FullName)?.Columns
+                .FirstOrDefault(column => table.NamesOf(part.Columns).Exists(column.MayBe));
+            if (tested is not null && (Has("UPDATE CASCADE") || Has("SET NULL")))
+                return $"{subject}, so a row filter cannot test its column {tested.Name}";
+
+            bool Has(string action) => parent.Actions.Contains(action, StringComparison.OrdinalIgnoreCase);
+        }
+
+        return null;
+    }
+
+    public bool RefersToFiltered(PartDefinition part) => part.Parent is { } parent && IsFiltered(parent.FullName);
+
+    public IEnumerable<Finding> LeftOutOf(TableDefinition table) => table.AllParts.Where(RefersToFiltered).Select(
+        part => new Finding("foreign_key_left_out", $"the target lacks the foreign key {part.BareName} of "
+            + $"{table.FullName}, because {part.Parent?.FullName} has a row filter", "none is needed")
+        { Severity = Severity.Hint });
+}

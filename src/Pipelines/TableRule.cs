@@ -1,0 +1,14 @@
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines;
+
+/// <summary>How a pipeline's target differs from the source for one table. Its definition and its target store it.
+/// </summary>
+internal sealed record TableRule(JournalTable Table)
+{
+    /// <summary>The condition for the rows that are copied; null for all rows.</summary>
+    public string? Where { get; init; }
+
+    /// <summary>The table's name in the target; null for the usual one.</summary>
+    public string? Name { get; init; }
+}
