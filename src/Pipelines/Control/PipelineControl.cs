@@ -16,6 +16,8 @@ namespace Millrace.Pipelines.Control;
 /// </summary>
 public sealed class PipelineControl(IConnectors connectors)
 {
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+
     /// <summary>Names a SQL object that reads a source connector's topics; null in a process without SQL.</summary>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
@@ -44,8 +46,19 @@ public sealed class PipelineControl(IConnectors connectors)
     /// </summary>
     public async Task<PipelineStatus> CatchUpAsync(string name, CancellationToken cancellation)
     {
-        await new PipelineWait(connectors, name).CatchUpAsync(cancellation);
+        var wait = new PipelineWait(connectors, name);
+        if (await wait.CatchUpAsync(cancellation) is not null)
+            return Status(name);
+
+        // A changed capture orders its copies without moving in a quiet source's log. The next mark comes after them.
+        var seenAtMs = EvidenceAtMs();
+        while (EvidenceAtMs() == seenAtMs && Status(name).State == PipelineStatus.Following)
+            await Task.Delay(Interval, cancellation);
+        if (Status(name) is not { State: PipelineStatus.Following, Snapshot: null })
+            await wait.CatchUpAsync(cancellation);
         return Status(name);
+
+        long EvidenceAtMs() => new PipelineStates(connectors).ReportsOf(name).Run.EvidenceAtMs;
     }
 
     /// <summary>The capture continues, so that the source need not retain its log.</summary>

@@ -117,9 +117,12 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         var (source, target) = (await DatabaseAsync("", Shop), await DatabaseAsync("_copy"));
         var passwordFile = Path.Combine(_folder.FullName, "password");
         await SetPasswordAsync(Password);
-        await (await servers.PostgresAsync()).RequireAsync($"host {_name}_copy {_name} 127.0.0.1/32 scram-sha-256");
+        await (await servers.PostgresAsync()).RequireAsync($"host all {_name} 127.0.0.1/32 scram-sha-256");
         string[] replicate =
-            ["replicate", UrlOf(source), UrlOf(target), "--target-password-file", passwordFile, "--data", Data];
+        [
+            "replicate", UrlOf(source), UrlOf(target), "--data", Data, "--source-password-file", passwordFile,
+            "--target-password-file", passwordFile,
+        ];
         await RunUntilAsync("following", 0, [.. replicate, "--mask", "accounts.email"]);
 
         // A copy would remove this row.
@@ -151,8 +154,8 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
     private static async Task RunUntilAsync(string line, int code, string[] arguments)
     {
         await using var command = MillraceServer.Run(arguments);
-        await Poll.Until(
-            () => command.Errors.Contains($"\n{line}") || command.Errors.Contains("Stopped."), () => command.Errors);
+        var ended = command.Output.ReadToEndAsync(TestContext.Current.CancellationToken);
+        await Poll.Until(() => command.Errors.Contains($"\n{line}") || ended.IsCompleted, () => command.Errors);
         Assert.True(command.Errors.Contains($"\n{line}"), command.Errors);
         Assert.Equal(code, await command.Terminate());
     }

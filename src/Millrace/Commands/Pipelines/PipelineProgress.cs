@@ -31,15 +31,18 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
             + (time > TimeSpan.Zero ? $", {(int)time.TotalHours}:{time:mm\\:ss} left" : "");
     }
 
-    /// <summary>Returns when the target has what the source had after the copy, or the pipeline has failed.</summary>
-    public async Task<int> UntilCurrentAsync()
+    /// <summary>Returns when the pipeline follows its source, or has failed.</summary>
+    /// <param name="mayLag">Whether changes may be waiting, which could make it fail at once.</param>
+    public async Task<int> UntilCurrentAsync(bool mayLag)
     {
         using var line = new ProgressLine();
         using var timer = new PeriodicTimer(Interval);
         do
         {
             var status = await call.StatusAsync(name);
-            Show(status.State == PipelineStatus.Following ? await call.StatusAsync(name, waits: true) : status, line);
+            if (mayLag && status.State == PipelineStatus.Following)
+                status = await call.StatusAsync(name, waits: true);
+            Show(status, line);
         }
         while (_shown.State is not (PipelineStatus.Following or PipelineStatus.Failed)
             && await timer.WaitForNextTickAsync());
