@@ -95,7 +95,7 @@ public sealed class StorePairTests(Servers servers)
 
         await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
         await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
-        Assert.Contains("from the topics of connector shop-source",
+        Assert.Contains("from the journal of connector shop-source",
             await server.RunAsync(0, "replicate", $"{url}/shop", PostgresUrl));
         await orders.UpdateOneAsync("{_id: 1}", "{$set: {total: 7.25}}", cancellationToken: Token);
         using (var session = await mongo.Database.Client.StartSessionAsync(null, Token))

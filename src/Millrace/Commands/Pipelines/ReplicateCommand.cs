@@ -78,8 +78,8 @@ internal sealed class ReplicateCommand
         if (call.Embedded is { } embedded)
             return await FollowAsync(call, embedded, plan.Name);
         Console.Error.WriteLine("The server runs the pipeline, also if you interrupt this command.");
-        return await new PipelineProgress(call, plan.Name).UntilCurrentAsync(mayLag: plan.Exists
-            || plan.ContinuesTarget);
+        return await new PipelineProgress(call, plan.Name)
+            .UntilCurrentAsync(mayLag: plan.Exists || plan.ContinuesTarget);
     }
 
     private async Task<int> FollowAsync(PipelineCall call, EmbeddedServer embedded, string name)
