@@ -93,10 +93,11 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
         await QueryAsync(capture, $"BEGIN READ WRITE; {drop}; {(isRehearsal ? "ROLLBACK" : "COMMIT")}", cancellation);
     }
 
+    /// <summary>A probe changes no settings, which would stay in the session of a target's pooler.</summary>
     private static async Task<object?> QueryAsync(ConnectorConfig config, string sql, CancellationToken cancellation)
     {
         await using var session =
-            await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace", timeoutSeconds: 30, cancellation);
+            await SqlSession.OpenAsync(PostgresEndpoint.Of(config).Probe, "millrace", timeoutSeconds: 30, cancellation);
         await using var command = new NpgsqlCommand(sql, session);
         return await command.ExecuteScalarAsync(cancellation);
     }

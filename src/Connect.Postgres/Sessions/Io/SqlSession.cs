@@ -39,6 +39,8 @@ internal static class SqlSession
                 server = server with { SslMode = "require", SslRootCertificate = "" };
             connection.SslClientAuthenticationOptionsCallback = tls => PostgresTls.Configure(tls, server, pinned);
             await LogInAsync(connection, server, s => s.NpgsqlSettings(applicationName, timeoutSeconds), cancellation);
+            if (endpoint.IsProbe)
+                return;
             await SessionSettings.ApplyAsync(connection.PostgreSqlVersion.Major, EncodingName(connection), async sql =>
             {
                 await using var command = new NpgsqlCommand(sql, connection);
