@@ -50,6 +50,22 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         await pipeline.UntilEqualAsync();
     }
 
+    [Fact]
+    public async Task ARowThatAConstraintRefusesAtTheSwitchIsNamed()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres, Shop);
+        await pipeline.ReplicateAsync();
+        await pipeline.Target.RunAsync("DELETE FROM accounts; ALTER TABLE accounts ADD CHECK (email <> 'c')");
+        await pipeline.CommandAsync(0, "resync");
+        await pipeline.UntilStatusAsync("\"failed\"");
+
+        var status = await pipeline.CommandAsync(1, "status");
+        Assert.Contains("key id=3 of table public.accounts", status);
+        await pipeline.Target.RunAsync("ALTER TABLE accounts DROP CONSTRAINT accounts_email_check");
+        await RunFixAsync(status);
+        await pipeline.UntilEqualAsync();
+    }
+
     [Theory]
     [InlineData(Postgres)]
     [InlineData("mysql")]
@@ -128,10 +144,10 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         await pipeline.Target.RunAsync(Damage, "DELETE FROM orders");
         var damaged = await pipeline.Target.ContentsAsync(withDdl: true);
 
-        await using (var holder = await postgres.HoldAsync(Copy, "BEGIN; SELECT FROM accounts WHERE id = 4 FOR UPDATE"))
+        await using (var holder = await postgres.HoldAsync(Copy, "BEGIN; LOCK orders IN SHARE MODE"))
         {
             await pipeline.CommandAsync(0, "resync");
-            await pipeline.UntilStatusAsync($"lock in table accounts, held by session {holder.ProcessID}");
+            await pipeline.UntilStatusAsync($"lock in table orders, held by session {holder.ProcessID}");
             Assert.Equal(damaged, await pipeline.Target.ContentsAsync(withDdl: true));
         }
 
@@ -157,7 +173,7 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         var loaded = await pipeline.Target.LinesAsync($"{Versions} WHERE id % 7000 > 0");
         await pipeline.Source.RunAsync("DELETE FROM t WHERE id % 7000 = 0");
         await millrace.StartAgain();
-        await pipeline.UntilStatusAsync("the initial copy is finished");
+        await Poll.Until(() => millrace.Errors.Contains($"[{_name}] the initial copy is"), () => millrace.Errors);
 
         Assert.Equal(await pipeline.Source.LinesAsync("TABLE t"), await pipeline.Target.LinesAsync("SELECT id FROM t"));
         Assert.Empty(loaded.Except(await pipeline.Target.LinesAsync(Versions)));

@@ -53,7 +53,7 @@ public sealed partial class WritingTests
         Assert.Equal(stored, await earlier.ClaimAsync(Cancellation));
         Assert.Equal(stored, await latest.ClaimAsync(Cancellation));
 
-        await Assert.ThrowsAsync<SinkUnavailableException>(() => earlier.CommitAsync([], later, "{}", Cancellation));
+        await Assert.ThrowsAsync<SinkUnavailableException>(() => earlier.CommitAsync([], later, null, Cancellation));
         Assert.Equal(stored, await sink.ReadCheckpointAsync(rig.Config, Cancellation));
         await sink.ForgetAsync(rig.Config, Cancellation);
         Assert.Null(await sink.ReadCheckpointAsync(rig.Config, Cancellation));
