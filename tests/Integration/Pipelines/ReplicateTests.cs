@@ -48,7 +48,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
     public async Task APostgresCopyContinuesAfterAStopAndEndsWithACutover()
     {
         await CreateAsync(Shop);
-        await using (var first = await FollowAsync(Url(_name), Url(Copy)))
+        await using (var first = await FollowAsync(Url(_name), Url(Copy), "--allow-source-code"))
         {
             Assert.Equal(await RowsAsync(_name), await RowsAsync(Copy));
             Assert.Equal(await DumpAsync(_name), await DumpAsync(Copy));
@@ -87,7 +87,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             Assert.Contains(expected, errors);
         Assert.Contains("are one database", await RunAsync(2, ["replicate", Url(_name), Url(_name), .. http]));
         Assert.Contains("cannot be redis://", await RunAsync(2, "replicate", "redis://a:hunter2@b/0", Url(Copy)));
-        Assert.Contains("CREATE TABLE public.b (",
+        Assert.Contains("CREATE TABLE \"public\".\"b\" (",
             await RunAsync(0, ["replicate", Url(_name), Url(Copy), "--tables", "b", "--dry-run", .. http]));
         Assert.True(await Postgres.ScalarAsync<bool>(Copy, "SELECT to_regclass('b') IS NULL"));
         Assert.Equal(0, await LeftAtTheSourceAsync());
@@ -100,7 +100,8 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         var (other, second) = ($"{_name}_other", $"{_name}-2");
         await Postgres.CreateDatabaseAsync(other);
         await using var server = await MillraceServer.Start();
-        string[] options = ["--tables", "cust*", "--mask", "customers.email", "--http", server.Http];
+        string[] options =
+            ["--tables", "cust*", "--allow-source-code", "--mask", "customers.email", "--http", server.Http];
         await RunAsync(0, ["replicate", Url(_name), Url(Copy), .. options]);
         await RunAsync(0, ["replicate", Url(_name), Url(other), .. options]);
         Assert.Equal(2, await LeftAtTheSourceAsync()); // one slot and one publication
