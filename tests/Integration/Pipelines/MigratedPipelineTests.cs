@@ -36,20 +36,15 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
             INSERT INTO pairs VALUES (1, 'x', 'y');
             INSERT INTO files SELECT id, 0, repeat('z', 2100) FROM generate_series(1, 3) id
             """);
-        await using (await postgres.HoldAsync(_name, "BEGIN; SELECT pg_advisory_xact_lock(1)"))
+
+        // The largest table is copied first.
+        await pipeline.Source.RunAsync("INSERT INTO a_gate SELECT generate_series(2, 20); ANALYZE");
+        await pipeline.Target.RunAsync("CREATE TABLE a_gate (id int PRIMARY KEY)");
+        await using (await postgres.HoldAsync($"{_name}_copy", "BEGIN; LOCK a_gate IN SHARE MODE"))
         {
-            await using (await postgres.HoldAsync(_name, "BEGIN; SELECT txid_current()"))
-            {
-                await pipeline.CreateAsync();
-                await pipeline.SendAsync(HttpMethod.Patch, $"connectors/{_name}-source/config", new JsonObject
-                {
-                    ["snapshot.max.threads"] = "1",
-                    ["snapshot.select.statement.overrides"] = "public.a_gate",
-                    ["snapshot.select.statement.overrides.public.a_gate"] =
-                        "SELECT id FROM a_gate, pg_advisory_xact_lock_shared(1)",
-                });
-            }
-            await UntilItWaitsAsync("advisory");
+            await pipeline.SendAsync(HttpMethod.Post, "pipelines",
+                new { source = pipeline.SourceUrl, target = pipeline.TargetUrl, jobs = 1 });
+            await UntilItWaitsAsync("relation");
 
             // The rewrite hides the rows of files from the view that is being copied.
             await pipeline.Source.RunAsync("VACUUM FULL files", "UPDATE files SET n = 1",
@@ -137,13 +132,13 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.ReplicateAsync();
         await pipeline.Source.RunAsync(
             $"REVOKE SELECT ON t FROM {_name}; GRANT SELECT (id, v) ON t TO {_name}; CREATE INDEX ON t (v)");
-        await pipeline.UntilStatusAsync("GRANT SELECT ON t TO");
+        await pipeline.UntilFailedAsync("GRANT SELECT ON t TO");
         await pipeline.Source.RunAsync($"GRANT SELECT ON t TO {_name}");
         await pipeline.CommandAsync(0, "resume");
 
         await pipeline.Target.RunAsync("CREATE TABLE audit (id int PRIMARY KEY); INSERT INTO audit VALUES (1)");
         await pipeline.Source.RunAsync($"SET LOCAL ROLE {_name}; CREATE TABLE audit (id int PRIMARY KEY)");
-        await pipeline.UntilStatusAsync("public.audit has rows already");
+        await pipeline.UntilFailedAsync("public.audit has rows already");
         await pipeline.Target.RunAsync("DROP TABLE audit");
         await pipeline.CommandAsync(0, "resume");
 
@@ -155,7 +150,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
 
         await pipeline.Target.RunAsync("ALTER TABLE t DROP v");
         await pipeline.Source.RunAsync("UPDATE t SET v = 'a'");
-        Assert.Contains($"resync {_name} --tables public.t", await pipeline.UntilStatusAsync("has no such column"));
+        Assert.Contains($"resync {_name} --tables public.t", await pipeline.UntilFailedAsync("has no such column"));
         await pipeline.CommandAsync(0, "resync", "--tables", "public.t");
         await pipeline.UntilEqualAsync(withDdl: false);
     }
@@ -190,7 +185,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.ReplicateAsync();
         await pipeline.Source.RunAsync("CREATE SCHEMA old; CREATE TABLE old.t (LIKE t INCLUDING ALL)",
             "INSERT INTO old.t VALUES (1, 'old')");
-        await pipeline.UntilStatusAsync("would both be copied to t");
+        await pipeline.UntilFailedAsync("would both be copied to t");
         Assert.Empty(await pipeline.Target.LinesAsync("SELECT v FROM t"));
     }
 
@@ -234,7 +229,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.UntilEqualAsync(withDdl: false);
 
         await pipeline.Source.RunAsync("ALTER TABLE child DROP FOREIGN KEY of_t; DELETE FROM t WHERE id = 1");
-        var status = await pipeline.UntilStatusAsync("cascading foreign keys are not changed in PostgreSQL");
+        var status = await pipeline.UntilFailedAsync("cascading foreign keys are not changed in PostgreSQL");
         await pipeline.Target.RunAsync("DO $$ BEGIN EXECUTE (SELECT 'ALTER TABLE child DROP CONSTRAINT ' || conname "
             + "FROM pg_constraint WHERE confrelid = 't'::regclass); END $$");
         await pipeline.ReplicateAsync(SkipOption().Match(status).Value.Split(' '));
@@ -267,7 +262,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
 
         await pipeline.Target.RunAsync("ALTER TABLE empty ADD CONSTRAINT refuses CHECK (id < 30)");
         await pipeline.Source.RunAsync("DELETE FROM t WHERE id = 2; INSERT INTO empty SELECT generate_series(1, 30)");
-        await pipeline.UntilStatusAsync("violates check constraint");
+        await pipeline.UntilFailedAsync("violates check constraint");
         Assert.Equal(["2|0"], await pipeline.Target.LinesAsync("SELECT count(*), (SELECT count(*) FROM empty) FROM t"));
         await pipeline.Target.RunAsync("ALTER TABLE empty DROP CONSTRAINT refuses");
         await pipeline.CommandAsync(0, "resume");

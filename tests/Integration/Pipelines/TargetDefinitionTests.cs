@@ -45,7 +45,7 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
                 : "ALTER TABLE parents MODIFY word int NOT NULL, ADD state char(3) NOT NULL DEFAULT 'new' AFTER id; "
                     + "ALTER TABLE pairs DROP PRIMARY KEY, ADD PRIMARY KEY (x), MODIFY y varchar(5) FIRST");
 
-        await pipeline.UntilStatusAsync($"millrace pipeline alter {_name} --allow-drops");
+        await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} --allow-drops");
         Assert.Equal(["1|2"], await pipeline.Target.LinesAsync("SELECT min(old), max(pairs.id) FROM parents, pairs"));
         await pipeline.CommandAsync(0, "alter", "--allow-drops");
         await pipeline.CommandAsync(0, "verify");
@@ -114,7 +114,7 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
 
         await pipeline.Source.RunAsync("CREATE FUNCTION noted(int) RETURNS boolean LANGUAGE sql AS 'SELECT true'; "
             + "ALTER TABLE pairs ADD CHECK (noted(id))");
-        await pipeline.UntilStatusAsync($"millrace pipeline alter {_name} --allow-source-code");
+        await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} --allow-source-code");
         Assert.Equal(["NULL"], await pipeline.Target.LinesAsync("SELECT to_regproc('noted')"));
         await pipeline.CommandAsync(0, "alter", "--allow-source-code");
         await pipeline.UntilEqualAsync();
@@ -164,7 +164,7 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
         foreach (var (migration, fix) in cases)
         {
             await pipeline.Source.RunAsync(migration);
-            await pipeline.UntilStatusAsync($"millrace pipeline alter {_name} {fix}");
+            await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} {fix}");
             Assert.DoesNotContain("hidden", await pipeline.Target.ContentsAsync(withDdl: false));
             await pipeline.CommandAsync(0, "alter", fix.Split(' '));
             await pipeline.CommandAsync(0, "verify");
@@ -180,12 +180,12 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
         await pipeline.ReplicateAsync("--mask", "parents.word", "--allow-drops", "--on-gap", "resync");
         await pipeline.Source.RunAsync("SET sql_log_bin = 0; ALTER TABLE parents RENAME COLUMN word TO secret");
         await pipeline.SendAsync(HttpMethod.Post, $"pipelines/{_name}/resync");
-        await pipeline.UntilStatusAsync($"--mask {_name}.parents.secret");
+        await pipeline.UntilFailedAsync($"--mask {_name}.parents.secret");
         await pipeline.CommandAsync(0, "alter", "--mask", "parents.secret");
         await pipeline.CommandAsync(0, "verify");
 
         await pipeline.Source.RunAsync("ALTER TABLE parents ADD loud varchar(5) AS (upper(secret)) STORED");
-        await pipeline.UntilStatusAsync($"--mask {_name}.parents.loud");
+        await pipeline.UntilFailedAsync($"--mask {_name}.parents.loud");
         await pipeline.CommandAsync(0, "alter", "--mask", "parents.loud");
         await pipeline.CommandAsync(0, "verify");
         Assert.Equal(["***|***"], await pipeline.Target.LinesAsync("SELECT DISTINCT secret, loud FROM parents"));

@@ -51,6 +51,11 @@ internal sealed class TestPipeline(MillraceServer server, string name, TestDatab
     public Task<string> UntilStatusAsync(string text) =>
         UntilAsync(status => Task.FromResult(status.Contains(text, StringComparison.Ordinal)), () => text);
 
+    /// <summary>The same for a failure, whose reason is in the status shortly before the pipeline stops.</summary>
+    public Task<string> UntilFailedAsync(string text) => UntilAsync(
+        status => Task.FromResult(status.Contains("\"failed\"", StringComparison.Ordinal)
+            && status.Contains(text, StringComparison.Ordinal)), () => text);
+
     public async ValueTask DisposeAsync()
     {
         (await _http.DeleteAsync(new Uri($"pipelines/{name}", UriKind.Relative))).Dispose();
