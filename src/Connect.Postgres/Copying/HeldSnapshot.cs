@@ -14,7 +14,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
     private const int MaxBlockedChecks = 5;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
     private readonly PostgresEndpoint _plain = endpoint with { Replicates = false };
     private readonly CancellationTokenSource _stop = new();

@@ -203,7 +203,8 @@ internal sealed class HostedConnector(
     /// <exception cref="ConfigException">It is wrong, or a reference cannot be resolved.</exception>
     public ConnectorConfig Config() => _config = Unreadable is not null
         ? throw new ConfigException("secrets", null, Unreadable.Message)
-        : (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config ?? host.Plugins.Validate(Properties).Rereading(Reread);
+        : (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config
+            ?? host.Plugins.Validate(Properties).Rereading(Reread);
 
     /// <summary>The message with references in place of their values, and without the connector's keys.</summary>
     public string Redact(string message) =>

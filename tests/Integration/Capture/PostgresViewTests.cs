@@ -1,8 +1,10 @@
 using System.Text;
+using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Postgres;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Upgrade.Recorded;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Capture;
@@ -93,6 +95,40 @@ public sealed class PostgresViewTests : IAsyncLifetime
         await SqlAsync("ALTER TABLE t ADD z int");
 
         Assert.Contains("waited for its lock on t", (await Assert.ThrowsAsync<IOException>(() => endless)).Message);
+    }
+
+    [Fact]
+    public async Task AFrozenViewLeavesNoSessionAlthoughThePasswordInItsFileHasChanged()
+    {
+        await using var proxy = new RecordedPort(FreePort.Next());
+        await proxy.ForwardAsync(_postgres.Port);
+        var secret = Path.Combine(_postgres.SocketDirectory, "secret");
+        await SetPasswordAsync("first");
+        await _postgres.RequirePasswordAsync("reader", "scram-sha-256");
+        await File.WriteAllLinesAsync($"{secret}.properties", [
+            "name=view", "topic.prefix=view", "database.hostname=127.0.0.1", $"database.port={proxy.Number}",
+            "database.dbname=postgres", "database.user=reader", $"database.password=${{file:{secret}}}",
+        ], Cancellation);
+        var config = new GivenProperties().WithConnectorFile($"{secret}.properties").Check(PostgresConfig.Of);
+        _source = new PostgresKind().NewCopySource(config, _ => { });
+
+        await using (var view = await _source.OpenViewAsync(1, Cancellation))
+        {
+            using var stop = new CancellationTokenSource();
+            var endless = view.QueryAsync("", "SELECT pg_sleep(600) FROM t", stop.Token);
+            await UntilActivityAsync("runs a query");
+            proxy.Freeze();
+            await SetPasswordAsync("second");
+            await stop.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => endless);
+        }
+
+        await Poll.Until(() => _postgres.ScalarAsync<bool>("postgres",
+            "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name ~ 'copy'"), () => "sessions are left");
+
+        Task SetPasswordAsync(string password) => Task.WhenAll(
+            SqlAsync($"ALTER ROLE reader PASSWORD '{password}'"),
+            File.WriteAllTextAsync(secret, password, Cancellation));
     }
 
     private static async Task<string> CopyAsync(ICopyView view)

@@ -4,6 +4,7 @@ using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Upgrade.Recorded;
 using Millrace.Shared;
+using Npgsql;
 
 namespace Millrace.Integration.Pipelines;
 
@@ -99,11 +100,20 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         await using var standby = await _postgres.StandbyAsync();
         _pipeline.SourceUrl = $"postgresql://app@127.0.0.1:{_postgres.Port},127.0.0.1:{standby.Port}/{_name}";
         await FollowAsync();
-        await Connect.Source.FailoverTests.SyncedAsync(_postgres, standby, $"millrace_{_name}");
+
+        // A copy of a slot lasts once the slot has passed the place where the copy began, in the same session.
+        await using var syncing = await standby.HoldAsync("postgres", "SELECT");
+        await _pipeline.UntilAsync(async _ =>
+        {
+            await Source.RunAsync("SELECT pg_log_standby_snapshot()");
+            await using var sync = new NpgsqlCommand("SELECT pg_sync_replication_slots()", syncing);
+            await sync.ExecuteNonQueryAsync(TestContext.Current.CancellationToken);
+            return await standby.ScalarAsync<bool>(_name, $"SELECT EXISTS ({Slots} AND synced AND NOT temporary)");
+        }, () => "the standby has no copy of the slot");
 
         await _postgres.KillAsync();
         await standby.SqlAsync("postgres", "SELECT pg_promote()");
-        await standby.SqlAsync(_name, "DELETE FROM accounts WHERE id > 1");
+        await standby.SqlAsync(_name, "DELETE FROM accounts WHERE id <> 1");
 
         await _pipeline.UntilAsync(async _ => (await _pipeline.Target.LinesAsync(Rows)).Count == 1, () => "one row");
         await _pipeline.CommandAsync(0, "verify");

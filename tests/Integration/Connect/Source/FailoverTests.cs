@@ -74,7 +74,7 @@ public sealed class FailoverTests(Servers servers)
     }
 
     /// <summary>Waits until the standby has a copy of the slot that outlives the primary.</summary>
-    internal static Task SyncedAsync(PrivatePostgres primary, PrivatePostgres standby, string slot) => Poll.Until(
+    private static Task SyncedAsync(PrivatePostgres primary, PrivatePostgres standby, string slot) => Poll.Until(
         async () =>
     {
         await primary.SqlAsync("postgres", "SELECT pg_log_standby_snapshot()");
