@@ -25,8 +25,8 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
 
     public async ValueTask DisposeAsync()
     {
+        await using var postgres = _postgres;
         await (_pipeline?.DisposeAsync() ?? default);
-        await (_postgres?.DisposeAsync() ?? default);
     }
 
     [Fact]
