@@ -85,9 +85,10 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             return (topics.Phase == RunPhase.Failed ? Failed : Retrying, $"in the tables' topics: {topics.Problem}");
         if (Run.Phase == RunPhase.Indexing)
             return (Indexing, null);
-        if (IsCopying(Run) || (Capture.Topics is { } written && IsCopying(written)))
+        if (IsCopying(Run) || (Capture.Topics is { CurrentAtMs: > 0 } written && IsCopying(written)))
             return (Copying, null);
-        if (Run.Phase != RunPhase.Following || Run.EvidenceAtMs == 0 || !Capture.IsStreaming)
+        var isCaptureReady = Capture is { IsStreaming: true, Topics: null or { Phase: RunPhase.Following } };
+        if (Run.Phase != RunPhase.Following || Run.EvidenceAtMs == 0 || !isCaptureReady)
             return (Retrying, Run.Waiting ?? "the pipeline is connecting to its databases");
 
         // The journal has no mark within a large transaction, which the capture may take long to read.

@@ -106,8 +106,11 @@ internal sealed class Judge(Scene scene)
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1));
         do
         {
-            var isOverdue = promise != Promise.Eventual && suspected.Elapsed > MaxEvidenceAge;
+            var age = suspected.Elapsed;
             var status = await ObserveAsync();
+
+            // A pipeline that works off a backlog says so by its lag. One that never ends it counts as stuck.
+            var isOverdue = promise != Promise.Eventual && age > status.Lag + MaxEvidenceAge;
             var obstacle = scene.User.IsWaitingForCommand ? "the command has not succeeded" : $"it is {status.State}";
             if (status.IsCopying && Strike is { } strike)
             {

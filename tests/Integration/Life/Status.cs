@@ -12,6 +12,8 @@ internal sealed class Status(JsonNode json)
 
     public string State => $"{json["state"]}";
 
+    public TimeSpan Lag => TimeSpan.FromSeconds((double?)json["lag_seconds"] ?? 0);
+
     /// <summary>The names, without their schema, of the tables that are set aside.</summary>
     public IEnumerable<string> SetAside =>
         TablesIn("set_aside").Select(table => $"{table["name"]}".Split('.')[^1]);
