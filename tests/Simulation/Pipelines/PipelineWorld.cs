@@ -59,6 +59,13 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
         return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    public Task AfterAsync(int simulatedMs)
+    {
+        var due = new TaskCompletionSource();
+        _timers.Enqueue(due.SetResult, GetTimestamp() + simulatedMs);
+        return due.Task;
+    }
+
     public int Below(int limit) => _random.Next(limit);
 
     public bool Strikes(int oneIn) => _calls < StormCalls && Below(oneIn) == 0;

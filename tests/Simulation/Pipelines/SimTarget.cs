@@ -72,7 +72,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
         public Task StageAsync(CancellationToken cancellation) => names.Count > 0 && world.Strikes(oneIn: 10)
             ? Task.FromException(new TableRefusedException(names[world.Below(names.Count)], "refused"))
-            : Task.Delay(TimeSpan.FromMilliseconds(world.Below(2000)), world, CancellationToken.None);
+            : world.AfterAsync(world.Below(2000));
 
         public Task SwitchAsync(CancellationToken cancellation)
         {
