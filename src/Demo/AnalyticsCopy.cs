@@ -61,7 +61,8 @@ internal sealed class AnalyticsCopy(PrivatePostgres postgres) : SinkCopy
         """, cancelled);
 
     /// <summary>Creates the database, which is empty.</summary>
-    public Task CreateAsync(CancellationToken cancelled) => RunAsync("postgres", "CREATE DATABASE analytics", cancelled);
+    public Task CreateAsync(CancellationToken cancelled) =>
+        RunAsync("postgres", "CREATE DATABASE analytics", cancelled);
 
     public override Task<Dictionary<string, string>> ReadAsync(string table, CancellationToken cancelled) =>
         postgres.ReadAsync(ServiceNames.ViewOf(table).RowsQuery(table), Name, cancelled);

@@ -150,7 +150,8 @@ internal sealed class DemoRun : IDisposable
         await drop(_cancelled);
         _screen.Report($"dropped {what}");
         await UntilAsync("the pipeline has healed", () => copy.CopiedAt > begun);
-        _screen.Report($"the pipeline has healed itself after {(DateTimeOffset.UtcNow - begun).TotalMilliseconds:0} ms");
+        _screen.Report(
+            $"the pipeline has healed itself after {(DateTimeOffset.UtcNow - begun).TotalMilliseconds:0} ms");
         SetCalm(true);
     }
 

@@ -156,7 +156,8 @@ internal sealed record TargetState
 
     private TargetState Rename(Migration migration, JournalTable names)
     {
-        if (migration is not { RenamesTable: true, Before.FullName: var old } || !Tables.TryGetValue(old, out var moved))
+        if (migration is not { RenamesTable: true, Before.FullName: var old }
+            || !Tables.TryGetValue(old, out var moved))
             return this;
 
         // A copy that has followed the rename already may have been refused under the new name.

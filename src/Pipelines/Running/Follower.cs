@@ -80,7 +80,9 @@ internal sealed class Follower(TargetCursor cursor)
         return index < entries.Count && entries[index] is CommitEntry;
     }
 
-    /// <summary>The rest of a transaction that has ordered a table's copy may need rows that the target lacks.</summary>
+    /// <summary>
+    /// The rest of a transaction that has ordered a table's copy may need rows that the target lacks.
+    /// </summary>
     private bool IsAboutToBeCopied(TableRefusedException refused) => refused.Remedy is null && !IsAtomic
         && cursor.State.Tables.GetValueOrDefault(refused.Table)?.IsDue == true
         && cursor.Stored?.Tables.GetValueOrDefault(refused.Table)?.IsDue != true;

@@ -31,7 +31,8 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
             {
                 await _watchdog.RunAsync(RunSessionAsync, cancellation);
             }
-            catch (Exception e) when (e is ConnectorException or ConfigException && !cancellation.IsCancellationRequested)
+            catch (Exception e)
+                when (e is ConnectorException or ConfigException && !cancellation.IsCancellationRequested)
             {
                 progress.Note("failure", e.Message, NoticeLevel.Error);
                 progress.Enter(RunPhase.Failed, e.Message);

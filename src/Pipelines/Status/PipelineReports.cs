@@ -108,7 +108,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         return Run.Tables.Select(table => table with
         {
             Topic = hasTopics ? table.Topic : null,
-            Fix = table.State == PipelineTable.SetAside ? table.Fix ?? PipelineTable.Resync(sink.Name, table.Name) : null,
+            Fix = table.State == PipelineTable.SetAside
+                ? table.Fix ?? PipelineTable.Resync(sink.Name, table.Name)
+                : null,
             PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
             LagSeconds = Run.LagSecondsAt(nowMs),
         });

@@ -12,7 +12,9 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     public const string Copying = "copying", Indexing = "indexing", Following = "following";
     public const string Paused = "paused", Retrying = "retrying", Failed = "failed";
 
-    /// <summary>False if it retries or has failed, a table is set aside, or a comparison has found differences.</summary>
+    /// <summary>
+    /// False if it retries or has failed, a table is set aside, or a comparison has found differences.
+    /// </summary>
     public bool IsHealthy { get; init; }
 
     /// <summary>The time since the target was last known to be current. Only older servers give null.</summary>

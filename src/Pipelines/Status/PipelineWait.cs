@@ -32,7 +32,8 @@ internal sealed class PipelineWait(IConnectors connectors, string name)
                 return $"the pipeline's state is {status.State}. {status.Problem}".TrimEnd();
         }
 
-        bool HasReached(RunReport run) => run.Position is { } at && parse(Encoding.UTF8.GetBytes(at.Source)).Covers(end);
+        bool HasReached(RunReport run) =>
+            run.Position is { } at && parse(Encoding.UTF8.GetBytes(at.Source)).Covers(end);
     }
 
     private async Task<(LogPosition End, Func<byte[], LogPosition> Parse)> EndAsync(CancellationToken cancellation)

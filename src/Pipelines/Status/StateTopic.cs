@@ -69,7 +69,8 @@ internal sealed class StateTopic : ITableState, IDisposable
     }
 
     private byte[] SealOf(byte[] key, ReadOnlySpan<byte> packed) =>
-        HMACSHA256.HashData(HMACSHA256.HashData(Encoding.UTF8.GetBytes(_capture[JournalProperties.Secret]), key), packed);
+        HMACSHA256.HashData(
+            HMACSHA256.HashData(Encoding.UTF8.GetBytes(_capture[JournalProperties.Secret]), key), packed);
 
     private async Task AppendAsync(string name, string packed, CancellationToken cancellation)
     {

@@ -38,6 +38,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     };
 
     private long? Number(string name, long least, long most) => !sink.TryGetValue(name, out var text) ? null
-        : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most ? number
+        : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most
+            ? number
         : throw new ConfigException(name, text, $"must be a number from {least} to {most}");
 }

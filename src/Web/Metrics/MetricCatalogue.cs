@@ -22,5 +22,6 @@ public static class MetricCatalogue
     ];
 
     internal static IEnumerable<MetricFamily> Read(IConnectors connectors) =>
-        ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)]).Concat(PipelineMetrics.Read(connectors));
+        ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)])
+            .Concat(PipelineMetrics.Read(connectors));
 }

@@ -19,7 +19,8 @@ internal static class VisibleMetrics
             {
                 "topic" => caller.MayDescribe(ResourceType.Topic, $"{label.Value}"),
                 "consumergroup" => caller.MayDescribe(ResourceType.Group, $"{label.Value}"),
-                "connector" or "pipeline" => caller.May(Permission.OnConnector(AclOperation.Describe, $"{label.Value}")),
+                "connector" or "pipeline" =>
+                    caller.May(Permission.OnConnector(AclOperation.Describe, $"{label.Value}")),
                 _ => true,
             });
     }

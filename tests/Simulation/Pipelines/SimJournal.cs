@@ -5,7 +5,8 @@ namespace Millrace.Simulation.Pipelines;
 /// <summary>The journal of a <see cref="SimSource"/>. Its readers get pieces that end anywhere.</summary>
 internal sealed class SimJournal(PipelineWorld world) : IJournal
 {
-    public Task<JournalPosition?> OriginAsync(CancellationToken cancellation) => Task.FromResult<JournalPosition?>(null);
+    public Task<JournalPosition?> OriginAsync(CancellationToken cancellation) =>
+        Task.FromResult<JournalPosition?>(null);
 
     public Task<JournalPosition?> EndAsync(CancellationToken cancellation) =>
         world.Call<JournalPosition?>(() => At(world, world.Source.Log.Count - 1));

@@ -46,7 +46,8 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
         Commit(after is null ? others : others.Add(after, rows),
             ChangeOf(migration.Table.FullName) with { Migration = migration });
 
-        static TableDefinition? DefinitionOf(string? name) => name is null ? null : new("s", NamesOf(name).Name, [], []);
+        static TableDefinition? DefinitionOf(string? name) =>
+            name is null ? null : new("s", NamesOf(name).Name, [], []);
     }
 
     /// <summary>The capture continues as with the consent of another pipeline.</summary>

@@ -62,7 +62,9 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
         if ((before is not null && !tables.ContainsKey(before)) || world.Strikes(oneIn: 150))
             throw new TableRefusedException(before ?? name, "refused");
         var rows = SimSource.Changed(before is null ? 0 : tables[before], change.Record.Offset);
-        return change.Migration is { After: null } ? tables.Remove(name) : tables.Remove(before ?? "").SetItem(name, rows);
+        return change.Migration is { After: null }
+            ? tables.Remove(name)
+            : tables.Remove(before ?? "").SetItem(name, rows);
     }
 
     private sealed class Copy(SimTarget target, PipelineWorld world, List<string> names, SimSource.View view)

@@ -42,7 +42,8 @@ public sealed class MigrationMatchingTests
     {
         if (names?.Split(' ') is not { } all)
             return null;
-        var columns = all.Select((name, at) => new ColumnDefinition(at + 1, name, "integer")).Where(it => it.Name != "-");
+        var columns = all.Select((name, at) => new ColumnDefinition(at + 1, name, "integer"))
+            .Where(it => it.Name != "-");
         return new TrackedTable(1, new TableDefinition("public", "t", [.. columns], []),
             [.. columns.Select(column => new TrackedColumn(column.Id, 23, -1, 0))])
         {

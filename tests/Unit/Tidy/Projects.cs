@@ -26,7 +26,8 @@ public sealed class Projects
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
         ["Connect"] = (["Client", "Schemas", "Protocol"], []),
         ["Connect.Postgres"] = (["Pipelines", "Connect"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
-        ["Connect.Jdbc"] = (["Pipelines", "Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
+        ["Connect.Jdbc"] =
+            (["Pipelines", "Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
         ["Connect.SqlServer"] = (["Pipelines", "Connect"], ["Microsoft.Data.SqlClient"]),
         ["Connect.Http"] = (["Pipelines", "Connect", "ObjectStores"], []),
         ["Connect.Mongo"] = (["Pipelines", "Connect"], ["MongoDB.Driver"]),
