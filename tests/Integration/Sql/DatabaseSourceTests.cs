@@ -148,7 +148,7 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         await ChangeAsync("DELETE FROM orders WHERE id > 3");
         await CompareAsync("TABLE orders", "TABLE sales");
 
-        await servers.Postgres.SqlAsync($"{_name}_copy", "DROP TABLE orders, customers");
+        await servers.Postgres.SqlAsync($"{_name}_copy", "DROP TABLE IF EXISTS orders, customers");
         await CreatePipelineAsync();
         await _sql.RunAsync("DROP SOURCE shop");
         Assert.Contains($"because pipeline {_name} reads", _sql.Notices, Ordinal);
