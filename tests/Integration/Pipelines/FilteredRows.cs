@@ -20,8 +20,11 @@ internal sealed class FilteredRows(Random random, bool isPostgres)
         new("seen", isPostgres ? "timestamp" : "datetime(6)",
             ["'1969-12-31 23:59:59.5'", "'2024-01-01'", "'2024-01-01 00:00:00.000001'"])
         { Odd = isPostgres ? "'-infinity'" : "'0000-00-00'" },
-        new("sent", isPostgres ? "timestamptz" : "timestamp NULL",
-            ["'2024-01-01 12:00:00+02:00'", "'2024-01-01 10:00:00+00:00'", "'2024-01-01 10:00:00-01:30'"]),
+
+        // MySQL's own IN does not find a time by a text with another offset than the session's.
+        new("sent", isPostgres ? "timestamptz" : "timestamp NULL", isPostgres
+            ? ["'2024-01-01 12:00:00+02:00'", "'2024-01-01 10:00:00+00:00'", "'2024-01-01 10:00:00-01:30'"]
+            : ["'2024-01-01 09:59:59+00:00'", "'2024-01-01 10:00:00+00:00'", "'2024-01-01 11:30:00+00:00'"]),
     ];
 
     private int _lastKey = Keys;
@@ -29,8 +32,8 @@ internal sealed class FilteredRows(Random random, bool isPostgres)
     /// <summary>All columns, in a form that the drivers read whatever their values.</summary>
     public string AsText => $"id, {string.Join(", ", _columns.Select(column => $"concat({column.Name}, '.')"))}";
 
-    /// <summary>Lets MySQL take zero dates.</summary>
-    private string Session => isPostgres ? "" : "SET sql_mode = ''; ";
+    /// <summary>Lets MySQL take zero dates, and read times in UTC.</summary>
+    public string Session => isPostgres ? "" : "SET sql_mode = '', time_zone = '+00:00'; ";
 
     public string Creation(string table) => $"{Session}CREATE TABLE {table} (id int PRIMARY KEY, "
         + $"{string.Join(", ", _columns.Select(column => $"{column.Name} {column.Type}"))}); "

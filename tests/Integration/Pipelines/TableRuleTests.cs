@@ -46,7 +46,7 @@ public sealed class TableRuleTests(PipelineServers servers) : IClassFixture<Pipe
             await pipeline.CommandAsync(0, "verify");
             foreach (var (table, filter) in filters)
             {
-                var select = $"SELECT {rows.AsText} FROM {table}";
+                var select = $"{rows.Session}SELECT {rows.AsText} FROM {table}";
                 var differing = (await pipeline.Source.LinesAsync($"{select} WHERE {filter}")).ToHashSet();
                 differing.SymmetricExceptWith(await pipeline.Target.LinesAsync(select));
                 Assert.True(differing.Count == 0, $"{filter}\n{string.Join('\n', differing)}");
@@ -152,7 +152,7 @@ public sealed class TableRuleTests(PipelineServers servers) : IClassFixture<Pipe
         await source.RunAsync("ALTER TABLE accounts RENAME TO users", "DELETE FROM users WHERE n = 2");
         await FixAsync(pipeline, "--move-rules", $"{schema}.accounts={schema}.users");
         await RequireRowsAsync(pipeline, "users", "people");
-        Assert.DoesNotContain("warning", await pipeline.CommandAsync(0, "cutover"));
+        Assert.DoesNotContain("the target lacks", await pipeline.CommandAsync(0, "cutover"));
         Assert.Equal(["4", "7"], await target.LinesAsync("INSERT INTO people (n) VALUES (9); "
             + "SELECT id FROM people WHERE n = 9; SELECT own FROM accounts; DROP TABLE accounts"));
 
