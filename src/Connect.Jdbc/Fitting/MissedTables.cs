@@ -79,8 +79,16 @@ internal sealed class MissedTables(
         if ((isForeign && known is null) || await database.DescribeAsync(from, cancellation) is not { } existing)
             return;
         var to = after is null ? from : nameOf(after.Schema, after.Name);
-        if (to != from && await database.DescribeAsync(to, cancellation) is not null)
-            return; // The copy refuses that table if it is the user's and has rows.
+        if (after is not null && to != from && await database.DescribeAsync(to, cancellation) is not null)
+        {
+            if (await _followed.FindAsync(to, cancellation) is null && await database.HasRowsAsync(to, cancellation))
+                throw new TableRefusedException(after.FullName,
+                    $"table {before.FullName} is renamed to {after.FullName}, but the target's {to} has rows already")
+                {
+                    Remedy = "rename or drop that table in the target, and resume",
+                };
+            return;
+        }
         await editor.RunAsync(
             before.FullName, from, StepsOf(database, existing, after is null ? null : to), cancellation);
         await _followed.WriteAsync(from, null, cancellation);

@@ -166,7 +166,7 @@ internal sealed class HostedConnector(
     }
 
     /// <summary>Creates a task with the configuration of the last <see cref="Config"/>.</summary>
-    public IConnectorTask NewTask(int id) => Pipeline?.CreateTask(_config!, LogRedacted)
+    public IConnectorTask NewTask(int id) => Pipeline?.CreateTask(_config!, new(LogRedacted, Redact))
         ?? host.Plugins.Of(_config!.Given).CreateTask(_config, id, host.BootstrapServers, LogRedacted);
 
     public TaskReport Redact(TaskReport task) => task.Trace is null ? task : task with { Trace = Redact(task.Trace) };
@@ -228,7 +228,7 @@ internal sealed class HostedConnector(
     {
         var config = Config().Beside(_ => Task.FromResult(host.Sources()));
         var plain = host.Plugins.Of(config.Given).Create(config, host.BootstrapServers, host.Lease, LogRedacted);
-        return host.Pipelines?.Wrap(plain, config, host.Lease, LogRedacted) ?? plain;
+        return host.Pipelines?.Wrap(plain, config, host.Lease, new(LogRedacted, Redact)) ?? plain;
     }
 
     public void LogRedacted(Notice notice)

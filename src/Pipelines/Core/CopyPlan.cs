@@ -85,6 +85,15 @@ internal sealed record CopyPlan(TargetState Start)
         };
     }
 
+    /// <summary>The names, also earlier ones, under which the target may have tables of its user.</summary>
+    public HashSet<string> Foreign()
+    {
+        var names = AtView.Due.Where(name => !AtView.Tables[name].IsOwned).ToHashSet();
+        foreach (var migration in Enumerable.Reverse(Missed).Where(it => names.Contains(it.Table.FullName)))
+            names.Add((migration.Before ?? migration.Table).FullName);
+        return names;
+    }
+
     public HashSet<string> NamesWhere(Func<TableProgress, bool> selects) =>
         [.. Names.Where(name => selects(AtView.Tables[name]))];
 

@@ -92,16 +92,19 @@ internal sealed record TargetState
         const string Reason = "a user has requested it";
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
         var ordered = Order(tables, Reason);
+
+        // A repair of all tables is no consent to replace rows that the pipeline has not written.
+        var overwrites = isOwn && request.OverwritesTarget;
         return ordered.Change(tables ?? Selected, table => table with
         {
             Phase = table.Phase == TablePhase.SetAside ? TablePhase.Waiting : table.Phase,
             Reason = Reason,
-            IsOwned = table.IsOwned || isOwn,
+            IsOwned = table.IsOwned || overwrites || (isOwn && tables is not null && table.Remedy is null),
         }) with
         {
             RepairId = request.Id,
-            OwnsAll = OwnsAll || (isOwn && tables is null),
-            MayRewind = MayRewind || (isOwn && request.OverwritesTarget),
+            OwnsAll = OwnsAll || overwrites,
+            MayRewind = MayRewind || overwrites,
         };
     }
 
@@ -117,9 +120,8 @@ internal sealed record TargetState
         .Change(tables, table => table with { Phase = TablePhase.Deselected, Reason = null });
 
     /// <summary>Whether the target gets a migration. A new table may take the name of a deselected one.</summary>
-    public bool Takes(Migration migration) => migration.Before is { } before
-        ? TakesChangesOf(before.FullName)
-        : Tables.GetValueOrDefault(migration.Table.FullName)?.Phase is not (TablePhase.Waiting or TablePhase.SetAside);
+    public bool Takes(Migration migration) => (migration.Before is not { } before || TakesChangesOf(before.FullName))
+        && Tables.GetValueOrDefault(migration.Table.FullName)?.Phase is not (TablePhase.Waiting or TablePhase.SetAside);
 
     /// <summary>The state after the target has applied a migration.</summary>
     /// <param name="names">The table's names after it.</param>

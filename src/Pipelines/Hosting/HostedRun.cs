@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
@@ -17,8 +18,9 @@ namespace Millrace.Pipelines.Hosting;
 
 /// <summary>Connects a <see cref="TargetRun"/> to a worker: its connectors, its state topic and its logs.</summary>
 /// <param name="name">The pipeline's sink; for the tables' topics, the capture.</param>
-internal sealed class HostedRun(PipelineHost host, string name, string capture, Action<Notice> log)
+internal sealed class HostedRun(PipelineHost host, string name, string capture, ConnectorOutput output)
 {
+    private const long BusyMs = 5000;
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StoreInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LastStoreTimeout = TimeSpan.FromSeconds(2);
@@ -26,7 +28,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private volatile bool _isLoaded;
     private StateTopic? _state;
 
-    public RunProgress Progress { get; } = new(TimeProvider.System, notice => log(notice.From("connector", name)));
+    public RunProgress Progress { get; } =
+        new(TimeProvider.System, notice => output.Log(notice.From("connector", name))) { Redact = output.Redact };
 
     /// <summary>Whether the progress has the stored report, and so can take its place.</summary>
     public bool IsLoaded => _isLoaded;
@@ -63,7 +66,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Load(await _state.ReportOfAsync(name, cancellation));
         var context = new TargetContext(config, source, servers)
         {
-            Log = notice => log(notice.From("connector", name)),
+            Log = notice => output.Log(notice.From("connector", name)),
             Found = Progress.Find,
             Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
             Repaired = (table, rows) =>
@@ -81,6 +84,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         {
             Rules = rules.All,
             Selects = new TableSelection(source).Includes,
+            IsCaptureBusy = () => host.Connectors.States.Any(
+                it => it.Name == capture && Progress.NowMs - CaptureReport.Of(it).ActiveAtMs < BusyMs),
             IsOutdated = Outdating(),
             TakeOver = token => name == capture
                 ? Handover.OfTopicsAsync(plugins, context, journal, token)

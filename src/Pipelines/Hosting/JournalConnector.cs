@@ -15,7 +15,7 @@ namespace Millrace.Pipelines.Hosting;
 
 /// <summary>A capture with a journal, and beside it the run of the tables' topics and the journal's trimming.</summary>
 internal sealed class JournalConnector(
-    IConnector capture, PipelineHost host, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log)
+    IConnector capture, PipelineHost host, ConnectorConfig config, IConnectorLease? lease, ConnectorOutput output)
     : IConnector
 {
     /// <summary>Records stay this long after all have read them, for a target that loses its last commits.</summary>
@@ -24,7 +24,7 @@ internal sealed class JournalConnector(
     private static readonly TimeSpan ActivityInterval = TimeSpan.FromSeconds(1);
 
     private readonly HostedRun? _topics =
-        config[JournalProperties.WritesTopics] ? new(host, config.Name, config.Name, log) : null;
+        config[JournalProperties.WritesTopics] ? new(host, config.Name, config.Name, output) : null;
 
     private long _activeAtMs;
 
@@ -106,7 +106,7 @@ internal sealed class JournalConnector(
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                log($"the journal of {config.Name.As("connector")} cannot be trimmed: {e.Message.As("reason")}");
+                output.Log($"the journal of {config.Name.As("connector")} cannot be trimmed: {e.Message.As("reason")}");
             }
         }
     }

@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Status;
@@ -31,12 +30,13 @@ public sealed class PipelineHost : IPipelineHost
             : [];
     }
 
-    public IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, Action<Notice> log) =>
+    public IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, ConnectorOutput output) =>
         IsPipeline(config) ? new PipelineConnector(plain, Connectors, config)
-        : JournalProperties.HasJournal(config.Given) ? new JournalConnector(plain, this, config, lease, log)
+        : JournalProperties.HasJournal(config.Given) ? new JournalConnector(plain, this, config, lease, output)
         : plain;
 
-    public IConnectorTask CreateTask(ConnectorConfig config, Action<Notice> log) => new PipelineTask(this, config, log);
+    public IConnectorTask CreateTask(ConnectorConfig config, ConnectorOutput output) =>
+        new PipelineTask(this, config, output);
 
     public async Task<long> VerifyAsync(string pipeline, Action<string> report, CancellationToken cancellation)
     {

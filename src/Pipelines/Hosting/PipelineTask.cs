@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -24,11 +23,11 @@ internal sealed class PipelineTask : IConnectorTask
     private readonly TimeSpan? _verifyEvery;
     private Packed? _packed;
 
-    public PipelineTask(PipelineHost host, ConnectorConfig config, Action<Notice> log)
+    public PipelineTask(PipelineHost host, ConnectorConfig config, ConnectorOutput output)
     {
         var settings = new PipelineSettings(config.Given);
         (_host, _verifyEvery) = (host, settings.VerifyEvery);
-        _run = new HostedRun(host, config.Name, config.Given[PipelineSettings.CaptureProperty], log);
+        _run = new HostedRun(host, config.Name, config.Given[PipelineSettings.CaptureProperty], output);
         _policy = new RunPolicy(config.Name, _run.Repairs)
         {
             Jobs = settings.Jobs,

@@ -42,12 +42,15 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
 
         await ApproachAsync(at, cancellation);
         var plan = await PlanAsync(view, at, cancellation);
-        var count = view.Tables.Count;
+        var existing = view.Tables.Select(table => table.Names.FullName).ToHashSet();
         List<string>? covered = plan.AtView.CopiesAll is null ? [.. plan.Names, .. plan.Gone] : null;
         if (!await view.AgreesAsync(await _parts.Journal.StateAtAsync(at, cancellation), covered, cancellation))
             return "the capture has not yet seen the latest migration";
-        if (view.Tables.Count != count)
+
+        // The view has now left out the tables that the capture has postponed, which are not dropped.
+        if (view.Tables.Count != existing.Count)
             plan = await PlanAsync(view, at, cancellation);
+        plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
         await using var copy = await BeginAsync(view, plan, cancellation);
         var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
@@ -55,11 +58,10 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         HasStaged = true;
         _progress.BeginStaging(plan.Tables, at);
         if (!follows)
-            await copy.StageAsync(cancellation);
+            await StageAsync(copy, cancellation);
         else if (!await StageBesideAsync(copy, cancellation))
             return "a migration or a request has come during the copy";
         var end = await view.EndAsync(cancellation);
-        _progress.EndStaging();
         await CloseViewAsync();
 
         await SwitchAsync(copy, plan, at, follows, cancellation);
@@ -93,7 +95,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
 
     private async Task<CopyPlan> PlanAsync(ICopyView view, JournalPosition at, CancellationToken cancellation)
     {
-        var plan = new CopyPlan(cursor.State) { Selects = _parts.Selects };
+        var plan = new CopyPlan(cursor.State);
         await foreach (var entries in _search.ReadAsync(cursor.Position, at, JournalContent.Definitions, cancellation))
             plan = entries.Aggregate(plan, (sofar, entry) => sofar.After(entry));
         _progress.Await("the databases to describe their tables");
@@ -111,7 +113,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         var order = new CopyOrder(view, await view.DescribeAsync(plan.Tables, cancellation), _progress)
         {
             Jobs = cursor.Policy.Jobs,
-            Foreign = plan.NamesWhere(table => !table.IsOwned && !state.OwnsAll && !cursor.Policy.Adopts),
+            Foreign = state.OwnsAll || cursor.Policy.Adopts ? [] : plan.Foreign(),
             Incomplete = plan.NamesWhere(table => !table.WasComplete),
             Current = state.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key)
                 .Concat(plan.Names).ToHashSet(),
@@ -139,12 +141,18 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         }
     }
 
+    private async Task StageAsync(ITableCopy copy, CancellationToken cancellation)
+    {
+        await copy.StageAsync(cancellation);
+        _progress.EndStaging();
+    }
+
     /// <summary>Returns false if the other tables' run has met something that the copy does not cover.</summary>
     private async Task<bool> StageBesideAsync(ITableCopy copy, CancellationToken cancellation)
     {
         var revision = cursor.State.Revision;
         using var thwarted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var staging = copy.StageAsync(thwarted.Token);
+        var staging = StageAsync(copy, thwarted.Token);
         try
         {
             await new Follower(cursor) { EndsAt = _ => staging.IsCompleted, EndsIn = it => it.Revision != revision }

@@ -8,7 +8,8 @@ namespace Millrace.Pipelines.Running;
 /// <summary>Finds places in a journal, and reads between them.</summary>
 internal sealed class JournalSearch(RunParts parts, RunProgress progress)
 {
-    private const string Capture = "the capture to read the source's log";
+    public const string Capture = "the capture to read the source's log";
+
     private const long RecentMs = 3000;
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 20, MaxMs: 250);
 

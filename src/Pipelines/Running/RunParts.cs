@@ -18,6 +18,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Whether the capture's definition has changed since the source was made from it.</summary>
     public Func<CancellationToken, Task<bool>> IsOutdated { get; init; } = _ => Task.FromResult(false);
 
+    /// <summary>Whether the capture has just read changes, whose commit may take long to come.</summary>
+    public Func<bool> IsCaptureBusy { get; init; } = () => false;
+
     /// <summary>Brings a target that was written without a journal to the journal; null for any other.</summary>
     public Func<CancellationToken, Task<Takeover?>> TakeOver { get; init; } = _ => Task.FromResult<Takeover?>(null);
 

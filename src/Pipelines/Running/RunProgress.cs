@@ -23,6 +23,9 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     private (string What, long Since) _step;
     private bool _isStaging;
 
+    /// <summary>Removes secrets from the texts of the report.</summary>
+    public Func<string, string> Redact { get; init; } = text => text;
+
     public TimeProvider Time => time;
 
     public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -71,6 +74,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     /// <param name="level">Null if the log has the event already.</param>
     public void Note(string kind, string text, NoticeLevel? level = NoticeLevel.Info)
     {
+        text = Redact(text);
         var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)]);
         if (Summary.History is [.., var last] && last == happened with { Time = last.Time })
             return;
@@ -82,6 +86,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     public void Find(Finding finding)
     {
+        finding = finding with { Problem = Redact(finding.Problem), Cure = Redact(finding.Cure) };
         if (Summary.Findings.Contains(finding))
             return;
         Update(report => report with { Findings = [.. report.Findings.TakeLast(MaxFindings - 1), finding] });
@@ -105,8 +110,8 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         };
     });
 
-    public void Enter(RunPhase phase, string? problem = null) =>
-        Update(report => report with { Phase = phase, Problem = problem, Waiting = null });
+    public void Enter(RunPhase phase, string? problem = null) => Update(report =>
+        report with { Phase = phase, Problem = problem is null ? null : Redact(problem), Waiting = null });
 
     public void Count(IReadOnlyList<ChangeEntry> changes) => Update(report =>
     {

@@ -98,7 +98,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
 
         // Cascades of a table that stands still would no longer reach the others of its group.
         var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), state.Former, cancellation);
-        var problem = $"table {table} is set aside: {refused.Message}";
+        var problem = progress.Redact($"table {table} is set aside: {refused.Message}");
         progress.Note("set_aside", $"{problem}\n  Fix: {remedy}", NoticeLevel.Warning);
         return state.SetAside(
             groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem, refused.Remedy);

@@ -36,6 +36,7 @@ internal sealed class Watchdog(RunProgress progress)
         {
             await Task.Delay(Interval, progress.Time, cancellation);
             var activity = progress.Step.Silence < ReportAfter || Watched is not { } parts ? null
+                : progress.Step.What == JournalSearch.Capture && parts.IsCaptureBusy() ? "it reads a large transaction"
                 : await AskAsync(parts.Target.ActivityAsync, cancellation)
                     ?? await AskAsync(parts.Source.ActivityAsync, cancellation);
             var (what, silence) = progress.Step;

@@ -76,7 +76,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     {
         ConnectorReport[] both = [source, sink];
         if (Array.Find(both, it => it.State == "FAILED") is { } failed)
-            return (Failed, failed.Trace);
+            return (Failed, WithOwnName(failed.Trace));
         if (Array.Exists(both, it => it.State is "PAUSED" or "STOPPED"))
             return (Paused, null);
         if (Array.Find(both, it => it.State == "RESTARTING") is { } retrying)
@@ -97,6 +97,11 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             ?? "no progress mark arrives: the source does not answer, or the journal cannot be written, as on a "
             + "full disk ('millrace doctor' checks the server)");
     }
+
+    /// <summary>A shared capture names its first pipeline, but a consent must be for this one's target.</summary>
+    private string? WithOwnName(string? problem) => problem?.Replace(
+        $"pipeline resync {SourceProperties.GetValueOrDefault(CaptureProperties.TopicPrefix)} --overwrite-target",
+        $"pipeline resync {sink.Name} --overwrite-target", StringComparison.Ordinal);
 
     private bool IsCopying(RunReport run) =>
         !run.HasCopied || run.Phase is RunPhase.Copying or RunPhase.Indexing || run.RepairId < RequestedRepair;

@@ -1,4 +1,5 @@
 using Millrace.Base.Config;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
@@ -172,6 +173,12 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     /// <summary>Hides the texts of a sink that may quote a record which the caller may not read.</summary>
     private ConnectorReport WithoutRecords(ConnectorReport connector)
     {
+        if (connector.Findings.Any(QuotesKey) && Denial(Reading(connector.ActiveTopics), Caller.Explain) is not null)
+            connector = connector with
+            {
+                Findings = [.. connector.Findings.Select(
+                    it => QuotesKey(it) ? it with { Problem = "a topic lacks a row that is too large for it" } : it)],
+            };
         var hasHistory = connector.Detail is not null || connector.Tasks.Any(task => task.Detail is not null);
         if (connector.Type != ConnectorType.Sink || !(hasHistory || connector.Tasks.Any(MayQuoteRecord)))
             return connector;
@@ -189,6 +196,8 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
                 Detail = RunDetails.Hide(task.Detail, hidden),
             })],
         };
+
+        static bool QuotesKey(Finding finding) => finding.Name == "row_too_large";
 
         static bool MayQuoteRecord(TaskReport task) => task is { Trace: not null, QuotesNoRecord: false };
     }
