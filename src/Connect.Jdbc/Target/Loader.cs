@@ -49,7 +49,9 @@ internal sealed class Loader(Database database, int number, TargetWriter target)
         }
         if (!ReferenceEquals(_last?.Destination, destination))
             _last = (destination, NewWriter(destination));
-        var (table, writer, rows) = (destination.Table.Table, _last.Value.Writer, 0L);
+        var table = destination.Table.Table;
+        var writer = _last.Value.Writer;
+        var rows = 0L;
         await foreach (var changes in order.View.ReadAsync(table, condition, cancellation))
         {
             foreach (var change in changes)
