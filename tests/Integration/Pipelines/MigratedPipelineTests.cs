@@ -152,7 +152,7 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.Source.RunAsync("UPDATE t SET v = 'a'");
         Assert.Contains($"resync {_name} --tables public.t", await pipeline.UntilFailedAsync("has no such column"));
         await pipeline.CommandAsync(0, "resync", "--tables", "public.t");
-        await pipeline.UntilEqualAsync(withDdl: false);
+        await Poll.Until(async () => await pipeline.Target.LinesAsync("TABLE t") is ["1|a", "2|a"], () => "no values");
     }
 
     [Fact]

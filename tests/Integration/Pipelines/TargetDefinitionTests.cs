@@ -174,10 +174,10 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
     }
 
     [Fact]
-    public async Task AMaskedColumnThatMySqlRenamesInAGapOrComputesFromStopsTheCaptureFirst()
+    public async Task AMaskedColumnThatMySqlRenamesUnloggedOrComputesFromStopsTheCaptureFirst()
     {
         await using var pipeline = await NewAsync("mysql", "postgresql", Shop);
-        await pipeline.ReplicateAsync("--mask", "parents.word", "--allow-drops", "--on-gap", "resync");
+        await pipeline.ReplicateAsync("--mask", "parents.word", "--allow-drops");
         await pipeline.Source.RunAsync("SET sql_log_bin = 0; ALTER TABLE parents RENAME COLUMN word TO secret");
         await pipeline.SendAsync(HttpMethod.Post, $"pipelines/{_name}/resync");
         await pipeline.UntilFailedAsync($"--mask {_name}.parents.secret");
