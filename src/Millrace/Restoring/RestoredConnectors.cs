@@ -25,7 +25,21 @@ internal sealed class RestoredConnectors
         }
 
         var emptied = backup.EmptiedTopics();
-        foreach (var (name, prefix) in backup.RowsOf(PointTaker.SourceOffsetsTopic).SelectMany(SourceOf).Distinct())
+        var sources = backup.RowsOf(PointTaker.SourceOffsetsTopic).SelectMany(SourceOf).Distinct().ToList();
+        foreach (var connector in stored)
+        {
+            if (PropertyOf(connector.First(), "journal.topic") is not { Length: > 0 } journal)
+                continue;
+
+            // Without its journal, a capture does not continue after its position, so it need not be stopped.
+            if (emptied.Contains(journal))
+                sources.RemoveAll(source => source.Name == connector.Key);
+            Notes.Add($"Source {connector.Key} lacks the end of its journal, so its pipelines compare their tables and "
+                + "copy what differs. If it reports a gap, run "
+                + $"'millrace pipeline resync {PropertyOf(connector.First(), "topic.prefix")}'.");
+        }
+
+        foreach (var (name, prefix) in sources)
         {
             if (emptied.Find(topic => topic.StartsWith($"{prefix}.", StringComparison.Ordinal)) is not { } lost)
             {
@@ -53,6 +67,11 @@ internal sealed class RestoredConnectors
     public List<string> Notes { get; } = [];
 
     private static string KeyOf(TableRow row) => Encoding.UTF8.GetString(row.Key);
+
+    private static string? PropertyOf(TableRow connector, string name) =>
+        Parse(connector.Value) is JsonObject record && record["properties"] is JsonObject properties
+            ? properties[name]?.ToString()
+            : null;
 
     private static bool HasSecrets(TableRow connector) =>
         Parse(connector.Value) is JsonObject record && record["encrypted"] is not null;

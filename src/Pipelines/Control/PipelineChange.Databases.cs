@@ -34,10 +34,10 @@ internal sealed partial class PipelineChange
             if ($"{url}" == stored.Status.Target && request.Target is null)
                 throw DatabaseIdentities.AreOne;
 
-            // Where the identity is not known, the capture's own check of its position decides.
+            // With another identity or none, the database must have the target's position.
             var mayBeSame = known.Address.Split('/')[^1] == $"{url}".Split('/')[^1];
             var isSame = known.Address == $"{url}" || (identity is not null && identity == known.Identity)
-                || (mayBeSame && (known.Identity is null || await Identities.ContinuesAsync(stored.Name, config)));
+                || (mayBeSame && await Identities.ContinuesAsync(stored.Name, config));
             if (!isSame)
                 AcceptOtherSource(url, identity);
             _wanted = _wanted with { Source = KnownDatabase.Of(url) with { Identity = identity } };
@@ -89,13 +89,8 @@ internal sealed partial class PipelineChange
                 throw DatabaseIdentities.AreOne;
             if (hasMoved)
                 await Identities.RequireTwoAsync(capture.Resolve(), url);
-
-            // The consent to replace rows was for the old target.
-            if (_hasOtherTarget && request.Adopt is null)
-            {
-                _wanted = _wanted with { Adopt = null };
-                sink.Set(_pair.OfPolicies(new PipelineRequest { Adopt = false }).Given());
-            }
+            if (_hasOtherTarget)
+                EndStoredAdoption(sink);
             var identity = await Identities.OfAsync(stored.Name, url) ?? (_hasOtherTarget ? null : known.Identity);
             _wanted = _wanted with { Target = KnownDatabase.Of(url) with { Identity = identity } };
             _changes.Add(ChangeOf("target", known, url, isSame: !_hasOtherTarget));

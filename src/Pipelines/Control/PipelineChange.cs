@@ -6,6 +6,7 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Control;
 
@@ -19,12 +20,18 @@ internal sealed partial class PipelineChange(
     private readonly TargetProperties _pair = stored.Pair;
     private readonly List<Finding> _found = [];
     private readonly List<string> _changes = [];
+
+    /// <summary>The followed tables that leave the selection, or get other columns or masks.</summary>
+    private readonly List<string> _reselected = [];
     private PipelineDefinition _wanted = stored.Definition;
-    private bool _hasOtherSource, _hasOtherTarget;
+    private bool _hasOtherSource, _hasOtherTarget, _addsTables;
 
     /// <summary>Whether the request is one for a pipeline, which turns out to exist. That is no consent to replace a
     /// database.</summary>
     public bool IsRepeated { get; init; }
+
+    /// <inheritdoc cref="PipelineControl.SqlReaderOf"/>
+    public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
     public async Task<PipelinePlan> RunAsync(bool isDryRun)
     {
@@ -34,7 +41,7 @@ internal sealed partial class PipelineChange(
         _wanted = _wanted.With(request);
         _wanted.Check();
         var hasOtherSelection = ChangeSelection(capture);
-        ChangePolicies(capture, sink);
+        await ChangePoliciesAsync(capture, sink);
         var hasOtherLogin = await ChangeSourceAsync(capture);
         await ChangeTargetAsync(sink, capture);
         var hasOtherRules = await ChangeRulesAsync(capture, sink);
@@ -44,6 +51,8 @@ internal sealed partial class PipelineChange(
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
+        if (_addsTables)
+            EndStoredAdoption(sink);
         if (IsRepeated)
             _found.AddRange(_wanted.KeptBeside(request).Concat(new RuleOptions(request).KeptOf(_wanted.Rules.Values)));
         _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
@@ -75,7 +84,7 @@ internal sealed partial class PipelineChange(
         return changes;
     }
 
-    private void ChangePolicies(ConnectorDraft capture, ConnectorDraft sink)
+    private async Task ChangePoliciesAsync(ConnectorDraft capture, ConnectorDraft sink)
     {
         if (capture.Set(SourceProperties.OfPolicies(_pair.Source, request).Given()))
             RequireOwnCapture("policies");
@@ -85,6 +94,18 @@ internal sealed partial class PipelineChange(
         if (endsTopics && sinks.Count > 0)
             throw new PipelineException(RefusalKind.Conflict,
                 $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
+        if (endsTopics && SqlReaderOf is not null && await SqlReaderOf(stored.Status.Capture, cancellation) is { } name)
+            throw new PipelineException(RefusalKind.Conflict,
+                $"\"{name}\" in SQL reads the topics of {stored.Name}", "drop it first");
+    }
+
+    /// <summary>An earlier consent to replace rows was for the target and the tables of that time.</summary>
+    private void EndStoredAdoption(ConnectorDraft sink)
+    {
+        if (request.Adopt is not null)
+            return;
+        _wanted = _wanted with { Adopt = null };
+        sink.Set(_pair.OfPolicies(new PipelineRequest { Adopt = false }).Given());
     }
 
     /// <summary>Only the sink has the rules, and its next session orders the copies.</summary>
@@ -140,7 +161,10 @@ internal sealed partial class PipelineChange(
         };
         _found.AddRange(
             [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
-        var schema = added.Count == 0 ? new SchemaPlan() : await PlanAddedAsync(capture, sink, added, tables);
+        var changed = tables.Except(added).Where(HasOtherColumns).Select(table => table.Names.FullName).ToHashSet();
+        _reselected.AddRange(known.Where(it => changed.Contains(it) || (before.Includes(it) && !after.Includes(it))));
+        _addsTables = added.Count > 0;
+        var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
         return plan with
         {
             Tables = copied.ConvertAll(table => table.Listed),
@@ -170,7 +194,7 @@ internal sealed partial class PipelineChange(
         var target = new TargetChecks(connectors, _pair, sink);
         var state = await target.CheckpointAsync(cancellation) is { } at ? Core.TargetState.Parse(at.State) : null;
         var foreign = added.FindAll(table => state?.Tables.GetValueOrDefault(table.Names.FullName)?.IsOwned != true);
-        var adopts = _wanted.Adopt == true || (state is null && !_hasOtherTarget);
+        var adopts = request.Adopt == true || (state is null && !_hasOtherTarget);
         var schema = await target.PlanAsync(capture, foreign, adopts, cancellation);
 
         // That plan lacks the tables that are followed already, to which foreign keys may refer.
@@ -197,6 +221,8 @@ internal sealed partial class PipelineChange(
         if (_hasOtherSource)
             capture.Properties[JournalProperties.Repairs.Name] =
                 PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
+        else
+            SkipBacklog(capture);
         _ = sink.Resolve();
         if (capture.Changes.Count > 0)
             _ = capture.Resolve();
@@ -206,6 +232,21 @@ internal sealed partial class PipelineChange(
         await (_hasOtherSource ? MoveCaptureAsync(capture) : capture.StoreAsync());
         if (_wanted.Source != stored.Definition.Source)
             await NoteSourceAsync();
+    }
+
+    /// <summary>
+    /// The capture's own order comes after the target's backlog, which may have a refused row or clear values. A
+    /// request comes before it. A failed capture gets none, because it would take that as consent to a gap.
+    /// </summary>
+    private void SkipBacklog(ConnectorDraft capture)
+    {
+        var hasCaptureFailed = connectors.States.Any(it => it.Name == stored.Status.Capture && it.State == "FAILED");
+        if (_reselected.Count == 0 || stored.Status.State == PipelineStatus.Following || hasCaptureFailed)
+            return;
+
+        // A request in the pipeline's name would also be consent to replace rows that it has not written.
+        capture.Properties[JournalProperties.Repairs.Name] =
+            PipelineRepairs.Encode(stored.Status.Capture, _reselected, overwritesTarget: false);
     }
 
     /// <summary>Once the capture has its new URL, each of its pipelines shows it.</summary>

@@ -24,7 +24,7 @@ public sealed class PipelineControl(IConnectors connectors)
     /// <summary>Creates the pipeline, or changes the one of that name or those databases. Nothing is changed if a
     /// finding is an error.</summary>
     public Task<PipelinePlan> CreateAsync(PipelineRequest request, bool isDryRun, CancellationToken cancellation) =>
-        new PipelineSetup(connectors, request, cancellation).RunAsync(isDryRun);
+        new PipelineSetup(connectors, request, cancellation) { SqlReaderOf = SqlReaderOf }.RunAsync(isDryRun);
 
     /// <summary>Changes a pipeline and restarts what has failed, unless a finding is an error.</summary>
     public Task<PipelinePlan> AlterAsync(
@@ -37,7 +37,9 @@ public sealed class PipelineControl(IConnectors connectors)
         if (request is { Source: null, OverwriteTarget: true })
             throw new ConnectorException("--overwrite-target has no effect without --source",
                 $"run 'millrace pipeline resync {name} --overwrite-target'");
-        return new PipelineChange(connectors, new(connectors, name), request, cancellation).RunAsync(isDryRun);
+        var stored = new StoredPipeline(connectors, name);
+        return new PipelineChange(connectors, stored, request, cancellation) { SqlReaderOf = SqlReaderOf }
+            .RunAsync(isDryRun);
     }
 
     public PipelineStatus Status(string name) => new PipelineStates(connectors).Of(name);

@@ -36,6 +36,8 @@ internal sealed class PipelineCutover(IConnectors connectors, string name)
         [
             .. verdict.Report,
             .. new PipelineStates(connectors).Of(name).Warnings.Select(warning => $"warning: {warning}"),
+            .. (await OutdatedAsync(stored, cancellation)).Select(
+                table => $"warning: {table} is no longer followed, so its copy in the target may be outdated"),
             "not copied: views, triggers, procedures and grants; between products, also the generated columns that the "
                 + "source does not publish, and the defaults, indexes and constraints that migrations have added",
             sequences is null ? "sequences are not copied between these databases"
@@ -45,10 +47,24 @@ internal sealed class PipelineCutover(IConnectors connectors, string name)
         ];
         if (sequences is { Missing.Count: > 0 })
             return new PipelineVerdict(false, [.. report, "Do not switch: inserts would fail in the target."]);
+        var selectsAll = stored.Definition is { Tables: [] or ["*"], Exclude: [] }
+            && Definitions.SourceProperties.TablesIn(stored.Capture) is not null;
+        var rows = selectsAll ? "every row of the source" : "every row of the selected tables; no other is compared";
         if (sequences is null && stored.Pair is { Source.HasDocuments: false, Target.IsRelational: true })
-            return new PipelineVerdict(true, [.. report, "The target has every row of the source. Before you switch, "
+            return new PipelineVerdict(true, [.. report, $"The target has {rows}. Before you switch, "
                 + "give it the source's identities and sequences, and advance them past the copied values."]);
-        return new PipelineVerdict(true, [.. report, "It is safe to switch: the target has every row of the source."]);
+        return new PipelineVerdict(true, [.. report, $"It is safe to switch: the target has {rows}."]);
+    }
+
+    /// <summary>The tables that were copied and then left out, if the target has its own checkpoint.</summary>
+    private async Task<IEnumerable<string>> OutdatedAsync(StoredPipeline stored, CancellationToken cancellation)
+    {
+        var target = new TargetChecks(connectors, stored.Pair, await connectors.ConfigAsync(name, cancellation));
+        if (await target.CheckpointAsync(cancellation) is not { } checkpoint)
+            return [];
+        return Core.TargetState.Parse(checkpoint.State)
+            .NamesOf(table => table is { Phase: Core.TablePhase.Deselected, IsOwned: true })
+            .Select(table => table.FullName).Order(StringComparer.Ordinal);
     }
 
     /// <summary>The capture's properties count, since a user may have set more there than the definition has.</summary>

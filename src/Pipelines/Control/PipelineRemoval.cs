@@ -19,8 +19,7 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     /// <summary>Deletes a pipeline whose capture stays.</summary>
     public async Task DeleteReaderAsync(string pipeline, string capture)
     {
-        var config = connectors.Properties(capture) is null ? null
-            : await connectors.ConfigAsync(capture, CancellationToken.None);
+        var config = connectors.Properties(capture) is null ? null : await ConfigOrNullAsync(capture);
         await DeleteSinkAsync(pipeline, config);
         if (config is null || !JournalProperties.HasJournal(config.Given))
             return;

@@ -27,6 +27,9 @@ internal sealed partial class PipelineSetup(
 
     private readonly List<Finding> _found = [];
 
+    /// <inheritdoc cref="PipelineControl.SqlReaderOf"/>
+    public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
+
     /// <summary>What the user has given, if the request also has the lists that the target remembers.</summary>
     private PipelineRequest Given { get => field ?? request; init; }
 
@@ -50,8 +53,11 @@ internal sealed partial class PipelineSetup(
             IgnoreCascades = request.IgnoreCascades == true ? true : null,
         };
         var stored = new StoredPipeline(connectors, existing);
-        return await new PipelineChange(connectors, stored, change, cancellation) { IsRepeated = true }
-            .RunAsync(isDryRun);
+        return await new PipelineChange(connectors, stored, change, cancellation)
+        {
+            IsRepeated = true,
+            SqlReaderOf = SqlReaderOf,
+        }.RunAsync(isDryRun);
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun)

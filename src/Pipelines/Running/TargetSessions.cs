@@ -1,4 +1,6 @@
 using Millrace.Base;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -11,10 +13,15 @@ namespace Millrace.Pipelines.Running;
 internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
 {
     private const int RoundsPerSession = 10;
+    private const int MaxLostCopies = 2;
     private static readonly ExponentialBackoff Retries = new(FirstMs: 100, MaxMs: 2000);
 
     private TableRefusedException? _refused;
     private bool _hasStarted;
+
+    /// <summary>Whether a copy has loaded rows, and the target has not followed the journal since.</summary>
+    private bool _hasStaged;
+    private int _lostCopies;
 
     /// <summary>Returns when another session is to follow at once.</summary>
     public async Task RunAsync(RunParts parts, CancellationToken cancellation)
@@ -25,7 +32,17 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
                 .RunAsync(Interlocked.Exchange(ref _refused, null), cancellation);
             _hasStarted = true;
             while (await CopyAsync(cursor, cancellation))
-                await new Follower(cursor) { EndsIn = state => state.NeedsCopy }.RunAsync(cancellation);
+                await FollowAsync(cursor, cancellation);
+        }
+        catch (JournalLostException lost) when (_hasStaged)
+        {
+            _hasStaged = false;
+            if (++_lostCopies < MaxLostCopies)
+                throw;
+            throw new Connect.ConnectorException(
+                $"the source changes more during a copy than the journal keeps: {lost.Message}",
+                $"raise {JournalProperties.MaxBytes.Name} of the source connector, and run "
+                + $"'millrace pipeline resume {policy.Pipeline}'", lost);
         }
         catch (TableRefusedException refused) when (_hasStarted)
         {
@@ -39,6 +56,20 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
         }
     }
 
+    private async Task FollowAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        var start = cursor.Position;
+        try
+        {
+            await new Follower(cursor) { EndsIn = state => state.NeedsCopy }.RunAsync(cancellation);
+        }
+        finally
+        {
+            if (cursor.Position != start)
+                (_hasStaged, _lostCopies) = (false, 0);
+        }
+    }
+
     /// <summary>Returns false if the copy needs a new session.</summary>
     private async Task<bool> CopyAsync(TargetCursor cursor, CancellationToken cancellation)
     {
@@ -49,7 +80,14 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             string? obstacle;
             await using (var round = new CopyRound(cursor, mayFollow))
             {
-                obstacle = await round.RunAsync(cancellation);
+                try
+                {
+                    obstacle = await round.RunAsync(cancellation);
+                }
+                finally
+                {
+                    _hasStaged |= round.HasStaged;
+                }
                 mayFollow &= !round.HasStaged;
             }
 

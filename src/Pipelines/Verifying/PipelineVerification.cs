@@ -47,13 +47,17 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         while (Status.State is PipelineStatus.Failed or PipelineStatus.Following
             && !HasTakenRequest(first.RepairId) && restarting.Elapsed < RestartTimeout)
             await Task.Delay(Poll, cancellation);
-        var second = await CompareAsync(first.IsStalled || hasFailed ? null : [.. wrong], cancellation);
+        var comparesAll = first.IsStalled || hasFailed;
+        var second = await CompareAsync(comparesAll ? null : [.. wrong], cancellation);
         foreach (var (table, after) in second.Tables)
         {
             if (first.Tables.TryGetValue(table, out var before))
                 after.Repaired = Math.Max(0, before.Different + before.Extra - after.Different - after.Extra);
         }
-        var untouched = first.Tables.Where(it => it.Value.Wrong == 0 && !second.Tables.ContainsKey(it.Key));
+
+        // A pass over some tables skips a name that a transform routes rows to, so its differences stand.
+        var untouched = first.Tables
+            .Where(it => !second.Tables.ContainsKey(it.Key) && (it.Value.Wrong == 0 || !comparesAll));
         var repair = $"repair: copying {(hasFailed ? "all tables" : NameList.Of(wrong))} again";
         return VerdictOf(second, [.. first.Lines, repair, .. second.Lines],
             [.. untouched.Concat(second.Tables).Select(it => it.Value)]);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Connect.Config;
@@ -20,6 +21,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     private const string Principal = ConnectorLogin.Property;
     private const string Capture = "pipeline.source", Definition = "pipeline.definition";
     private const string Journal = "journal.topic", Repairs = "journal.repairs";
+    private static readonly TimeSpan CaptureTimeout = TimeSpan.FromSeconds(5), Poll = TimeSpan.FromMilliseconds(50);
 
     public ConnectorPlugins Plugins => all.Plugins;
 
@@ -54,10 +56,11 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         TargetState? target, IReadOnlyList<string>? warnings = null)
     {
         var (own, isNew) = (WithPrincipal(properties), !ExistsForCaller(connector));
-        return ChangeAsync(isNew ? "CreateConnector" : "AlterConnector", connector,
+        var action = isNew ? "CreateConnector" : "AlterConnector";
+        return ChangeAsync(action, connector,
             (isNew ? Creating(connector) : Steering(AlterConfigs, connector)).Concat(NeedsOf(own)),
-            () => isNew && Caller.Security.IsRequired && HiddenSecret(own) is { } refusal
-                ? Task.FromResult<ConnectorRefusal?>(refusal) : all.PutAsync(connector, own, target, warnings),
+            async () => isNew && Caller.Security.IsRequired && HiddenSecret(own) is { } refusal ? refusal
+                : await RefuseAbsentCaptureAsync(action, own) ?? await all.PutAsync(connector, own, target, warnings),
             Summary(own));
     }
 
@@ -76,8 +79,9 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         if (after.TryGetValue(Principal, out var principal))
             own[Principal] = principal;
         var definition = changes.GetValueOrDefault(Definition);
-        return ChangeAsync(definition is null ? "AlterConnector" : "AlterPipeline", connector,
-            Steering(AlterConfigs, connector).Concat(NeedsOf(after)), () => all.PatchAsync(connector, own, warnings),
+        var action = definition is null ? "AlterConnector" : "AlterPipeline";
+        return ChangeAsync(action, connector, Steering(AlterConfigs, connector).Concat(NeedsOf(after)),
+            async () => await RefuseAbsentCaptureAsync(action, after) ?? await all.PatchAsync(connector, own, warnings),
             definition is null ? Summary(after) : $"{definition}; {Summary(after)}");
     }
 
@@ -231,6 +235,26 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     private IEnumerable<(string Key, Permission Needed)> UsingCapture(string capture) =>
         ConfigProviders.ReferencesIn(capture).Any() ? [(Capture, Permission.Administer)]
         : Steering(Alter, capture).Union(Steering(Alter, capture.Trim())).Select(need => (Capture, need.Needed));
+
+    /// <summary>
+    /// A capture that is yet to be created may get any principal. In a cluster, this node may learn late of a new one,
+    /// so it waits, and then checks that one's principal.
+    /// </summary>
+    private async Task<ConnectorRefusal?> RefuseAbsentCaptureAsync(
+        string action, IReadOnlyDictionary<string, string> properties)
+    {
+        if (!Caller.Security.IsRequired || Caller.May(Permission.Administer))
+            return null;
+        var captures = properties.Where(it => it.Key.Trim() == Capture).Select(it => it.Value).ToList();
+        var waiting = Stopwatch.StartNew();
+        while (captures.Exists(name => all.Properties(name) is null || all.Properties(name.Trim()) is null))
+        {
+            if (waiting.Elapsed > CaptureTimeout)
+                return Refusal(action, [(Capture, Permission.Administer)]);
+            await Task.Delay(Poll);
+        }
+        return Refusal(action, captures.SelectMany(UsingCapture));
+    }
 
     /// <summary>A connector without a principal has the server's own rights.</summary>
     private (string Key, Permission Needed)[] ActingAs(string key, IReadOnlyDictionary<string, string> properties) =>

@@ -56,6 +56,8 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
         (sink["name"], sink["connector.principal"]) = ("shop-second", "User:writer");
         var (status, denial) = await stranger.Send("PUT /connectors/shop-second/config", sink.ToJsonString());
         Assert.True(status == HttpStatusCode.Forbidden && denial.Contains("/connectors/second-source"), denial);
+        (status, denial) = await owner.Send("PATCH /connectors/second/config", """{"pipeline.source": "second-new"}""");
+        Assert.True(status == HttpStatusCode.Forbidden, denial);
 
         await servers.Postgres.SqlAsync("second_to", "ALTER TABLE t ADD CONSTRAINT small CHECK (n < 1)");
         await servers.Postgres.SqlAsync("second_from", "INSERT INTO t VALUES ('confidential', 1)");

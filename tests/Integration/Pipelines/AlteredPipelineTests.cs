@@ -47,7 +47,9 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         Assert.Equal(["***|1|1"], await target.LinesAsync("SELECT email, total, account FROM accounts, orders, docs"));
         Assert.Contains("masked columns", await pipeline.CommandAsync(1, "cutover"));
 
-        await pipeline.CommandAsync(0, "alter", "--tables", "*", "--unmask", "accounts.email");
+        await pipeline.CommandAsync(0, "alter", "--unmask", "accounts.email");
+        Assert.Contains("public.orders is no longer followed", await pipeline.CommandAsync(0, "cutover"));
+        await pipeline.CommandAsync(0, "alter", "--tables", "*");
         Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover"));
         await pipeline.UntilEqualAsync();
         Assert.Contains("zstd", await pipeline.SendAsync(HttpMethod.Get, capture));

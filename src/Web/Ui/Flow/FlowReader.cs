@@ -6,6 +6,7 @@ using Millrace.Client.Consuming;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Core.Authorization;
+using Millrace.Pipelines.Control;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Access;
@@ -34,7 +35,7 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
 
     /// <param name="view">The topics.</param>
     /// <param name="sql">Null if the server has no views.</param>
-    /// <param name="withInternal">Whether to include the server's topics and the sources' transaction topics.</param>
+    /// <param name="withInternal">Whether to include the server's topics and the sources' internal topics.</param>
     /// <param name="cancellation">Cancels the requests.</param>
     public async Task<FlowGraph> ReadAsync(
         ClusterView view, SqlSession? sql, bool withInternal, CancellationToken cancellation)
@@ -46,6 +47,7 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         var reports = connectors.States;
         var hidden = view.Topics.Values.Where(topic => topic.IsInternal).Select(topic => topic.Topic.Name)
             .Concat(connectors.Sources().Select(source => source.TransactionTopic).OfType<string>())
+            .Concat(connectors.Sources().SelectMany(PipelineLinks.InternalTopicsOf))
             .Where(_ => !withInternal).ToHashSet();
         if (sql is not null)
             await AddViewsAsync(sql, cancellation);
@@ -77,7 +79,10 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
     private void AddConnector(ConnectorReport report, HashSet<string> hidden)
     {
         var id = new FlowId(report.Sink is null ? FlowKind.Source : FlowKind.Sink, report.Name);
-        var topics = TopicsOf(report).Where(topic => !hidden.Contains(topic)).ToList();
+        var capture = PipelineLinks.DirectCaptureOf(connectors, report.Name);
+        if (capture is not null)
+            _edges.Add(new FlowEdge(new FlowId(FlowKind.Source, capture), id));
+        var topics = TopicsOf(report).Where(topic => capture is null && !hidden.Contains(topic)).ToList();
         _edges.AddRange(topics.Select(it => report.Sink is null ? new FlowEdge(id, Topic(it)) : new(Topic(it), id)));
         var (state, tone) = report switch
         {
