@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Millrace.Base;
 
 namespace Millrace.Base;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Millrace.Base;
 using Millrace.Base.Config;
 using Millrace.Protocol;
 

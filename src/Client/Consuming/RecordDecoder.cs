@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Millrace.Base;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;

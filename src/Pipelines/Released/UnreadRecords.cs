@@ -9,7 +9,6 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics;
-using Millrace.Protocol;
 
 namespace Millrace.Pipelines.Released;
 

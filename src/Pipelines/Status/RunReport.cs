@@ -47,7 +47,7 @@ internal sealed record RunReport
 
     public bool HasCopied { get; init; }
 
-    /// <inheritdoc cref="TargetState.RepairId"/>
+    /// <inheritdoc cref="Core.TargetState.RepairId"/>
     public long RepairId { get; init; }
 
     public long Written { get; init; }

@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;

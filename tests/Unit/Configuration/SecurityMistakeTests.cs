@@ -1,6 +1,5 @@
 using Millrace.Admin;
 using Millrace.Admin.Access;
-using Millrace.Base;
 using Millrace.Client;
 using Millrace.Configuration;
 using Millrace.Core.Configs;

@@ -1,5 +1,4 @@
 using System.Net;
-using Millrace.Base;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Protocol;
 using Millrace.Protocol.Wire;

@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Core.Authorization;

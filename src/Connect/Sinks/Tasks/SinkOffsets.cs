@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;

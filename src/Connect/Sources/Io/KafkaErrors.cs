@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Protocol;

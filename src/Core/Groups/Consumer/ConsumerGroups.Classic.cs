@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Classic;
 using Millrace.Core.Groups.Modern;

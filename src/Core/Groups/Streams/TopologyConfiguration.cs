@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;

@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Quorum;
