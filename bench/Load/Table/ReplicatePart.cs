@@ -58,7 +58,7 @@ internal sealed class ReplicatePart(PrivatePostgres source, PrivatePostgres targ
 
     private void Measure(Report report)
     {
-        var pipeline = new Pipeline(source, target, server);
+        var pipeline = new Pipeline(source, target, server) { Options = Plan.PipelineOptions };
         Replica[] sides = [pipeline, new Subscription(source, target)];
         report.WarmUp($"{pipeline}", [server.Process.Id], Plan.WarmUp, () => Wait(() => FollowAsync(pipeline, 1)));
         var results = report.Alternate(sides, side => Wait(() => FollowAsync(side, Branches)));

@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -14,6 +15,9 @@ internal sealed partial class SinkTarget
 {
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        if (order.Jobs > 1 && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
+            _context.Found(new Finding("jobs_ignored", "--jobs has no effect: this target copies one table at a time",
+                "none is needed") { Severity = Severity.Hint });
         var tables = order.Tables.Select(table => table.Table.Names).ToList();
         await AssignAsync(tables.ConvertAll(table => table.Topic), cancellation);
         var filled = await FilledAsync(tables, order, cancellation);
