@@ -50,7 +50,9 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         },
     };
 
-    public async Task<List<Step>> PlanAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    /// <param name="isRowByRow">Whether each change of a table with several unique keys gets its own steps.</param>
+    public async Task<List<Step>> PlanAsync(
+        IReadOnlyList<SinkRecord> records, bool isRowByRow, CancellationToken cancellation)
     {
         var byTable = new OrderedDictionary<TableName, List<Change>>();
         var (last, changes) = (default(Table), new List<Change>());
@@ -81,17 +83,20 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
                 Used.Add(last = layout.Table);
             changes.Add(new Change(operation, new Row(record, layout), place, IsSkipped: applied is null));
         }
-        if (!Used.All(tables.IsLatest))
-            return await PlanAsync(records, cancellation); // a later record has changed the table of an earlier one
+        if (!Used.All(tables.IsLatest)) // a later record has changed the table of an earlier one
+            return await PlanAsync(records, isRowByRow, cancellation);
         var steps = new List<Step>();
         var ordered = new List<Change>();
         foreach (var run in byTable.Values.SelectMany(Runs))
         {
             var keepsOrder = run[0].Row.Layout.Table.Reactions.Count > 0;
+            var isSeparate = isRowByRow && run[0].Row.Layout.Table.UniqueKeys.Count > 1;
             var completed = run[0].Operation is Operation.Insert or Operation.Truncate || AreIndependent(run) ? run
-                : await CompleteAsync(run, keepsOrder, cancellation);
+                : await CompleteAsync(run, keepsOrder || isSeparate, cancellation);
             if (keepsOrder)
                 ordered.AddRange(completed);
+            else if (isSeparate)
+                completed.ForEach(change => AddSteps([change], steps));
             else
                 AddSteps(completed, steps);
         }

@@ -12,6 +12,9 @@ internal sealed class BatchWriter(
 {
     /// <summary>Each further attempt follows a change of a column.</summary>
     private const int MaxAttempts = 100;
+
+    /// <summary>In a larger batch, halving needs fewer round trips than a statement for each row.</summary>
+    private const int MaxRowByRow = 256;
     private readonly BatchPlanner _planner = new(database, tables, log);
     private readonly Widening? _widening = database.Settings.AddsColumns ? new(database, tables, log) : null;
     private readonly ForeignKeyActions? _actions = database.Settings.FollowsTransactions ? new(database, tables) : null;
@@ -77,12 +80,13 @@ internal sealed class BatchWriter(
     private async Task WriteStepsAsync(
         IReadOnlyList<SinkRecord> records, OffsetUpdate? offsets, bool isPartial, CancellationToken cancellation)
     {
+        var isRowByRow = false;
         for (var attempt = 1; ; attempt++)
         {
             List<Step> steps = [];
             try
             {
-                steps = await _planner.PlanAsync(records, cancellation);
+                steps = await _planner.PlanAsync(records, isRowByRow, cancellation);
                 var sent = Redirect is null ? steps : await Redirect(steps, cancellation);
                 if (isPartial && !database.IsInTransaction)
                     await database.BeginAsync(cancellation);
@@ -91,6 +95,10 @@ internal sealed class BatchWriter(
                 if (isPartial)
                     _written.UnionWith(_planner.Used.Select(table => table.Name));
                 return;
+            }
+            catch (SinkRecordException refusal) when (!isRowByRow && MayNeedOrder(records, refusal))
+            {
+                isRowByRow = true;
             }
             catch (SinkRecordException refusal) when (attempt < MaxAttempts)
             {
@@ -101,4 +109,10 @@ internal sealed class BatchWriter(
             }
         }
     }
+
+    /// <summary>A unique value that passes from one row to another is accepted only in the source's order.</summary>
+    private bool MayNeedOrder(IReadOnlyList<SinkRecord> records, SinkRecordException refusal) =>
+        database.Settings.IsPipeline && !_planner.HasOnlyNewRows && records.Count is > 1 and <= MaxRowByRow
+        && database.FailureOf(refusal) is { ViolatesUniqueKey: true }
+        && _planner.Used.Any(table => table.UniqueKeys.Count > 1);
 }
