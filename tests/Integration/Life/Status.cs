@@ -28,7 +28,8 @@ internal sealed class Status(JsonNode json)
     /// <summary>Why the pipeline needs the user.</summary>
     public string Message => State == "failed"
         ? $"{json["problem"]}"
-        : string.Join('\n', TablesIn("set_aside").Select(table => table["reason"]).Prepend(json["problem"]));
+        : string.Join('\n', TablesIn("set_aside").Select(table => $"{table["reason"]}\nFix: {table["fix"]}")
+            .Prepend($"{json["problem"]}"));
 
     public static Status Unavailable(string reason) =>
         new(new JsonObject { ["state"] = "unavailable", ["problem"] = reason });
