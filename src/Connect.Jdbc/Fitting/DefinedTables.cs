@@ -49,9 +49,13 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
         }
     }
 
-    /// <summary>MySQL has no such class for a cut or wrong value, or for a row without a partition.</summary>
+    /// <summary>
+    /// A type without a cast is refused only because of the rows: an empty table takes the step's fallback. MySQL has
+    /// no class of states for a cut or wrong value, or for a row without a partition.
+    /// </summary>
     private static bool IsAboutRows(DbException refusal) =>
-        refusal.SqlState is ['2', '2' or '3', ..] || refusal is MySqlException { Number: 1265 or 1366 or 1526 };
+        refusal.SqlState is ['2', '2' or '3', ..] or Npgsql.PostgresErrorCodes.CannotCoerce
+        || refusal is MySqlException { Number: 1265 or 1366 or 1526 };
 
     private Task RunAsync(TableDifference table, List<MigrationStep> steps, CancellationToken cancellation) =>
         editor.RunAsync(table.Table.FullName, table.Name, steps, cancellation);

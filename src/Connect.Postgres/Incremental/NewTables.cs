@@ -112,9 +112,11 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var rejected = await RejectedAsync(unread, all, cancellation);
         unread.RemoveAll(u => rejected.Contains(u.Table.Oid));
         published.RemoveAll(t => rejected.Contains(t.Oid));
-        if (unread.Count + requested.Count > 0)
+        var doubted = JournalProperties.HasJournal(config.All) ? Gap.InDoubt(warnings, published) : [];
+        List<UnreadTable> due = [.. unread, .. doubted.Select(table => new UnreadTable(table))];
+        if (due.Count + requested.Count > 0)
         {
-            head.Queue = Queued(head.Queue, unread, config);
+            head.Queue = Queued(head.Queue, due, config);
             await head.CommitAsync(cancellation);
         }
         var next = await new CoverageUpdate(sql, config, filter).NextAsync(before, now, all, published, cancellation);

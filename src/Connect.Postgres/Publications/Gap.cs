@@ -26,6 +26,11 @@ internal sealed record Gap(string Name, string Missing)
     /// </summary>
     public bool IsWarning(string policy) => Risk == GapRisk.Unlikely || (Risk == GapRisk.Possible && policy == "warn");
 
+    /// <summary>The tables that a pipeline compares after gaps that are only logged, and may have lost changes.
+    /// </summary>
+    public static IEnumerable<TableDescription> InDoubt(IReadOnlyList<Gap> gaps, IEnumerable<TableDescription> all) =>
+        all.Where(table => gaps.Any(gap => gap.Risk == GapRisk.Unlikely && gap.Concerns(table)));
+
     /// <summary>Whether it is no gap, because a migration tells the topic's readers that the old table is gone.
     /// </summary>
     public bool IsMigration(ConnectorConfig config) => Name == "table_replaced" && config[MigrationProperties.Provide];

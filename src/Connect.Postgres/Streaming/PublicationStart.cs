@@ -34,6 +34,9 @@ internal sealed class PublicationStart(NpgsqlConnection sql, ConnectorConfig con
 
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
+    /// <inheritdoc cref="Gap.InDoubt"/>
+    public IEnumerable<TableDescription> InDoubt => Gap.InDoubt(_warnings, Tables);
+
     /// <summary>
     /// Tables whose rows the topics lack, because the publication or the table lists did not always include them.
     /// </summary>

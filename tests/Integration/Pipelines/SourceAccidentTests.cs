@@ -45,6 +45,40 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         Assert.Equal("resync", await FixAsync("slot_dropped"));
     }
 
+    [Fact]
+    public async Task AKeyThatGetsATypeWithoutACastInAGapIsCopied()
+    {
+        await CreateAsync();
+        await FollowAsync("--on-gap", "resync", "--allow-drops");
+
+        await StopCaptureAsync();
+        await Source.RunAsync($"SELECT pg_drop_replication_slot(slot_name) FROM ({Slots}) slots",
+            "ALTER TABLE accounts ALTER id TYPE uuid USING md5(id::text)::uuid");
+        await CaptureAsync("resume");
+
+        await _pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
+    public async Task ChangesThatAPublicationLeftOutForAMomentAreCopied()
+    {
+        await CreateAsync();
+        await FollowAsync();
+
+        await DeleteUnpublishedAsync(id: 1);
+        await _pipeline.UntilEqualAsync();
+
+        await StopCaptureAsync();
+        await DeleteUnpublishedAsync(id: 2);
+        await CaptureAsync("resume");
+        await _pipeline.UntilEqualAsync();
+
+        Task DeleteUnpublishedAsync(int id) => Source.RunAsync($"""
+            ALTER PUBLICATION millrace_{_name} SET (publish = 'insert'); DELETE FROM accounts WHERE id = {id};
+            ALTER PUBLICATION millrace_{_name} SET (publish = 'insert, update, delete, truncate')
+            """);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
