@@ -12,9 +12,7 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
         Postgres => new(UrlForm.LoginToAny, 5432) { Files = TlsFiles.NamesWithKey },
         SqlServer => new(UrlForm.Login, 1433) { Tls = "verify-full" },
         Redshift => new(UrlForm.Login, 5439) { Tls = "verify-ca", Others = OtherParameters.OfSink },
-
-        // The driver takes the first server that answers, which may be a replica.
-        _ => new(UrlForm.Login, 3306) { Files = TlsFiles.StoreNames },
+        _ => new(UrlForm.LoginToAny, 3306) { Files = TlsFiles.StoreNames },
     };
 
     internal override bool IsRelational => true;

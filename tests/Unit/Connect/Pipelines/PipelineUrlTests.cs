@@ -79,7 +79,7 @@ public sealed class PipelineUrlTests
     [InlineData("oracle://app:hunter2@127.0.0.1/shop", "cannot be oracle://")]
     [InlineData("postgresql://127.0.0.1/shop", "lacks its user")]
     [InlineData("postgresql://app:hunter2/x@127.0.0.1/shop", "%2F")]
-    [InlineData("mysql://app:hunter2@127.0.0.1,127.0.0.2/shop", "must name one server")]
+    [InlineData("sqlserver://app:hunter2@127.0.0.1,127.0.0.2/shop", "must name one server")]
     [InlineData("mysql://app@127.0.0.1/shop?password=hunter2", "give only sslmode")]
     [InlineData("mysql://app@127.0.0.1/shop?sslcert=/own&sslkey=/key", "sslrootcert, sslcert, sslpassword")]
     [InlineData("postgresql://app@127.0.0.1/shop?sslpassword=hunter2", "no file that it opens")]
