@@ -38,13 +38,13 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
             var (fullName, name) = (table.Table.Names.FullName, NameOf(table));
             var exists = present.ContainsKey(catalog.KeyOf(name));
             var hasNoReaders = !exists || order.Incomplete.Contains(fullName);
-            if (table is { Row: not null, Key.Count: 0 })
-                target.Context.Found(WithoutKey(fullName));
-            else
+            if (!LacksKey(table))
                 _loads.Add(new TableLoad(table, name, order, _loaders) { MayLoadInPlace = hasNoReaders });
         }
         await _schema.PrepareAsync(order, cancellation);
         target.ForgetCatalog();
+        foreach (var table in order.Tables.Where(LacksKey))
+            target.Context.Found(WithoutKey(table.Table.Names.FullName));
     }
 
     public Task StageAsync(CancellationToken cancellation) =>
@@ -55,6 +55,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
     public Task FinishAsync(CancellationToken cancellation) => sessions.RunAsync(FinishAllAsync, cancellation);
 
     public ValueTask DisposeAsync() => _loaders.DisposeAsync();
+
+    private static bool LacksKey(DescribedTable table) => table is { Row: not null, Key.Count: 0 };
 
     private static Finding WithoutKey(string table) => new(
         "table_without_key", $"table {table} has no key, so it gets no rows", "give it a primary key in the source")
