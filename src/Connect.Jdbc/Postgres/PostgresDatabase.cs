@@ -100,6 +100,15 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "
         + $"({string.Join(", ", owners.Select(Dialect.Literal))})", cancellation);
 
+    /// <summary>The single queries of a verification go on.</summary>
+    public override Task EvictFencedAsync(CancellationToken cancellation) => !Settings.IsPipeline ? Task.CompletedTask
+        : QueryAsync($"""
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+            WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
+              AND application_name LIKE '{OwnerPrefix(Settings)}%'
+              AND (backend_xid IS NOT NULL OR state = 'idle in transaction')
+            """, cancellation);
+
     public override Task<string?> AlterStatementAsync(
         TableName table, Column column, string? type, CancellationToken cancellation) =>
         Task.FromResult(type is null ? Dialect.DropNotNull(table, column)

@@ -1,5 +1,7 @@
 using System.Data.Common;
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
@@ -55,7 +57,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public JdbcSettings Settings => settings;
 
     /// <summary>Identifies this session in the offsets table, and to a successor that has to end it.</summary>
-    public string Owner { get; } = "millrace-" + Guid.NewGuid().ToString("N");
+    public string Owner { get; } = OwnerPrefix(settings) + Guid.NewGuid().ToString("N");
 
     /// <summary>Receives the DDL that records have made necessary.</summary>
     public Action<string>? Altered { get; set; }
@@ -232,6 +234,12 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// </summary>
     public virtual Task EvictAsync(IReadOnlyList<string> owners, CancellationToken cancellation) => Task.CompletedTask;
 
+    /// <summary>
+    /// Ends the open transactions of this pipeline's other sessions, where <see cref="EvictAsync"/> cannot find an idle
+    /// one. Such a session can still take locks after it is fenced, and no row names it any longer.
+    /// </summary>
+    public virtual Task EvictFencedAsync(CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>Whether <see cref="Operation.Upsert"/> finds the rows of a table by just these columns.</summary>
     public virtual bool CanUpsert(Table table, IReadOnlyList<string> keys) => true;
 
@@ -265,6 +273,15 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     /// <summary>Queries for the kind, name, table and <see cref="Reaction.SeesEachRow"/> of reactions.</summary>
     protected virtual IEnumerable<string> ReactionQueries(TableName? name) => [];
+
+    /// <summary>In one database, the sessions of a pipeline have a prefix of their own.</summary>
+    protected static string OwnerPrefix(JdbcSettings settings)
+    {
+        if (!settings.IsPipeline)
+            return "millrace-";
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{settings.Driver.DefaultSchema}/{settings.Connector}"));
+        return $"millrace-{Convert.ToHexStringLower(hash, 0, 6)}-";
+    }
 
     protected static string VersionOf(List<string?[]> rows) => string.Join('\0', rows.SelectMany(row => row));
 

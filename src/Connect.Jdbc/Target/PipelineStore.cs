@@ -46,6 +46,7 @@ internal sealed class PipelineStore(Database database)
             return;
         }
         await database.EvictAsync(owners.ConvertAll(row => row[0]!), cancellation);
+        await database.EvictFencedAsync(cancellation);
         await database.QueryAsync($"UPDATE {Name} SET task_session = {Dialect.Literal(database.Owner)}, commits = 0 "
             + $"WHERE {Is(Position)}", cancellation);
         await RemoveAsync(Copy, cancellation);
