@@ -226,6 +226,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         }
         await deleted.MarkAsync([new(truncate, "")], cancellation);
 
-        bool IsRemoved(JsonElement hit) => kept?.IsExtra(Encoding.UTF8.GetBytes($"{hit.GetProperty("_id")}")) != false;
+        // A later version is from a task that has replaced this one, and has copied a later view.
+        bool IsRemoved(JsonElement hit) => kept is null || (hit.GetProperty("_version").GetInt64() < truncate.Version
+            && kept.IsExtra(Encoding.UTF8.GetBytes($"{hit.GetProperty("_id")}")));
     }
 }

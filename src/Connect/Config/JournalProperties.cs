@@ -64,7 +64,7 @@ internal static class JournalProperties
             "snapshot.collection.filter.overrides",
         ];
         foreach (var name in choosingRows.Where(name => values.GetValueOrDefault(name, "").Length > 0))
-            report.Warn(name, "a pipeline copies all rows of its tables, unless it has --where");
+            report.Warn(name, "a pipeline stops before it copies such a table; use --where or --exclude");
         if (values[SnapshotProperties.Mode] is "initial" or "when_needed")
             return;
         report.Warn(SnapshotProperties.Mode, "a pipeline's targets copy their tables by themselves");

@@ -72,6 +72,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Repaired = (table, rows) =>
                 Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed", NoticeLevel.Info),
             Notes = _state.NotesOf(name),
+            NotesOfOthers = NotesOfOthersAsync,
         };
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = plugins.Of(config.Given) is not SinkPlugin { Sink: var sink }
@@ -79,11 +80,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
                 ?? await SinkTarget.OpenAsync(sink, context, cancellation);
         var journal = new CaptureJournal(source, servers);
-        var rules = new TableRules(plugins.SourceOf(source), config.Given);
+        var scheme = plugins.SourceOf(source);
+        var rules = new TableRules(scheme, config.Given);
+        var selection = new TableSelection(source);
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
             Rules = rules.All,
-            Selects = new TableSelection(source).Includes,
+            Selects = table => selection.Includes(Listed(table)),
+            RequireCopyable = table => SnapshotLimits.RequireNone(source, table, Listed(table)),
             IsCaptureBusy = () => host.Connectors.States.Any(
                 it => it.Name == capture && Progress.NowMs - CaptureReport.Of(it).ActiveAtMs < BusyMs),
             IsOutdated = Outdating(),
@@ -92,6 +96,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
                 : Handover.OfSinkAsync(plugins, context, journal, token),
         };
 
+        // A full name may begin with the database, which the capture's lists do not name.
+        string Listed(string table) => scheme.NamesDatabase && $"{scheme.DatabaseOf(source)}." is var start
+            && table.StartsWith(start, StringComparison.OrdinalIgnoreCase) ? table[start.Length..] : table;
+
         // A view has the capture's tables, masks and address, so none is taken with properties that have changed.
         Func<CancellationToken, Task<bool>> Outdating() => async token =>
         {
@@ -99,6 +107,27 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             changed.SymmetricExceptWith(source.Given);
             return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
         };
+    }
+
+    private async Task<Dictionary<string, string>> NotesOfOthersAsync(string note, CancellationToken cancellation)
+    {
+        var notes = new Dictionary<string, string>();
+        var url = PropertyOf(name, PipelineSettings.ToProperty);
+        foreach (var other in host.Connectors.States.Select(it => it.Name)
+            .Where(it => it != name && PropertyOf(it, PipelineSettings.ToProperty) == url))
+        {
+            if (PropertyOf(other, PipelineSettings.CaptureProperty) is not { } source
+                || PropertyOf(source, JournalProperties.Topic.Name) is null)
+                continue;
+            var config = await host.Connectors.ConfigAsync(source, cancellation);
+            using var state = new StateTopic(config, host.Connectors.BootstrapServers);
+            if (await state.NotesOf(other).ReadAsync(note, cancellation) is { } text)
+                notes[other] = text;
+        }
+        return notes;
+
+        string? PropertyOf(string connector, string property) =>
+            host.Connectors.Properties(connector)?.GetValueOrDefault(property);
     }
 
     private async Task<ConnectorConfig> CaptureAsync(CancellationToken cancellation)

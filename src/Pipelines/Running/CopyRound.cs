@@ -105,6 +105,8 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
 
     private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, CancellationToken cancellation)
     {
+        foreach (var table in plan.Names)
+            _parts.RequireCopyable(table);
         var state = plan.AtView;
         foreach (var same in plan.Names.GroupBy(name => state.Tables[name].Reason))
             _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
 
 namespace Millrace.Pipelines.Running;
@@ -27,7 +28,7 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
         }
     }
 
-    /// <summary>Returns the last commit that a view has; null if a gap hides the view's place.</summary>
+    /// <summary>Returns the last commit that a view has; null if a gap hides it, or the view lacks tables.</summary>
     /// <param name="before">The journal's end before the view was opened.</param>
     public async Task<JournalPosition?> FindAsync(
         LogPosition view, JournalPosition before, CancellationToken cancellation)
@@ -43,7 +44,7 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
         {
             foreach (var entry in await reader.ReadAsync(cancellation))
             {
-                if (entry is CopyEntry { Tables: null })
+                if (entry is CopyEntry { Tables: null } or CopyEntry { Reason: Selection.AddedReason })
                     return null;
                 if (entry is not CommitEntry { Position: var commit } || commit.Source == last.Source)
                 {

@@ -12,6 +12,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Whether the capture selects a table of this full name, so that one that is gone was dropped.</summary>
     public Func<string, bool> Selects { get; init; } = _ => true;
 
+    /// <summary>Throws if a table of this full name must not be copied.</summary>
+    public Action<string> RequireCopyable { get; init; } = _ => { };
+
     /// <summary>The row filters and names that the target applies, by the tables' full names.</summary>
     public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
 

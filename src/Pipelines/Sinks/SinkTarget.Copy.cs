@@ -29,6 +29,7 @@ internal sealed partial class SinkTarget
         foreach (var migration in order.Missed)
             ReportChangedKey(migration);
         await _owners.StoreAsync(cancellation);
+        await _places.AddAsync(tables.Select(NameOf), cancellation);
         await _progress.NoteAsync(cancellation);
         return new Copy(this, order, filled);
     }
@@ -63,6 +64,8 @@ internal sealed partial class SinkTarget
     {
         var table = source.Names;
         var mayDelete = isFilled && !KeepsHistory && AppliesTruncates(table);
+        var other = mayDelete ? await _places.FindOtherAsync(NameOf(table), cancellation) : null;
+        mayDelete &= other is null;
         var copied = mayDelete && _writer.Current.SweepsKeys
             ? new CopiedKeys(() => order.Progress.Advance(table.FullName, 0)) : null;
         var emptiesFirst = mayDelete && copied is null && order.Incomplete.Contains(table.FullName);
@@ -81,6 +84,10 @@ internal sealed partial class SinkTarget
             return;
         if (mayDelete && (copied is not null || count == 0))
             await TruncateAsync(table, copied, cancellation);
+        else if (other is not null)
+            Warn("target_shared", $"pipeline {other} also writes {PlaceOf(table)}, so the copy of table "
+                + $"{table.FullName} has deleted no rows there, and equal keys replace each other",
+                "give one of the tables another name with --rename");
         else
             ReportOldRows(table.FullName);
         if (!KeepsHistory && !order.Incomplete.Contains(table.FullName))

@@ -23,6 +23,7 @@ internal sealed partial class SinkTarget : ITarget
     private readonly SinkWriter _writer;
     private readonly TableRecords _records;
     private readonly TableOwners _owners;
+    private readonly SharedPlaces _places;
     private readonly HashSet<string> _claimed = [];
     private long _checks;
 
@@ -34,6 +35,7 @@ internal sealed partial class SinkTarget : ITarget
         _writer = new SinkWriter(sink, context, topic => _notes[topic].Limit);
         _records = new TableRecords(sink, context.Config, context);
         _owners = new TableOwners(context);
+        _places = new SharedPlaces(context);
         KeepsHistory = !sink.IsKeyed(context.Config);
     }
 
@@ -99,6 +101,7 @@ internal sealed partial class SinkTarget : ITarget
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
+        await _places.SetAsync(tables.Select(NameOf), cancellation);
         var lost = new List<string>();
         for (var i = 0; i < Math.Min(tables.Count, TablesPerCheck); i++)
         {
@@ -146,11 +149,20 @@ internal sealed partial class SinkTarget : ITarget
             // The offset includes version.epoch already.
             if (items[i].Record is { } record && record.Version != record.Offset)
                 items[i] = items[i] with { Record = record with { Version = record.Offset } };
-            if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory && !AppliesTruncates(table))
-                Warn("truncate_skipped", $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
-                    "delete those rows from the target, and enable truncates in the sink");
+            if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory)
+                await CheckTruncateAsync(table, cancellation);
         }
         await _writer.WriteAsync(table, items, copied, cancellation);
+    }
+
+    private async Task CheckTruncateAsync(JournalTable table, CancellationToken cancellation)
+    {
+        if (!AppliesTruncates(table))
+            Warn("truncate_skipped", $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
+                "delete those rows from the target, and enable truncates in the sink");
+        else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
+            throw new TableRefusedException(table.FullName, $"a truncate of {table.FullName} would empty "
+                + $"{PlaceOf(table)}, which also has the rows of pipeline {other}. First delete the truncated rows");
     }
 
     private async Task FlushAsync(bool isFinal, CancellationToken cancellation)

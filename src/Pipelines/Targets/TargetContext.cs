@@ -37,6 +37,10 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
 
     /// <summary>For a target that cannot keep its checkpoint itself.</summary>
     public required ITargetNotes Notes { get; init; }
+
+    /// <summary>Reads one note of each other pipeline that has this target's URL, by the pipelines' names.</summary>
+    public Func<string, CancellationToken, Task<Dictionary<string, string>>> NotesOfOthers { get; init; } =
+        (_, _) => Task.FromResult(new Dictionary<string, string>());
 }
 
 /// <summary>Named texts of any size that Kafka keeps for one target. A write is durable on return.</summary>
