@@ -48,6 +48,18 @@ internal sealed class Definition
             yield return "--no-topics";
     }
 
+    /// <summary>A stop may ask to hide a column of a new table that looks like a copy of one that hides it.</summary>
+    public void Follow(string[] fix, IEnumerable<Table> tables)
+    {
+        if (fix is not [.., var option, var column] || column.Split('.') is not [_, var name, _]
+            || tables.FirstOrDefault(it => it.Name == name) is not { } table)
+            return;
+        if (option == "--mask" && Masked.Count > 0)
+            Masked.Add(table);
+        if (option == "--exclude-columns" && Narrowed.Count > 0)
+            Narrowed.TryAdd(table, Narrowed.Values.First());
+    }
+
     public bool NamesColumnOf(Table table) => Masked.Contains(table) || Narrowed.ContainsKey(table)
         || Filtered.ContainsKey(table) || Renamed.ContainsKey(table);
 

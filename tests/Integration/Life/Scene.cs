@@ -17,7 +17,7 @@ internal sealed class Scene : IAsyncDisposable
         Source = Database.Of(history.Product, Side.Source);
         Target = Database.Of(history.Product, Side.Target);
         Application = new Application(Source, history.Seed);
-        User = new User(Millrace, options.IsReleased, Note);
+        User = new User(Millrace, options.IsReleased, Note) { Fixing = fix => Definition.Follow(fix, Copied) };
         Reader = new TargetReader(Target, () => Copied);
     }
 

@@ -23,6 +23,9 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
     private readonly Stopwatch _sinceFix = new();
     private RunningCommand? _command;
 
+    /// <summary>Receives the arguments of each command that a message has named.</summary>
+    public required Action<string[]> Fixing { get; init; }
+
     public Status Status { get; private set; } = Status.Unavailable("not requested yet");
 
     /// <summary>Whether a message has asked for consent to overwrite the target in this step, and got it.</summary>
@@ -102,7 +105,9 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
         Assert.True(_fixes.Count(it => it == fix) < MaxRepeats, $"The named command does not help: {message}");
         note($"# {message}");
         _fixes.Add(fix);
-        await TryAsync([.. fix.Split(' ').Select(word => word.Trim('"'))]);
+        string[] arguments = [.. fix.Split(' ').Select(word => word.Trim('"'))];
+        Fixing(arguments);
+        await TryAsync(arguments);
         _sinceFix.Restart();
     }
 
