@@ -33,7 +33,8 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
     {
         var masked = present.Columns.Where(it => wanted.Find(it.Name)?.IsMasked == true)
             .Select(it => it.Id).ToHashSet();
-        return [.. present.AllParts.Where(part => IsPrimary(part) ? KeepsPrimary(present, part) : Keeps(part))];
+        return [.. present.AllParts.Where(part =>
+            IsPrimary(part) ? KeepsPrimary(present, part) && !IsCheckedEarlier(part) : Keeps(part))];
 
         bool Keeps(PartDefinition part)
         {
@@ -109,6 +110,14 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
 
     private bool HasColumns(TableDefinition present, PartDefinition part, PartDefinition goal) =>
         present.NamesOf(part.Columns).SequenceEqual(wanted.NamesOf(goal.Columns));
+
+    /// <summary>Whether a primary key would refuse the duplicates that the source's allows for a moment.</summary>
+    private bool IsCheckedEarlier(PartDefinition part)
+    {
+        return wanted.Key.Count > 0 && !IsDeferrable(part) && wanted.AllParts.Where(IsPrimary).Any(IsDeferrable);
+
+        static bool IsDeferrable(PartDefinition key) => key.Sql.Contains(") DEFERRABLE", StringComparison.Ordinal);
+    }
 
     /// <summary>A user may give the table another primary key, if the source's key is unique in it.</summary>
     private bool KeepsPrimary(TableDefinition present, PartDefinition part) => wanted.Key.Count == 0

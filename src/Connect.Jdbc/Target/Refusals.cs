@@ -25,7 +25,7 @@ internal sealed class Refusals(Database database, bool isCopying)
         var (failure, drift) = (database.FailureOf(refusal), refusal.InnerException as TargetDriftException);
         if (record.Key.IsNull && record.Kind != ChangeKind.Truncate)
             return new(table.FullName, $"table {table.FullName} has no key, so its changes cannot be applied", refusal)
-            { Remedy = ThenCopy("give it a primary key in the source", table) };
+            { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };
         var column = refusal.Field ?? (failure is null ? null : await ColumnsAsync(record, refusal, cancellation));
         var problem = Problem(table, KeyOf(record), column, drift?.Message ?? failure?.Message ?? refusal.Message);
         var needsOnlyCopy = !isCopying && (drift is not null || failure is { ViolatesUniqueKey: true });

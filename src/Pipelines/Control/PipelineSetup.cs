@@ -219,7 +219,7 @@ internal sealed partial class PipelineSetup(
             return all.Find(it => it.Name == name)?.Name;
         var same = new List<StoredPipeline>();
         var identities = new Dictionary<DatabaseUrl, string?>();
-        foreach (var stored in all.Select(it => new StoredPipeline(connectors, it.Name)))
+        foreach (var stored in all.Select(it => new StoredPipeline(connectors, it)).Where(it => it.Sink.Count > 0))
         {
             var (source, target) = stored.Definition;
             if (await IsSameAsync(stored, source, _source) && await IsSameAsync(stored, target, _target))

@@ -14,10 +14,15 @@ internal sealed class StoredPipeline
 
     /// <exception cref="PipelineException">There is no such pipeline.</exception>
     public StoredPipeline(IConnectors connectors, string name)
+        : this(connectors, new PipelineStates(connectors).Of(name))
+    {
+    }
+
+    public StoredPipeline(IConnectors connectors, PipelineStatus status)
     {
         _connectors = connectors;
-        Status = new PipelineStates(connectors).Of(name);
-        Sink = connectors.Properties(name) ?? new Dictionary<string, string>();
+        Status = status;
+        Sink = connectors.Properties(status.Name) ?? new Dictionary<string, string>();
         Capture = connectors.Properties(Status.Capture) ?? new Dictionary<string, string>();
     }
 
@@ -25,7 +30,7 @@ internal sealed class StoredPipeline
 
     public PipelineStatus Status { get; }
 
-    /// <summary>The sink's properties, with their secrets masked.</summary>
+    /// <summary>The sink's properties, with their secrets masked; none if it has just been deleted.</summary>
     public IReadOnlyDictionary<string, string> Sink { get; }
 
     /// <summary>The same of the capture; none if it has been deleted.</summary>

@@ -79,6 +79,28 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
             """);
     }
 
+    [Fact]
+    public async Task ACopyMakesAPrimaryKeyDeferrable()
+    {
+        await CreateAsync();
+        await FollowAsync("--on-gap", "resync", "--allow-drops", "--no-topics");
+
+        await StopCaptureAsync();
+        await Source.RunAsync($"SELECT pg_drop_replication_slot(slot_name) FROM ({Slots}) slots", """
+            ALTER TABLE accounts ALTER email SET NOT NULL,
+              DROP CONSTRAINT accounts_pkey, ADD PRIMARY KEY (id) DEFERRABLE;
+            ALTER TABLE accounts REPLICA IDENTITY USING INDEX accounts_email_key
+            """);
+        await WriteAsync();
+        await CaptureAsync("resume");
+        await _pipeline.UntilEqualAsync(withDdl: false);
+        await Source.RunAsync("UPDATE accounts SET id = id + 1");
+
+        await _pipeline.UntilEqualAsync(withDdl: false);
+        Assert.Equal(["accounts_pkey"],
+            await _pipeline.Target.LinesAsync("SELECT conname::text FROM pg_constraint WHERE condeferrable"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
