@@ -137,7 +137,8 @@ internal sealed record TargetState
     /// <param name="names">The table's names after it.</param>
     public TargetState PassOver(Migration migration, JournalTable names) => migration.IsDeparture ? this
         : Rename(migration, names).Order([names.FullName], "a migration has come before its copy")
-            with { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };
+            with
+        { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };
 
     /// <summary>An unknown table counts as deselected: the target has nothing of it from the pipeline.</summary>
     public TargetState Change(IEnumerable<string> tables, Func<TableProgress, TableProgress> change) => this with

@@ -74,7 +74,8 @@ internal sealed class JournalConnector(
     {
         if (topics.Phase == RunPhase.Failed)
             yield return new Finding("topics_stopped", $"the tables' topics are not written: {topics.Problem}",
-                $"remove the cause, and run 'millrace connector restart {config.Name}'") { Severity = Severity.Hint };
+                $"remove the cause, and run 'millrace connector restart {config.Name}'")
+            { Severity = Severity.Hint };
     }
 
     private Task WriteTopicsAsync(CancellationToken cancellation) => _topics?.RunAsync(

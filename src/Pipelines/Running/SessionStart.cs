@@ -54,7 +54,8 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         if (!isReplaced && await parts.TakeOver(cancellation) is { } taken)
         {
             var known = taken.Tables.Aggregate(new TargetState(), (state, table) => state.Meet(table))
-                .Order(taken.Unfinished, "it was not complete before the upgrade") with { HasCopied = true };
+                .Order(taken.Unfinished, "it was not complete before the upgrade") with
+            { HasCopied = true };
             var cursor = new TargetCursor(parts, policy, progress, taken.Position, known);
             await cursor.MoveAsync(taken.Position, hasNewState: true, cancellation);
             return cursor;

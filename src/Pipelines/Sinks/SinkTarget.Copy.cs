@@ -17,7 +17,8 @@ internal sealed partial class SinkTarget
     {
         if (order.Jobs > 1 && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
             _context.Found(new Finding("jobs_ignored", "--jobs has no effect: this target copies one table at a time",
-                "none is needed") { Severity = Severity.Hint });
+                "none is needed")
+            { Severity = Severity.Hint });
         var tables = order.Tables.Select(table => table.Table.Names).ToList();
         await AssignAsync(tables.ConvertAll(table => table.Topic), cancellation);
         var filled = await FilledAsync(tables, order, cancellation);
