@@ -39,7 +39,9 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
 
     protected override IEnumerable<MigrationStep> Alter() =>
     [
-        .. Prerequisites(), .. RenamedTable(), .. RemovedParts(),
+        // A table takes its sequences along to another schema, so they must not be created there first.
+        .. Prerequisites().Where(CreatesSchema), .. RenamedTable(),
+        .. Prerequisites().Where(step => !CreatesSchema(step)), .. RemovedParts(),
         .. Dropped.OrderBy(column => column.Generated is null).Select(column =>
             Altered($"DROP COLUMN {Dialect.Quote(column.Name)}") with { Drops = ColumnsNamed([column]) }),
         .. RenamedColumns(), .. RemovedKey(),
@@ -48,6 +50,9 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         .. Migration.ChangesKey ? AddedKey() : RenamedKey(),
         .. AddedParts(Migration.Before),
     ];
+
+    private static bool CreatesSchema(MigrationStep step) =>
+        step.Sql.StartsWith("CREATE SCHEMA ", StringComparison.Ordinal);
 
     private MigrationStep Altered(string clause) => new($"ALTER TABLE {Quoted} {clause}");
 

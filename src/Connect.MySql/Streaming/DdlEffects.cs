@@ -41,7 +41,9 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     public void Replaced(DeclaredTable stored, DeclaredTable present)
     {
         TableCreations.RequireMasks(schemas.Server, [stored], [present]);
-        var (name, resyncs) = (present.Name.ToString(), _context.Config[SnapshotProperties.GapPolicy] == "resync");
+        var name = present.Name.ToString();
+        var resyncs = _context.Config[SnapshotProperties.GapPolicy] == "resync"
+            || JournalProperties.HasJournal(_context.Config.All);
         Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
             + "with sql_log_bin=0. The server's is used from now on, and earlier events may have wrong values",
             resyncs ? "none needed: the table is read again"

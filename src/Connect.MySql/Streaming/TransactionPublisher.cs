@@ -200,7 +200,12 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     private void Missed(Finding finding, List<TableName> affected, string? remedy = null)
     {
         var context = server.Context;
-        if (context.Config[SnapshotProperties.GapPolicy] != "resync")
+        var stops = context.Config[SnapshotProperties.GapPolicy] != "resync";
+
+        // A pipeline's request to repair passes a gap only at a start.
+        if (stops && remedy is null && JournalProperties.HasJournal(context.Config.All))
+            throw new LogGapException(new LogGap(finding.Name, $"{finding.Problem}. To prevent it, {finding.Cure}"));
+        if (stops)
             throw new ConnectorException($"{finding.Name}: {finding.Problem}",
                 remedy ?? $"set gap.policy=resync to read the table again and continue. To prevent it, {finding.Cure}");
         context.Findings.Replace(it => it.Name == finding.Name, [finding with { Severity = Severity.Hint }],

@@ -76,13 +76,16 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     {
         ConnectorReport[] both = [source, sink];
         if (Array.Find(both, it => it.State == "FAILED") is { } failed)
-            return (Failed, WithOwnName(failed.Trace));
+            return (Failed, WithCommand(WithOwnName(failed.Trace)));
         if (Array.Exists(both, it => it.State is "PAUSED" or "STOPPED"))
             return (Paused, null);
         if (Array.Find(both, it => it.State == "RESTARTING") is { } retrying)
             return (Retrying, retrying.Trace);
         if (Capture.Topics is { Phase: RunPhase.Failed or RunPhase.Retrying } topics)
-            return (topics.Phase == RunPhase.Failed ? Failed : Retrying, $"in the tables' topics: {topics.Problem}");
+        {
+            var problem = $"in the tables' topics: {topics.Problem}";
+            return topics.Phase == RunPhase.Failed ? (Failed, WithCommand(problem)) : (Retrying, problem);
+        }
         if (Run.Phase == RunPhase.Indexing)
             return (Indexing, null);
         if (IsCopying(Run) || (Capture.Topics is { CurrentAtMs: > 0 } written && IsCopying(written)))
@@ -97,6 +100,11 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             ?? "no progress mark arrives: the source does not answer, or the journal cannot be written, as on a "
             + "full disk ('millrace doctor' checks the server)");
     }
+
+    /// <summary>The messages that pipelines share with plain connectors do not say how a pipeline continues.</summary>
+    private string? WithCommand(string? problem) =>
+        problem is null || problem.Contains("'millrace ", StringComparison.Ordinal) ? problem
+        : $"{problem}\n  Then run 'millrace pipeline resume {sink.Name}'";
 
     /// <summary>A shared capture names its first pipeline, but a consent must be for this one's target.</summary>
     private string? WithOwnName(string? problem) => problem?.Replace(

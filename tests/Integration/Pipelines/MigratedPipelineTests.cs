@@ -275,6 +275,20 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.CommandAsync(0, "cutover");
     }
 
+    [Fact]
+    public async Task AChangeThatTheBinlogHasInPartNeedsOneCommand()
+    {
+        await using var pipeline = await NewAsync("mysql", "mysql", Plain);
+        await pipeline.ReplicateAsync();
+
+        await pipeline.Source.RunAsync(
+            "SET binlog_row_image = minimal; UPDATE t SET v = 'm' WHERE id = 1; SET binlog_row_image = full");
+        await pipeline.UntilFailedAsync($"millrace pipeline resync {_name}");
+        await pipeline.CommandAsync(0, "resync");
+
+        await pipeline.UntilEqualAsync();
+    }
+
     private async Task UntilItWaitsAsync(string lockType)
     {
         var postgres = await servers.PostgresAsync();

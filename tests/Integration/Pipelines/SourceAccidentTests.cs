@@ -101,6 +101,21 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
             await _pipeline.Target.LinesAsync("SELECT conname::text FROM pg_constraint WHERE condeferrable"));
     }
 
+    [Fact]
+    public async Task ATableMovesToAnotherSchemaWithItsSequence()
+    {
+        await CreateAsync();
+        await Source.RunAsync("ALTER TABLE accounts ADD n serial; CREATE SCHEMA other AUTHORIZATION app");
+        await FollowAsync();
+
+        await Source.RunAsync("ALTER TABLE accounts SET SCHEMA other", "INSERT INTO other.accounts VALUES (0, '')");
+
+        const string Moved = "SELECT schemaname || '.' || sequencename FROM pg_sequences";
+        await _pipeline.UntilAsync(
+            async _ => await _pipeline.Target.LinesAsync(Moved) is ["other.accounts_n_seq"], () => Moved);
+        await _pipeline.CommandAsync(0, "verify");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
