@@ -172,7 +172,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
 
         string[] second = ["replicate", source, $"redis://127.0.0.1:{redis.Port}"];
         Assert.Contains("give --ignore-cascades", await server.RunAsync(2, second));
-        Assert.Contains("from the topics of", await server.RunAsync(0, [.. second, "--ignore-cascades"]));
+        Assert.Contains("from the journal of", await server.RunAsync(0, [.. second, "--ignore-cascades"]));
     }
 
     private string PostgresUrl(string password) => $"postgresql://{_name}{password}@127.0.0.1:{Postgres.Port}/{_name}";
