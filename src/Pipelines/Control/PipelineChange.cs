@@ -38,6 +38,7 @@ internal sealed partial class PipelineChange(
         var capture = await ConnectorDraft.OfAsync(connectors, stored.Status.Capture, cancellation);
         var sink = await ConnectorDraft.OfAsync(connectors, stored.Name, cancellation);
         request.Check();
+        _found.AddRange(_wanted.IdleRemovalsOf(request));
         _wanted = _wanted.With(request);
         _wanted.Check();
         var hasOtherSelection = ChangeSelection(capture);

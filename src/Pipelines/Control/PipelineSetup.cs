@@ -84,6 +84,8 @@ internal sealed partial class PipelineSetup(
             return await new PipelineSetup(connectors, kept with { Name = name }, cancellation) { Given = request }
                 .CreateAsync(isDryRun);
         _found.AddRange(request.KeptBeside(Given));
+        if (checkpoint is null)
+            _found.AddRange(definition.IdleRemovalsOf(request));
         sink = WithRules(sink, definition, tables, checkpoint);
         _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
             .Check(tables, copied: tables));

@@ -59,14 +59,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         names.ToHashSet(Names).SetEquals(others);
 
     /// <summary>The definition with a request's options.</summary>
-    /// <exception cref="ConnectorException">The request takes a name out of a list that does not have it.</exception>
     public PipelineDefinition With(PipelineRequest request) => this with
     {
         Tables = request.Tables switch { [] => Tables, ["*"] => [], var given => given },
-        Exclude = Edited([.. Exclude.Except(request.Tables.Except(Tables, Names).Except(request.Include), Names)],
-            request.Exclude, request.Include, "--exclude"),
-        Mask = Edited(Mask, request.Mask, request.Unmask, "--mask"),
-        ExcludeColumns = Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns, "--exclude-columns"),
+        Exclude = Edited(Exclude, request.Exclude, [.. request.Tables.Except(Tables, Names), .. request.Include]),
+        Mask = Edited(Mask, request.Mask, request.Unmask),
+        ExcludeColumns = Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns),
         SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
         IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
         AllowDrops = request.AllowDrops ?? AllowDrops,
@@ -79,6 +77,24 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         MaxSourceWalBytes = request.MaxSourceWalBytes ?? MaxSourceWalBytes,
         VerifyEveryMs = request.VerifyEveryMs ?? VerifyEveryMs,
     };
+
+    /// <summary>Warns of the names that a request takes out of lists that lack them. They are no error, because a
+    /// command that was interrupted may have taken them out already.</summary>
+    public IEnumerable<Finding> IdleRemovalsOf(PipelineRequest request)
+    {
+        return
+        [
+            .. Idle("--exclude", Exclude, request.Include),
+            .. Idle("--mask", Mask, request.Unmask),
+            .. Idle("--exclude-columns", ExcludeColumns, request.IncludeColumns),
+        ];
+
+        static IEnumerable<Finding> Idle(string option, IReadOnlyList<string> names, IReadOnlyList<string> removed) =>
+            removed.Except(names, Names).Select(name => new Finding("option_without_effect",
+                $"'{name}' is not in the pipeline's {option}, so nothing changes for it",
+                names.Count == 0 ? "none is needed: that list is empty" : $"give one of {NameList.Of(names)}")
+            { Severity = Severity.Hint });
+    }
 
     /// <summary>A line for each option that an earlier definition has otherwise.</summary>
     public IEnumerable<string> DifferencesFrom(PipelineDefinition earlier)
@@ -104,6 +120,10 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         .Replace("://", @":\/\/", StringComparison.Ordinal)
         .Replace("_key\"", "\\u005Fkey\"", StringComparison.Ordinal);
 
+    private static List<string> Edited(
+        IReadOnlyList<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed) =>
+        [.. names.Except(removed, Names).Union(added, Names)];
+
     private static PipelineDefinition Parse(string json)
     {
         try
@@ -116,11 +136,4 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
                 "remove the property, so that the definition is derived from the connectors", wrong);
         }
     }
-
-    private static List<string> Edited(
-        IReadOnlyList<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed, string option) =>
-        removed.Except(names, Names).FirstOrDefault() is { } unknown
-            ? throw new ConnectorException($"'{unknown}' is not in the pipeline's {option}",
-                names.Count == 0 ? "remove the option: that list is empty" : $"give one of {NameList.Of(names)}")
-            : [.. names.Except(removed, Names).Union(added, Names)];
 }

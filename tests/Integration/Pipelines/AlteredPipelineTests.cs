@@ -48,6 +48,8 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         Assert.Contains("masked columns", await pipeline.CommandAsync(1, "cutover"));
 
         await pipeline.CommandAsync(0, "alter", "--unmask", "accounts.email");
+        var repeated = await pipeline.CommandAsync(0, "alter", "--unmask", "accounts.email");
+        Assert.Contains("is not in the pipeline's --mask", repeated, StringComparison.Ordinal);
         Assert.Contains("public.orders is no longer followed", await pipeline.CommandAsync(0, "cutover"));
         await pipeline.CommandAsync(0, "alter", "--tables", "*");
         Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover"));
