@@ -3,6 +3,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Checking;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Cutover;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
@@ -15,6 +16,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
 
@@ -22,7 +24,7 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget, ICutoverTarget
 {
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
@@ -99,6 +101,10 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
         await using var database = await ConnectAsync(sink, cancellation);
         return await new Counters(database, view).AdvanceAsync(cancellation);
     }
+
+    async Task<ICutoverSession> ICutoverTarget.OpenCutoverAsync(
+        CutoverContext context, CancellationToken cancellation) =>
+        new JdbcCutover(await ConnectAsync(context.Target.Config, cancellation), context);
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);

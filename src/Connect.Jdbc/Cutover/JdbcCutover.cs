@@ -1,0 +1,23 @@
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Cutover;
+
+namespace Millrace.Connect.Jdbc.Cutover;
+
+/// <summary>The steps of a relational target, for every pair of products. It owns the session.</summary>
+internal sealed class JdbcCutover(Database database, CutoverContext context) : ICutoverSession
+{
+    public IReadOnlyList<ICutoverStep> Steps { get; } =
+    [
+        // The columns, indexes and constraints of the tables.
+
+        // The rows that no log carries.
+
+        // All other objects.
+
+        // The foreign keys that the pipeline's login cannot turn off.
+
+        // The counters.
+    ];
+
+    public ValueTask DisposeAsync() => database.DisposeAsync();
+}

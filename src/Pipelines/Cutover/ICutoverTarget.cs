@@ -1,0 +1,27 @@
+using Millrace.Connect.Copying;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Cutover;
+
+/// <summary>A sink whose target holds a whole database, and so needs more than rows to replace its source.</summary>
+internal interface ICutoverTarget
+{
+    /// <summary>Connects. The session is not the pipeline's, and does not fence it.</summary>
+    Task<ICutoverSession> OpenCutoverAsync(CutoverContext context, CancellationToken cancellation);
+}
+
+/// <summary>The steps of one phase, and their connection. Calls are not concurrent.</summary>
+internal interface ICutoverSession : IAsyncDisposable
+{
+    IReadOnlyList<ICutoverStep> Steps { get; }
+}
+
+/// <summary>What one phase of a cutover works with.</summary>
+/// <param name="Target">What its Altered and Found receive goes into the cutover's report.</param>
+/// <param name="View">The source at the beginning of the phase, with one reader.</param>
+/// <param name="Tables">All tables of the view.</param>
+internal sealed record CutoverContext(TargetContext Target, ICopyView View, IReadOnlyList<DescribedTable> Tables)
+{
+    /// <summary>Receives a line for the report, such as "sequences advanced: 3".</summary>
+    public Action<string> Report { get; init; } = _ => { };
+}
