@@ -20,12 +20,18 @@ internal interface ICutoverStep
     /// <summary>The rest, once the writers have stopped and the target has all their changes.</summary>
     Task CompleteAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    /// <summary>Turns on what would act a second time on copied rows. It runs only if all else is fine.</summary>
+    /// <summary>
+    /// Turns on what would act a second time on copied rows. It runs only if all else is fine, and some step has
+    /// listed a difference for it.
+    /// </summary>
     Task ActivateAsync(CancellationToken cancellation) => Task.CompletedTask;
 
+    /// <summary>The long part of an activation, after the verdict, while the application writes the target.</summary>
+    Task FinishAsync(CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>
-    /// Turns that off, in the reverse order of the steps, before a pipeline writes an activated target. It also runs
-    /// on the old database of a reverse pipeline, whose objects no pipeline has made. It throws if it cannot.
+    /// Turns the effects off, in the reverse order of the steps, before a pipeline writes an activated target. It also
+    /// runs on the old database of a reverse pipeline, whose objects no pipeline has made. It throws if it cannot.
     /// </summary>
     Task DeactivateAsync(CancellationToken cancellation) => Task.CompletedTask;
 }
