@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Pipelines.Cutover;
 
 namespace Millrace.Connect.Jdbc.Cutover;
@@ -15,9 +16,14 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         // All other objects.
 
         // The foreign keys that the pipeline's login cannot turn off.
+        SuspensionOf(database, context),
 
         // The counters.
     ];
 
     public ValueTask DisposeAsync() => database.DisposeAsync();
+
+    private static SuspensionStep SuspensionOf(Database database, CutoverContext context) => new(database,
+        context.Tables.Select(table => table.Table.Names).Select(new Writing.Tables(database, _ => { }).NameOf),
+        context.Target.Found);
 }

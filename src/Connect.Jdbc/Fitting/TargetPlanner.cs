@@ -2,6 +2,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Pipelines.Control;
 using Millrace.Schemas.Tables;
@@ -33,6 +34,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         var wanted = await WantedTables.OfAsync(
             database, possible, new Tables(database, _ => { }).NameOf, cancellation);
         Checks.OfDefinitions(wanted);
+        _plan.Findings.AddRange(
+            await new Suspension(database, wanted.All.Select(table => table.Name)).CheckAsync(cancellation));
         foreach (var table in wanted.All.Where(table => table.Definition is null))
             await PlanFromRowAsync(table, cancellation);
         if (wanted.All.FindAll(table => table.Definition is not null) is not [_, ..] defined)

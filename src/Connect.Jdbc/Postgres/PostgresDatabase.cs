@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -20,10 +21,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     private readonly NewRows _newRows = new();
     private PostgresDialect _dialect = new(new Dictionary<string, string>());
 
-    public static Finding RoleRefused { get; } = new("replication_role",
-        "the target's user may not set session_replication_role, with which the pipeline turns off triggers and "
-        + "foreign keys in its transactions",
-        "as a superuser, run GRANT SET ON PARAMETER session_replication_role TO the target's user;");
+    /// <summary>Whether this is a pipeline's session, and its user may set session_replication_role.</summary>
+    public bool WritesAsReplica { get; private set; }
 
     public override SqlDialect Dialect => _dialect;
 
@@ -33,9 +32,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override bool HasTransactionalDdl => true;
 
     protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED"
-        + (Settings.IsPipeline ? $"; {AsReplica}; SET LOCAL application_name = '{Owner}'" : "");
+        + (WritesAsReplica ? $"; {AsReplica}" : "")
+        + (Settings.IsPipeline ? $"; SET LOCAL application_name = '{Owner}'" : "");
 
-    /// <summary>The session_replication_role of this session's writes, as an expression.</summary>
+    /// <summary>The session_replication_role that this session's writes have or imitate, as an expression.</summary>
     private string Role => Settings.IsPipeline ? "'replica'" : "current_setting('session_replication_role')";
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
@@ -123,16 +123,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         "SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = "
         + (name.Schema is null ? "current_schema()" : Dialect.Literal(name.Schema)), cancellation) is [["t"]];
 
-    public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation)
-    {
-        if (await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]])
-            return [ReadOnly()];
-        if (!Settings.IsPipeline)
-            return [];
-        var refusal = await TryAsync($"BEGIN; {AsReplica}", cancellation);
-        await RollBackAsync();
-        return refusal is null ? [] : [RoleRefused];
-    }
+    public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
+        await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
 
     public override async Task<List<string>> RefusedColumnsAsync(
         Row row, Exception? cause, CancellationToken cancellation)
@@ -153,7 +145,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         SELECT nspname, relname, conname, own.attname, parent.attname,
           CASE confdeltype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END,
           CASE confupdtype WHEN 'c' THEN 'CASCADE' WHEN 'n' THEN 'SET NULL' ELSE '' END
-        FROM pg_constraint CROSS JOIN unnest(conkey, confkey) pair (own, parent)
+        FROM {(Settings.IsPipeline && !inEffect ? PostgresPlaceholders.Constraints : "pg_constraint")}
+          CROSS JOIN unnest(conkey, confkey) pair (own, parent)
           JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
           JOIN pg_attribute own ON (own.attrelid, own.attnum) = (conrelid, pair.own)
           JOIN pg_attribute parent ON (parent.attrelid, parent.attnum) = (confrelid, pair.parent)
@@ -166,6 +159,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     protected override string VersionQuery(TableName name) => $"""
         SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
           ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {OidOf(name)} ORDER BY 1),
+          ARRAY(SELECT oid || ev_enabled::text FROM pg_rewrite WHERE ev_class = {OidOf(name)} ORDER BY 1),
           ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {OidOf(name)} AND indisunique ORDER BY 1)))
         FROM pg_attribute WHERE attrelid = {OidOf(name)} AND attnum > 0 AND NOT attisdropped
         """;
@@ -198,6 +192,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             + "IN ('geometry', 'geography', 'vector', 'halfvec', 'sparsevec', 'ltree')", cancellation);
         _dialect = new PostgresDialect(
             types.DistinctBy(type => type[0]).ToDictionary(type => type[0]!, type => type[1]!));
+        WritesAsReplica = Settings.IsPipeline && await MayWriteAsReplicaAsync(cancellation);
     }
 
     protected override async Task<bool> TransactAsync(
@@ -267,6 +262,21 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             Collation = row[9],
             ComparesLoosely = row[10] == "t",
         };
+    }
+
+    /// <summary>Providers allow it through extensions of their own, so only an attempt shows the right.</summary>
+    private async Task<bool> MayWriteAsReplicaAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await RunAsync($"BEGIN; {AsReplica}; ROLLBACK", cancellation);
+            return true;
+        }
+        catch (PostgresException e) when (KindOf(e) != FailureKind.Transient)
+        {
+            await RollBackAsync();
+            return false;
+        }
     }
 
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Jdbc.Sql;
@@ -185,7 +186,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public async Task<HashSet<string>> CascadedTablesAsync(CancellationToken cancellation)
     {
         var query = settings.Url.Product == Product.Postgres
-            ? "SELECT relname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid "
+            ? $"SELECT relname FROM {PostgresPlaceholders.Constraints} JOIN pg_class c ON c.oid = conrelid "
                 + "WHERE pg_table_is_visible(c.oid) AND (confdeltype IN ('c', 'n') OR confupdtype IN ('c', 'n'))"
             : "SELECT table_name FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() "
                 + "AND (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))";

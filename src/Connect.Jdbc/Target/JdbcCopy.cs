@@ -2,6 +2,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Targets;
 
@@ -27,6 +28,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
 
     private Database Database => target.Database;
 
+    private Suspension Suspension => new(Database, order.Tables.Select(NameOf));
+
     public async Task PrepareAsync(CancellationToken cancellation)
     {
         await _loaders.RegisterAsync(cancellation);
@@ -41,6 +44,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
             if (!LacksKey(table))
                 _loads.Add(new TableLoad(table, name, order, _loaders) { MayLoadInPlace = hasNoReaders });
         }
+        await Suspension.SuspendAsync(cancellation);
         await _schema.PrepareAsync(order, cancellation);
         target.ForgetCatalog();
         foreach (var table in order.Tables.Where(LacksKey))
@@ -79,6 +83,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
             await Database.BeginAsync(cancellation);
         if (await target.Store.CopiedCommitsAsync(cancellation) != _loaders.Commits)
             throw new SinkUnavailableException("the target has lost rows of the copy, or another session writes");
+        await Suspension.SuspendAsync(cancellation);
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
             await load.SwitchAsync(Database, cancellation);
         await target.AcceptCopyAsync(order.Tables.Select(NameOf), cancellation);
@@ -94,6 +99,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
             await load.DropStageAsync(Database, cancellation);
         }
         await _schema.FinishAsync(cancellation);
+        await Suspension.SuspendAsync(cancellation);
         target.ForgetCatalog();
     }
 }

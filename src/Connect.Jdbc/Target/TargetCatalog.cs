@@ -1,5 +1,6 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -45,8 +46,8 @@ internal sealed class TargetCatalog(Database database)
     public async Task<IEnumerable<HashSet<string>>> CascadingGroupsAsync(CancellationToken cancellation)
     {
         var query = Product == Product.Postgres
-            ? "SELECT child.relname, parent.relname FROM pg_constraint JOIN pg_class child ON child.oid = conrelid "
-                + "JOIN pg_class parent ON parent.oid = confrelid "
+            ? $"SELECT child.relname, parent.relname FROM {PostgresPlaceholders.Constraints} "
+                + "JOIN pg_class child ON child.oid = conrelid JOIN pg_class parent ON parent.oid = confrelid "
                 + "WHERE confdeltype IN ('c', 'n') OR confupdtype IN ('c', 'n')"
             : "SELECT table_name, referenced_table_name FROM information_schema.referential_constraints "
                 + "WHERE constraint_schema = DATABASE() "

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 
@@ -68,8 +67,10 @@ internal sealed class TargetSessions(Func<Database> create)
         }
         catch (ConnectorException e) when (e.InnerException is DbException && All is [var any, ..])
         {
-            throw any.FailureOf(e)?.Kind == FailureKind.Privilege ? Denied(e, any.Settings.Connector)
-                : new SinkUnavailableException(e.Problem, e);
+            // The next session finds that it may no longer set the role, and does without.
+            var isDenied = any.FailureOf(e)?.Kind == FailureKind.Privilege
+                && !e.Problem.Contains("session_replication_role", StringComparison.Ordinal);
+            throw isDenied ? Denied(e, any.Settings.Connector) : new SinkUnavailableException(e.Problem, e);
         }
     }
 
@@ -91,11 +92,7 @@ internal sealed class TargetSessions(Func<Database> create)
         await database.DisposeAsync();
     }
 
-    private static ConnectorException Denied(ConnectorException error, string pipeline)
-    {
-        var grant = error.Problem.Contains("session_replication_role", StringComparison.Ordinal)
-            ? PostgresDatabase.RoleRefused.Cure
-            : "let the user read, write, create, alter and drop tables in the target;";
-        return new(error.Problem, $"{grant} then run 'millrace pipeline resume {pipeline}'", error);
-    }
+    private static ConnectorException Denied(ConnectorException error, string pipeline) => new(error.Problem,
+        "let the user read, write, create, alter and drop tables in the target; "
+        + $"then run 'millrace pipeline resume {pipeline}'", error);
 }

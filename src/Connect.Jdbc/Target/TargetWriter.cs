@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -75,6 +76,9 @@ internal sealed class TargetWriter
         await store.ClaimAsync(cancellation);
         await Stage.DropAllAsync(database, cancellation);
         await store.RemoveAllAsync("", cancellation);
+        var suspended = new SuspensionStep(database, [], _ => { });
+        await suspended.ActivateAsync(cancellation);
+        await suspended.FinishAsync(cancellation);
     }
 
     public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);
@@ -195,7 +199,10 @@ internal sealed class TargetWriter
         var name = NameOf(table);
         if (!Database.HasTransactionalDdl)
             await PrepareImplicitCommitAsync(name, migration, cancellation);
+        var suspension = new Suspension(Database, [name]);
+        await suspension.SuspendAsync(cancellation);
         await _migrator.ApplyAsync(record, migration, name, cancellation);
+        await suspension.SuspendAsync(cancellation);
         ForgetCatalog();
         var mayReplaceTable = migration.Before is null || migration.RenamesTable || NeedsRows(migration);
         if (mayReplaceTable)

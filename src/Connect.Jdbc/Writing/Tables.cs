@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -264,6 +265,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             _tables.Clear();
         if (await database.DescribeAsync(name, cancellation) is not { } table)
             return null;
+        // What is turned on later changes the table's version, so its write is rolled back and comes here again.
+        if (mayChange && await new Suspension(database, [name]).SuspendAsync(cancellation))
+            return await DescribeAsync(name, cancellation);
         if (!IsLatest(table))
             _layouts.Clear();
         return _tables[name] = table with { Reactions = await database.ReactionsAsync(name, cancellation) };

@@ -69,7 +69,7 @@ internal static class PostgresDefinitions
 
     private const string Constraints = $"""
         SELECT conrelid AS member, concat(contype, oid) AS id, 'CONSTRAINT' AS kind, quote_ident(conname) AS name,
-          format('ALTER TABLE %s ADD CONSTRAINT %I ', conrelid::regclass, conname) || pg_get_constraintdef(oid) AS sql,
+          format('ALTER TABLE %s ADD CONSTRAINT %I ', conrelid::regclass, conname) || definition AS sql,
           CASE contype WHEN 'p' THEN 'PrimaryKey' WHEN 'u' THEN 'Unique' WHEN 'x' THEN 'Exclusion'
             WHEN 'c' THEN 'Check' ELSE 'ForeignKey' END AS role,
           conkey AS keyed, conkey || {IndexUses} AS used,
@@ -82,7 +82,7 @@ internal static class PostgresDefinitions
                 'ON UPDATE ' || CASE confupdtype {Actions}))
             FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace
             WHERE p.oid = coalesce(pg_partition_root(confrelid)::oid, confrelid)) AS parent
-        FROM pg_constraint LEFT JOIN pg_index ON indexrelid = conindid AND contype <> 'f'
+        FROM {PostgresPlaceholders.Constraints} LEFT JOIN pg_index ON indexrelid = conindid AND contype <> 'f'
         WHERE conrelid = ANY (members) AND contype IN ('p', 'u', 'x', 'c', 'f') AND conparentid = 0
           AND (conrelid = r.oid OR coninhcount = 0)
         """;

@@ -114,7 +114,6 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         string[] replicate =
             ["replicate", MySqlUrl(product, mysql.Port, ""), PostgresUrl($":{Password}"), "--http", server.Http];
         const string Variable = $"MILLRACE_SOURCE_PASSWORD={Password}";
-        Assert.Contains("GRANT SET ON PARAMETER", await RunWithAsync(Variable, 2, replicate));
         await Postgres.SqlAsync(_name, $"GRANT SET ON PARAMETER session_replication_role TO {_name}");
 
         Assert.Contains($"0000-00-00: {_name}.people (day, at, seen)", await RunWithAsync(Variable, 0, replicate));
