@@ -16,6 +16,9 @@ namespace Millrace.Connect.Jdbc.Postgres;
 /// </summary>
 internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
 {
+    /// <summary>Leaves out the trigger with which a cutover notices the writes of others.</summary>
+    public const string IsUsersTrigger = "NOT starts_with(tgname, 'millrace_watch')";
+
     private const string AsReplica = "SET LOCAL session_replication_role = replica";
 
     private readonly NewRows _newRows = new();
@@ -158,7 +161,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
     protected override string VersionQuery(TableName name) => $"""
         SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
-          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {OidOf(name)} ORDER BY 1),
+          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {OidOf(name)} AND {IsUsersTrigger} ORDER BY 1),
           ARRAY(SELECT oid || ev_enabled::text FROM pg_rewrite WHERE ev_class = {OidOf(name)} ORDER BY 1),
           ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {OidOf(name)} AND indisunique ORDER BY 1)))
         FROM pg_attribute WHERE attrelid = {OidOf(name)} AND attnum > 0 AND NOT attisdropped
@@ -175,7 +178,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
               coalesce(conrelid, tgrelid)::regclass::text, c.oid IS NULL OR conrelid = confrelid
             FROM pg_trigger LEFT JOIN pg_constraint c ON c.oid = tgconstraint AND contype = 'f'
             WHERE tgrelid IN ({tables}) AND (c.oid IS NOT NULL OR NOT tgisinternal) AND tgenabled::text IN
-              ('A', CASE {Role} WHEN 'replica' THEN 'R' ELSE 'O' END)
+              ('A', CASE {Role} WHEN 'replica' THEN 'R' ELSE 'O' END) AND {IsUsersTrigger}
             ORDER BY 3, 2
             """;
     }

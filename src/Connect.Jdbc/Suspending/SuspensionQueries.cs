@@ -1,3 +1,4 @@
+using Millrace.Connect.Jdbc.Postgres;
 using static Millrace.Connect.Migrations.PostgresPlaceholders;
 
 namespace Millrace.Connect.Jdbc.Suspending;
@@ -29,6 +30,7 @@ internal static class SuspensionQueries
             THEN to_jsonb(k) ->> 'conenforced' IS DISTINCT FROM 'false' END
           UNION ALL SELECT 'trigger', tgrelid, tgname, NULL, jsonb_build_object('name', tgname), NULL, true
           FROM pg_trigger t WHERE tgrelid IN (TABLE written) AND tgenabled = 'O' AND NOT tgisinternal
+            AND {PostgresDatabase.IsUsersTrigger}
             AND NOT EXISTS (SELECT FROM pg_depend JOIN pg_trigger p ON p.oid = refobjid AND p.tgenabled = 'O'
               WHERE classid = 'pg_trigger'::regclass AND objid = t.oid AND refclassid = classid)
           UNION ALL SELECT 'rule', ev_class, rulename, NULL, jsonb_build_object('name', rulename), NULL, true
