@@ -29,14 +29,23 @@ internal static class ConnectorReference
         Tables(output, others.Select(plugin => new Section(plugin.Class, RowsOf(plugin.Properties(), text))), []);
     }
 
-    /// <summary>Classes with the same properties share a table.</summary>
+    /// <summary>Classes with the same properties share a table, and similar ones list only what differs.</summary>
     private static void Tables(TextWriter output, IEnumerable<Section> sections, List<string> sharedRows)
     {
+        var whole = new List<Section>();
         foreach (var alike in sections.GroupBy(section => string.Join('\n', section.Rows)))
         {
             var classes = string.Join(", ", alike.Select(section => section.Class));
-            Table(output, classes.Replace("$", "\\$", StringComparison.Ordinal),
-                [.. alike.First().Rows.Except(sharedRows)]);
+            var own = new Section(
+                classes.Replace("$", "\\$", StringComparison.Ordinal), [.. alike.First().Rows.Except(sharedRows)]);
+            if (whole.Find(own.Resembles) is { } model)
+            {
+                Table(output, own.Class, [.. own.Rows.Except(model.Rows)], own.ReferenceTo(model));
+                continue;
+            }
+
+            Table(output, own.Class, own.Rows);
+            whole.Add(own);
         }
     }
 
@@ -64,13 +73,28 @@ internal static class ConnectorReference
     private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal)
         .Replace("\n", "\\n", StringComparison.Ordinal);
 
-    private static void Table(TextWriter output, string title, List<string> rows)
+    private static void Table(TextWriter output, string title, List<string> rows, string introduction = "")
     {
-        if (rows.Count == 0)
-            return;
-        output.Write($"## {title}\n| Property | Default | What it is |\n|---|---|---|\n");
-        output.Write($"{string.Join('\n', rows)}\n\n");
+        if (rows.Count > 0 || introduction.Length > 0)
+            output.Write($"## {title}\n{introduction}");
+        if (rows.Count > 0)
+            output.Write($"| Property | Default | What it is |\n|---|---|---|\n{string.Join('\n', rows)}\n\n");
     }
 
-    private sealed record Section(string Class, List<string> Rows);
+    private sealed record Section(string Class, List<string> Rows)
+    {
+        private const int MinCommonRows = 15;
+
+        private IEnumerable<string> Names => Rows.Select(row => row.Split(' ')[1]);
+
+        public bool Resembles(Section model) =>
+            Rows.Intersect(model.Rows).Count() >= Math.Max(MinCommonRows, model.Rows.Count * 2 / 3);
+
+        public string ReferenceTo(Section model)
+        {
+            var lacking = string.Join(", ", model.Names.Except(Names));
+            return $"It has the properties of {model.Class}{(lacking.Length > 0 ? $" except {lacking}" : "")}."
+                + (Rows.Except(model.Rows).Any() ? " The following differ or are added.\n\n" : "\n\n");
+        }
+    }
 }
