@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
@@ -23,6 +24,9 @@ internal sealed record RunReport
 {
     /// <summary>Its name among a target's notes.</summary>
     public const string Note = "report";
+
+    /// <summary>Each look at a status unpacks the report, which takes megabytes with thousands of tables.</summary>
+    private static readonly ConditionalWeakTable<string, RunReport> Unpacked = [];
 
     public RunPhase Phase { get; init; }
 
@@ -66,9 +70,14 @@ internal sealed record RunReport
     public static RunReport Of(ConnectorReport sink) =>
         (sink.Tasks is [{ Detail: { } live }] ? live : sink.Detail) is { } packed ? Unpack(packed) : new();
 
-    public static RunReport Unpack(string packed) => StoredJson.Read<RunReport>(StoredJson.Unpack(packed));
+    public static RunReport Unpack(string packed) => Unpacked.GetValue(packed, StoredJson.ReadPacked<RunReport>);
 
-    public string Pack() => StoredJson.Pack(StoredJson.Write(this));
+    public string Pack()
+    {
+        var packed = StoredJson.WritePacked(this);
+        Unpacked.Add(packed, this);
+        return packed;
+    }
 
     /// <summary>A mark comes about once a second, so a shorter time shows no lag.</summary>
     public double LagSecondsAt(long nowMs)

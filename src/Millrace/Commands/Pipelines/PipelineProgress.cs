@@ -43,6 +43,7 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
             if (mayLag && status.State == PipelineStatus.Following)
                 status = await call.StatusAsync(name, waits: true);
             Show(status, line);
+            timer.Period = IntervalOf(status);
         }
         while (_shown.State is not (PipelineStatus.Following or PipelineStatus.Failed)
             && await timer.WaitForNextTickAsync());
@@ -65,6 +66,7 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
                 Show(captures ? status with { Problem = $"{status.Problem}\n{StillCaptured}" } : status, line);
                 if (hasFailed && !captures)
                     break;
+                timer.Period = IntervalOf(status);
             }
             while (await timer.WaitForNextTickAsync(stopped));
         }
@@ -74,6 +76,10 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
         }
         return Code;
     }
+
+    /// <summary>A status costs the server time and memory for each table.</summary>
+    private static TimeSpan IntervalOf(PipelineStatus status) =>
+        Interval + TimeSpan.FromMilliseconds(status.Tables.Count / 2.0);
 
     private async Task<bool> IsRunningAsync(string connector)
     {
