@@ -119,7 +119,8 @@ internal sealed partial class PipelineChange(
             _wanted = _wanted with { Rules = options.Apply(before, tables) };
         }
 
-        var changes = !before.ToHashSet().SetEquals(_wanted.Rules);
+        var changes = !before.ToHashSet().SetEquals(_wanted.Rules)
+            || !stored.Definition.Cast.SequenceEqual(_wanted.Cast);
         if (changes)
             sink.Set([new(PipelineDefinition.Property, _wanted.Encode())]);
         sink.Set(TargetProperties.OfNames(sink.Properties, _wanted.Rules.Values));
@@ -143,10 +144,12 @@ internal sealed partial class PipelineChange(
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
         var rules = new RulePlan(connectors, _pair, sink, stored.Definition.Rules);
+        var casts = new CastPlan(connectors, _pair, sink, stored.Definition.Cast);
         var copied = added.Union(tables.Where(it => _hasOtherSource || HasOtherColumns(it) || rules.Changes(it)))
-            .ToList();
+            .Union(tables.Where(casts.Changes)).ToList();
         _changes.AddRange(rules.Lines());
         _found.AddRange(rules.Check(tables, copied));
+        _found.AddRange(await casts.CheckAsync(capture, tables, copied, cancellation));
         if (request.MoveRules.Count == 0)
             _found.AddRange(await rules.CheckNewNamesAsync(capture, tables.Except(added), cancellation));
 

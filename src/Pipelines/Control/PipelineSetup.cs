@@ -6,6 +6,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
@@ -89,6 +90,8 @@ internal sealed partial class PipelineSetup(
         sink = WithRules(sink, definition, tables, checkpoint);
         _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
             .Check(tables, copied: tables));
+        _found.AddRange(await new CastPlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
+            .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
         _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
         await CheckCaptureAsync(
             capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
@@ -167,9 +170,10 @@ internal sealed partial class PipelineSetup(
     private Dictionary<string, string> WithRules(Dictionary<string, string> sink, PipelineDefinition definition,
         List<SurveyedTable> tables, Checkpoint? checkpoint)
     {
-        var kept = checkpoint is null ? [] : Core.TargetState.Parse(checkpoint.State).Rules;
-        var rules = new RuleOptions(request).Apply(kept, tables.Select(table => table.Names));
-        return sink.With(TargetProperties.OfDefinition(definition with { Rules = rules }))
+        var kept = checkpoint is null ? new() : Core.TargetState.Parse(checkpoint.State);
+        var rules = new RuleOptions(request).Apply(kept.Rules, tables.Select(table => table.Names));
+        var casts = CastRules.Merge(kept.Casts ?? [], request.Cast);
+        return sink.With(TargetProperties.OfDefinition(definition with { Rules = rules, Cast = casts }))
             .With(TargetProperties.OfNames(sink, rules.Values));
     }
 

@@ -21,6 +21,9 @@ internal sealed record TargetState
     /// <summary>The row filters and names with which the followed tables are written.</summary>
     public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
 
+    /// <summary>The cast rules with which they are written; null if there never were any.</summary>
+    public IReadOnlyList<string>? Casts { get; init; }
+
     /// <summary>Why the next copy also takes all tables that are not known here; null if it does not.</summary>
     public string? CopiesAll { get; init; }
 

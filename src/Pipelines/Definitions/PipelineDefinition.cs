@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 
@@ -30,6 +31,9 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
 
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
+
+    public static CastRules CastsOf(IReadOnlyDictionary<string, string> sink) =>
+        new(sink.TryGetValue(Property, out var json) ? Parse(json).Cast : []);
 
     /// <summary>
     /// Reads a pipeline's definition, or derives it if the sink has none. The lists are those that the connectors
@@ -65,6 +69,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         Exclude = Edited(Exclude, request.Exclude, [.. request.Tables.Except(Tables, Names), .. request.Include]),
         Mask = Edited(Mask, request.Mask, request.Unmask),
         ExcludeColumns = Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns),
+        Cast = CastRules.Merge(Cast, request.Cast),
         SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
         IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
         AllowDrops = request.AllowDrops ?? AllowDrops,
@@ -87,6 +92,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             .. Idle("--exclude", Exclude, request.Include),
             .. Idle("--mask", Mask, request.Unmask),
             .. Idle("--exclude-columns", ExcludeColumns, request.IncludeColumns),
+            .. CastRules.IdleRemovals(Cast, request.Cast),
         ];
 
         static IEnumerable<Finding> Idle(string option, IReadOnlyList<string> names, IReadOnlyList<string> removed) =>

@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Definitions;
@@ -23,6 +24,9 @@ public abstract record PipelineOptions
 
     /// <inheritdoc cref="Mask"/>
     public IReadOnlyList<string> ExcludeColumns { get; init; } = [];
+
+    /// <summary>Rules for types and values between products, such as "type tinyint(1) to boolean".</summary>
+    public IReadOnlyList<string> Cast { get; init; } = [];
 
     /// <summary>The ids of the migrations that the user has made in the target.</summary>
     public IReadOnlyList<string> SkipMigrations { get; init; } = [];
@@ -68,6 +72,8 @@ public abstract record PipelineOptions
         CheckList("excluded tables", Exclude);
         CheckList("masks", Mask);
         CheckList("excluded columns", ExcludeColumns);
+        CheckList("cast rules", Cast);
+        _ = new CastRules(Cast);
         CheckList("migrations to skip", SkipMigrations, "give only the id that the pipeline's status names");
         Require(Jobs is null or (>= 1 and <= PipelineSettings.MaxJobs), "--jobs", $"1 to {PipelineSettings.MaxJobs}");
         Require(OnGap is null or Stop or Resync, "--on-gap", $"{Stop} or {Resync}");
@@ -89,6 +95,7 @@ public abstract record PipelineOptions
         [
             .. Kept("--tables", Tables.Except(request.Tables), "--tables \"*\""),
             .. Kept("--exclude", Exclude.Except(request.Exclude), "--include"),
+            .. Kept("--cast", Cast.Except(request.Cast), $"--cast {CastRules.None}"),
             .. Kept("--mask", Mask.Except(request.Mask), "--unmask"),
             .. Kept("--exclude-columns", ExcludeColumns.Except(request.ExcludeColumns), "--include-columns"),
         ];

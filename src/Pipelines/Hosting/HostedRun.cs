@@ -5,6 +5,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Rules;
@@ -86,6 +87,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
             Rules = rules.All,
+            Casts = PipelineDefinition.CastsOf(config.Given).Texts,
+            Recast = Target.RecastAsync,
             Selects = table => selection.Includes(Listed(table)),
             RequireCopyable = table => SnapshotLimits.RequireNone(source, table, Listed(table)),
             IsCaptureBusy = () => host.Connectors.States.Any(

@@ -24,7 +24,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         var cursor = await parts.Target.ClaimAsync(cancellation) is { } stored
             ? new TargetCursor(parts, policy, progress, stored.Position, TargetState.Parse(stored.State))
             : await BeginAsync(cancellation);
-        cursor.State = cursor.State.Under(parts.Rules);
+        cursor.State = await UnderCastsAsync(cursor.State.Under(parts.Rules), cancellation);
         if (IsFirst)
             cursor.State = cursor.State.Resume();
         var isRequested = cursor.TakeRepairs();
@@ -64,6 +64,14 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         // The checks of a new pipeline have found the target's tables empty, or the user has adopted them.
         var first = new TargetState { RepairId = repairs is [.., var last] ? last.Id : 0, OwnsAll = true };
         return new(parts, policy, progress, end, first.Order(null, "the initial copy"));
+    }
+
+    private async Task<TargetState> UnderCastsAsync(TargetState state, CancellationToken cancellation)
+    {
+        if (parts.Casts.SequenceEqual(state.Casts ?? []))
+            return state;
+        var recast = await parts.Recast(state.NamesOf(table => table.TakesChanges), cancellation);
+        return state.Order(recast, "its cast rules have changed") with { Casts = parts.Casts };
     }
 
     private async Task RelocateAsync(TargetCursor cursor, CancellationToken cancellation)

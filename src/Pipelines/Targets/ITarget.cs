@@ -56,6 +56,10 @@ internal interface ITarget : IAsyncDisposable
     Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<string>>([]);
 
+    /// <summary>The full names of the tables that it has written with other casts than they get now.</summary>
+    Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        Task.FromResult<List<string>>([]);
+
     /// <summary>Between transactions: creates or alters the tables, so that they can take the view's rows.</summary>
     Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation);
 

@@ -115,6 +115,9 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
     /// <summary>MySQL: all that follows its name in CREATE TABLE. A streamed migration does not have it.</summary>
     public string? Clause { get; init; }
 
+    /// <summary>What a pipeline's rules do to it in the target. A source does not set it.</summary>
+    public ColumnCast? Cast { get; init; }
+
     public ColumnDefinition Remembered() => new(Id, Name, Type)
     {
         BaseType = BaseType,
@@ -122,6 +125,7 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
         Collation = Collation,
         Default = Default,
         Generated = Generated,
+        Cast = Cast,
     };
 }
 

@@ -27,6 +27,10 @@ internal sealed partial class DefinitionOptions
     private readonly Option<string[]> _where = List("--where", "TABLE:CONDITION",
         "Copy only these rows of a table, such as \"orders:shop IN (1, 2) AND paid\". TABLE: alone copies all again.");
 
+    private readonly Option<string[]> _cast = List("--cast", "RULE",
+        "Between products: \"type NAME\" or \"column TABLE.COLUMN\", with \"to TYPE\" or \"using FUNCTION\". "
+        + "\"defaults\" converts zero dates, tinyint(1) and NUL for PostgreSQL, and \"none\" removes all rules.");
+
     private readonly Option<string[]> _rename = List("--rename", "TABLE=NAME,...",
         "Give tables other names in the target. TABLE= alone restores the usual name.");
 
@@ -91,6 +95,7 @@ internal sealed partial class DefinitionOptions
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _adopt, _onGap,
             _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
+            _cast,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -107,6 +112,7 @@ internal sealed partial class DefinitionOptions
             ExcludeColumns = Items(result.GetValue(_columns)),
             Mask = Items(result.GetValue(_mask)),
             Where = result.GetValue(_where) ?? [],
+            Cast = result.GetValue(_cast) ?? [],
             Rename = Items(result.GetValue(_rename)),
             SkipMigrations = Items(result.GetValue(_skipped)),
             SourcePassword = Password("source", own.Source, sourceFile),
