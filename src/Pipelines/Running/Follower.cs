@@ -125,6 +125,14 @@ internal sealed class Follower(TargetCursor cursor)
                 if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
                     cursor.State = cursor.State.Order([names.FullName], "a migration has changed its rows");
                 break;
+            case ChangeEntry { Migration: { Before.FullName: var followed } rename }
+                when state.TakesChangesOf(followed) && state.Tables[rename.Table.FullName].IsDue:
+                // Its later rows would have no table, so the target stands still before this transaction.
+                throw new TableRefusedException(followed, $"{followed} gets the name of a table that awaits its copy")
+                {
+                    IsExpected = true,
+                    CopyReason = "it gets the name of a table that awaits its copy",
+                };
             case ChangeEntry { Migration: { } migration, Table: { } names }:
                 cursor.State = state.PassOver(migration, names);
                 break;
