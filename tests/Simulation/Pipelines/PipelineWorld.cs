@@ -182,8 +182,33 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             36 => () => JournalStart = end,
             37 when _backups.Count > 0 => () => Disk = _backups[Below(_backups.Count)] with { },
             38 or 39 => () => Obey(PipelineTable.Resync(Name, some)),
+            >= 40 and < 43 when free is not null => () => RenameAfterItsCopyIsOrdered(some, free),
+            >= 43 and < 48 when free is not null => () => Source.Transact(() => Swap(some, tables[1], free)),
             _ => () => Source.Write([.. tables.Take(Below(4))]),
         };
         happen();
+    }
+
+    /// <summary>A capture that starts with a mask for the new name orders its copy before it reads the rename.
+    /// </summary>
+    private void RenameAfterItsCopyIsOrdered(string table, string name)
+    {
+        Source.Commit(Source.Tables, new CopyEntry([name], "masked"));
+        Source.Transact(() =>
+        {
+            Source.Migrate(table, name);
+            Source.Write([name]);
+        });
+    }
+
+    /// <summary>Puts one table in another's place, as tools for online schema changes do.</summary>
+    private void Swap(string table, string replacement, string spare)
+    {
+        Source.Write([table, replacement]);
+        Source.Migrate(table, spare);
+        Source.Migrate(replacement, table);
+        Source.Write([table, spare]);
+        if (Below(2) == 0)
+            Source.Migrate(spare, replacement);
     }
 }

@@ -50,6 +50,16 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
             name is null ? null : new("s", NamesOf(name).Name, [], []);
     }
 
+    /// <summary>Makes one transaction of all that an action commits.</summary>
+    public void Transact(Action commits)
+    {
+        var first = Log.Count;
+        commits();
+        var whole = Log[^1] with { Entries = [.. Log[first..].SelectMany(commit => commit.Entries)] };
+        Log.RemoveRange(first, Log.Count - first);
+        Log.Add(whole);
+    }
+
     /// <summary>The capture continues as with the consent of another pipeline.</summary>
     public void Restore(int index)
     {
