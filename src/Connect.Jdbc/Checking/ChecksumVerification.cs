@@ -66,7 +66,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
         var key = creation.Table.Key;
         var shared = CopiedColumns.Of(creation, target.Dialect).Select(it => it.Source).Where(it => !it.IsMasked)
             .Join(copy.Columns, own => own.Name, stored => stored.Name,
-                (own, stored) => PairedTable.Pair(creation, own, stored, target.Dialect))
+                (own, stored) => PairedTable.Pair(creation, own, stored, target))
             .ToDictionary(column => column.Target.Name);
         if (key.Count == 0 || !key.All(shared.ContainsKey))
         {

@@ -3,7 +3,9 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
 using Millrace.Pipelines;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
 
@@ -73,6 +75,15 @@ internal sealed class JdbcSettings
 
     /// <summary>A pipeline's row filters and target names, by the tables' full names.</summary>
     public IReadOnlyDictionary<string, TableRule> Rules => field ??= PipelineDefinition.RulesOf(_config.Given);
+
+    public CastRules Casts => field ??= PipelineDefinition.CastsOf(_config.Given);
+
+    /// <summary>The scheme of a pipeline's source; empty for a plain sink.</summary>
+    public string SourceScheme => _config.Given.GetValueOrDefault(PipelineSettings.FromProperty, "").Split(':')[0];
+
+    /// <summary>Whether an earlier release has made the tables, without a record of them and their collations.
+    /// </summary>
+    public bool IsReleased => ReleasedPipelines.IsReleased(_config.Given);
 
     public bool FollowsTransactions => IsPipeline || _config[SinkProperties.Transactions].Length > 0;
 

@@ -26,7 +26,7 @@ internal sealed partial class JdbcUrl
     public Dictionary<string, string> Parameters { get; } = new(StringComparer.OrdinalIgnoreCase);
 
     /// <exception cref="ConfigException">The URL is malformed, or is for another database.</exception>
-    public static JdbcUrl Parse(string text)
+    public static JdbcUrl Parse(string text, bool needsDatabase = true)
     {
         var parts = Form().Match(text);
         var url = new JdbcUrl(parts.Groups["product"].Value.ToLowerInvariant() switch
@@ -60,7 +60,7 @@ internal sealed partial class JdbcUrl
                     + "the password have properties of their own");
             url.Servers.Add((address.Host, address.Port));
         }
-        return url.Database.Length > 0 || url.Product is Product.SqlServer or Product.Postgres ? url
+        return url.Database.Length > 0 || !needsDatabase || url.Product is Product.SqlServer or Product.Postgres ? url
             : throw new ConfigException(JdbcProperties.ConnectionUrl, null,
                 "must name a database, as in //host:port/database");
     }

@@ -69,7 +69,7 @@ internal sealed class CheckedTable
     {
         LogicalKind.Decimal when isMapped || isKey || source.Logical.Scale is not null => ValueForm.Decimal,
         LogicalKind.Float => ValueForm.Float,
-        _ when isKey => ValueForm.Text,
+        _ when isKey || source.IsShort => ValueForm.Text,
         LogicalKind.Json or LogicalKind.Array when isMapped => ValueForm.Json,
         LogicalKind.Integer or LogicalKind.Boolean or LogicalKind.Bits => ValueForm.Text,
         _ => source.Logical.IsTemporal ? ValueForm.Text : ValueForm.Digest,

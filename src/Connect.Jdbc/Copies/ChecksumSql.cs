@@ -37,6 +37,8 @@ internal abstract class ChecksumSql(SqlDialect dialect)
     /// <summary>The condition that a key is after another, in a form for which the server uses the index.</summary>
     public abstract string Compare(IReadOnlyList<string> columns, IReadOnlyList<string> values, bool isAfter);
 
+    protected string ValueOf(Column column) => column.Expression ?? dialect.Quote(column.Name);
+
     protected static string Joined(IEnumerable<string> texts) =>
         $"CONCAT_WS(',', {string.Join(", ", texts.Select(text => $"COALESCE({text}, '-')"))})";
 }
@@ -52,7 +54,7 @@ internal sealed class PostgresChecksums(SqlDialect dialect) : ChecksumSql(dialec
 
     public override string Text(Column column, bool asJson)
     {
-        var name = Dialect.Quote(column.Name);
+        var name = ValueOf(column);
         return column.Kind switch
         {
             LogicalKind.Boolean => $"{name}::boolean::int::text",
@@ -69,7 +71,7 @@ internal sealed class PostgresChecksums(SqlDialect dialect) : ChecksumSql(dialec
     }
 
     public override string Digest(Column column) =>
-        Sha(column.Kind == LogicalKind.Bytes ? Dialect.Quote(column.Name) : Utf8(Text(column, asJson: false)));
+        Sha(column.Kind == LogicalKind.Bytes ? ValueOf(column) : Utf8(Text(column, asJson: false)));
 
     public override string Checksum(IEnumerable<string> texts) =>
         $"('x' || left({Sha(Utf8(Joined(texts.Chunk(MaxArguments).Select(Joined))))}, 15))::bit(60)::bigint";
@@ -97,7 +99,7 @@ internal sealed class MySqlChecksums(SqlDialect dialect) : ChecksumSql(dialect)
 
     public override string Text(Column column, bool asJson)
     {
-        var name = Dialect.Quote(column.Name);
+        var name = ValueOf(column);
         var text = column.Kind switch
         {
             LogicalKind.Integer or LogicalKind.Decimal => $"{name} + 0", // without ZEROFILL
@@ -113,7 +115,7 @@ internal sealed class MySqlChecksums(SqlDialect dialect) : ChecksumSql(dialect)
     }
 
     public override string Digest(Column column) =>
-        $"SHA2({(column.Kind == LogicalKind.Bytes ? Dialect.Quote(column.Name) : Text(column, asJson: false))}, 256)";
+        $"SHA2({(column.Kind == LogicalKind.Bytes ? ValueOf(column) : Text(column, asJson: false))}, 256)";
 
     public override string Checksum(IEnumerable<string> texts) =>
         $"CAST(CONV(LEFT(SHA2({Joined(texts)}, 256), 15), 16, 10) AS UNSIGNED)";

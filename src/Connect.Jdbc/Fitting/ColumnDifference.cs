@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Migrations;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
@@ -18,18 +19,17 @@ internal sealed partial class ColumnDifference(
     /// <summary>Keeps the ids of added columns apart from the target's own.</summary>
     private const int FirstNewId = 100_000;
 
+    private readonly Conversions _conversions = new(creation.Product, creation.Table, dialect);
+
+    /// <inheritdoc cref="Migrating.FollowedTable.IsUsers"/>
+    public bool IsUsers { get; init; }
+
     private bool IsTranslated => creation.Product != dialect.Product;
 
-    /// <summary>Whether a column takes all values of another.</summary>
-    public static bool Holds(ColumnDefinition present, ColumnDefinition column, SqlDialect dialect)
-    {
-        var own = dialect.Parse(present.BaseType ?? present.Type);
-        var needed = dialect.Parse(column.BaseType ?? column.Type);
-        var isSame = present.Type == column.Type
-            || (own.Label == needed.Label && own.Label is not ("enum" or "enum[]"));
-        var lacksSign = own is { Kind: LogicalKind.Integer, Range: not null } && needed.Range is null;
-        return isSame || ((own.Element ?? own).Kind != LogicalKind.Other && own.Covers(needed) && !lacksSign);
-    }
+    /// <summary>Whether a column can stand for a wanted one. Between products, each value must then fit it.</summary>
+    public bool Takes(ColumnDefinition present, ColumnDefinition goal) => IsTranslated
+        ? _conversions.OriginOf(creation.Table.Find(goal.Id) ?? goal, present).Conversion != Conversion.Impossible
+        : Holds(present, goal);
 
     /// <summary>Returns the columns with the source's renames, and without those that it has dropped.</summary>
     public List<ColumnDefinition> Renamed(TableDefinition present)
@@ -50,9 +50,8 @@ internal sealed partial class ColumnDifference(
     /// <summary>Returns columns that take the source's rows beside the old ones.</summary>
     public List<ColumnDefinition> Loose(TableDefinition present)
     {
-        var isAlike = !IsTranslated && present.Options == wanted.Options;
         var columns = present.Columns.Where(column => !NeedsExpression(column))
-            .Select(column => wanted.Find(column.Name) is { } goal ? Fitted(column, goal, isAlike) : OfUser(column))
+            .Select(column => wanted.Find(column.Name) is { } goal ? Fitted(present, column, goal) : OfUser(column))
             .ToList();
         var isReordered = !former.Columns.Select(it => it.Id).Where(id => id > 0).Order()
             .SequenceEqual(former.Columns.Select(it => it.Id).Where(id => id > 0));
@@ -77,6 +76,7 @@ internal sealed partial class ColumnDifference(
     public List<ColumnDefinition> Tight(TableDefinition present) =>
     [
         .. present.Columns.Select(column => column.NotNull || wanted.Find(column.Name) is not { NotNull: true } goal
+            || (IsUsers && former.Find(goal.Id) is { } old && (old.NotNull || old.Cast is not null))
             ? column : column with { NotNull = true, Clause = ClauseOf(goal, column.Type) }),
     ];
 
@@ -99,30 +99,85 @@ internal sealed partial class ColumnDifference(
         wanted.Find(present.Name) is { Generated: { } expression } goal && present.Generated != expression
         && (present.Generated is null || former.Find(goal.Id)?.Generated != expression);
 
-    /// <param name="isAlike">Whether a clause of MySQL means the same in both tables.</param>
-    private ColumnDefinition Fitted(ColumnDefinition present, ColumnDefinition goal, bool isAlike)
+    /// <summary>Whether a column takes all values of another.</summary>
+    private bool Holds(ColumnDefinition present, ColumnDefinition column)
+    {
+        var own = dialect.Parse(present.BaseType ?? present.Type);
+        var needed = dialect.Parse(column.BaseType ?? column.Type);
+        var isSame = present.Type == column.Type
+            || (own.Label == needed.Label && own.Label is not ("enum" or "enum[]"));
+        var lacksSign = own is { Kind: LogicalKind.Integer, Range: not null } && needed.Range is null;
+        return isSame || ((own.Element ?? own).Kind != LogicalKind.Other && own.Covers(needed) && !lacksSign);
+    }
+
+    /// <summary>A rule may name a type without its schema.</summary>
+    private bool IsRetyped(
+        ColumnDefinition present, ColumnDefinition goal, ColumnDefinition old, ColumnDefinition source)
+    {
+        if (source.Cast is { Type: not null } cast && (cast.IsOfColumn || !IsUsers))
+            return !$".{present.Type}".EndsWith($".{goal.Type}", StringComparison.Ordinal);
+        if (IsUsers)
+            return !Takes(present, goal) || (Usual(old) != Usual(source) && !Holds(present, goal));
+        return (present.Type, present.Collation) != (goal.Type, goal.Collation)
+            && ((old.Type, old.Collation, old.Cast?.Type) != (source.Type, source.Collation, source.Cast?.Type)
+                || !Holds(present, goal) || IsTooLongForKey(present, goal));
+
+        string Usual(ColumnDefinition column) => _conversions.OriginOf(column, present).UsualType;
+    }
+
+    private bool KeepsDefault(
+        ColumnDefinition present, ColumnDefinition goal, ColumnDefinition old, ColumnDefinition source)
+    {
+        if (IsUsers)
+            return source.Cast is not { IsOfColumn: true, DropsDefault: true }
+                && (old.Default is null || old.Default == source.Default || old.Cast != source.Cast);
+        if (goal.Default is null)
+            return present.Default is null
+                || (old.Default == source.Default && (old.Cast == source.Cast || goal.IsCounted));
+        if (!IsTranslated)
+            return present.Default == goal.Default;
+        var portable = PortableDefault.Of(dialect.Product, present.Default);
+        return portable?.SqlFor(dialect.Parse(goal.Type), dialect) is { } sql ? sql == goal.Default
+            : PortableExpression.Outline(present.Default) == PortableExpression.Outline(goal.Default)
+                || present.Default?.Contains(PortableDefault.Unreadable, StringComparison.Ordinal) == true;
+    }
+
+    /// <param name="table">The target's table, which has the present column.</param>
+    private ColumnDefinition Fitted(TableDefinition table, ColumnDefinition present, ColumnDefinition goal)
     {
         var source = creation.Table.Find(goal.Id) ?? goal;
         var old = former.Find(goal.Id) ?? source;
-        var isRetyped = (present.Type, present.Collation) != (goal.Type, goal.Collation)
-            && ((old.Type, old.Collation) != (source.Type, source.Collation) || !Holds(present, goal, dialect)
-                || IsTooLongForKey(present, goal));
-        var keepsDefault = goal.Default is null ? old.Default == source.Default || present.Default is null
-            : !IsTranslated ? present.Default == goal.Default
-            : PortableDefault.Of(dialect.Product, present.Default)
-                == PortableDefault.Of(creation.Product, source.Default);
+        var isRetyped = IsRetyped(present, goal, old, source);
+        var keepsDefault = KeepsDefault(present, goal, old, source);
+        var allowsNull = !IsUsers ? !goal.NotNull : source.Cast is { IsOfColumn: true, DropsNotNull: true }
+            || (old.NotNull && !source.NotNull && old.Cast == source.Cast);
+        if (IsUsers && !isRetyped && keepsDefault && (present.IsCounted || !goal.IsCounted))
+            return allowsNull ? Nullable(present) : present;
+        var isAlike = !IsTranslated && table.Options == wanted.Options;
         var isKey = wanted.Key.Contains(goal.Name);
         var fitted = present with
         {
             Type = isRetyped ? goal.Type : present.Type,
             Collation = isRetyped ? goal.Collation : present.Collation,
-            NotNull = goal.NotNull && (present.NotNull || (isKey && goal.Clause is not null)),
+            NotNull = !allowsNull && (present.NotNull || (isKey && goal.Clause is not null)),
             Default = keepsDefault && !(isRetyped && goal.Default is not null) ? present.Default : goal.Default,
             Generated = old.Generated is not null && goal.Generated is null ? null : present.Generated,
-            IsRewritten = isRetyped && !isKey && present.Generated is null,
+            IsRewritten = isRetyped && !isKey && !IsUsers && present.Generated is null,
         };
         var hasOtherClause = !isAlike || present.Type != goal.Type ? goal.IsCounted && !present.IsCounted
             : ImpliedCharset().Replace(present.Clause ?? "", "") != ImpliedCharset().Replace(goal.Clause ?? "", "");
+        if (IsTranslated && goal.Clause is not null && source.Clause is not null)
+        {
+            var (own, other) = (new MySqlClause(present.Clause), new MySqlClause(goal.Clause));
+            hasOtherClause |= own.IsSetOnUpdate != other.IsSetOnUpdate || own.Comment != other.Comment
+                || PortableExpression.Outline(own.Expression) != PortableExpression.Outline(other.Expression);
+            if (other.Collation is { } collation && collation != MySqlClause.CollationOf(table, present))
+                fitted = fitted with { Collation = collation };
+
+            // A stored column cannot become virtual.
+            if (other.IsVirtual && !own.IsVirtual)
+                goal = goal with { Clause = goal.Clause.Replace(") VIRTUAL", ") STORED", StringComparison.Ordinal) };
+        }
         if (goal.Clause is null || (fitted == present && !hasOtherClause))
             return fitted;
         fitted = fitted with { Clause = ClauseOf(goal, fitted.Type) };

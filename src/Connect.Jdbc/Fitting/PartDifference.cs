@@ -1,3 +1,4 @@
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Schemas.Tables;
 
@@ -98,6 +99,9 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
 
     private static string? Statement(PartDefinition part) => Plain(part.Sql);
 
+    private static string ConditionOf(PartDefinition check) =>
+        PortableExpression.Outline(new MySqlClause(check.Sql).Check);
+
     private static bool HasName(PartDefinition part, PartDefinition goal) =>
         (part.Kind, Plain(part.Partition), part.BareName) == (goal.Kind, Plain(goal.Partition), goal.BareName);
 
@@ -132,7 +136,12 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
             return false;
         if (Statement(part) == Statement(goal))
             return true;
-        var isAlike = goal.IsPlain && HasColumns(present, part, goal) && IsUnvalidated(part) == IsUnvalidated(goal)
+        if (isTranslated && part.Role == PartRole.Check)
+            return ConditionOf(part) == ConditionOf(goal);
+
+        // MySQL may not have checked a foreign key, so that PostgreSQL can have it only as NOT VALID.
+        var isAlike = goal.IsPlain && HasColumns(present, part, goal)
+            && (isTranslated || IsUnvalidated(part) == IsUnvalidated(goal))
             && Reference(part.Parent) == Reference(goal.Parent);
         return isAlike && (isTranslated || (part.IsPlain && !IsOurs(part)));
     }

@@ -31,7 +31,7 @@ internal static class SchemaComparison
             }
             var types = table.Table.Prerequisites.Except(theirs).Join(theirs, TypeOf, TypeOf,
                 (own, other) => $"type {TypeOf(own)} differs. The source has {own}, and the target {other}");
-            foreach (var difference in OfColumns(table, present, database.Dialect).Concat(types))
+            foreach (var difference in OfColumns(table, present).Concat(types))
                 result.AddProblem(difference);
             result.Lines.AddRange(
                 table.Additions(present, _ => true).Select(step => $"warning: the target lacks {step.Sql}"));
@@ -39,13 +39,13 @@ internal static class SchemaComparison
     }
 
     /// <summary>Names the columns that a target's table lacks, or has with a type that may change values.</summary>
-    public static IEnumerable<string> OfColumns(TableDifference table, TableDefinition present, SqlDialect dialect)
+    public static IEnumerable<string> OfColumns(TableDifference table, TableDefinition present)
     {
         foreach (var column in table.Wanted.Columns)
         {
             if (present.Find(column.Name) is not { } other)
                 yield return $"the target lacks the column {table.Name}.{column.Name}, of type {column.Type}";
-            else if (!ColumnDifference.Holds(other, column, dialect))
+            else if (!table.Takes(other, column))
                 yield return $"{table.Name}.{column.Name} is {column.Type} in the source, but {other.Type} "
                     + "in the target";
         }

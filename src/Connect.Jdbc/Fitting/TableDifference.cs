@@ -24,8 +24,12 @@ internal sealed class TableDifference
         var creation = table.Described.Creation!;
         (Table, Wanted, _source, _dialect) = (table, table.Definition!, creation.Table, dialect);
         former ??= new FollowedTable(_source, []);
-        Former = former.Source;
-        _columns = new ColumnDifference(creation, Former, Wanted, dialect);
+        (Former, IsUsers) = (former.Source, former.IsUsers);
+
+        // A check may not suit the user's types.
+        if (IsUsers)
+            Wanted = Wanted with { Parts = [.. Wanted.AllParts.Where(part => part.Role != PartRole.Check)] };
+        _columns = new ColumnDifference(creation, Former, Wanted, dialect) { IsUsers = IsUsers };
         Parts = new PartDifference(Wanted, former, table.IsTranslated);
     }
 
@@ -39,11 +43,17 @@ internal sealed class TableDifference
 
     public PartDifference Parts { get; }
 
+    /// <inheritdoc cref="FollowedTable.IsUsers"/>
+    public bool IsUsers { get; }
+
     private bool FollowsOptions => !Table.IsTranslated && Wanted.Options is not null;
 
     /// <summary>What to store once the table has its shape.</summary>
     public FollowedTable Followed(TableDefinition present) =>
-        new(_source with { Partitions = Wanted.Partitions }, Parts.Names(present));
+        new(_source with { Partitions = Wanted.Partitions }, Parts.Names(present)) { IsUsers = IsUsers };
+
+    /// <inheritdoc cref="ColumnDifference.Takes"/>
+    public bool Takes(ColumnDefinition present, ColumnDefinition goal) => _columns.Takes(present, goal);
 
     /// <summary>PostgreSQL cannot divide a table otherwise, so the source's is another table of the same name.
     /// </summary>
@@ -66,11 +76,13 @@ internal sealed class TableDifference
         var renamed = Change(present, present with { Columns = _columns.Renamed(present) });
         var dropped = renamed.Dropped.Select(column => column.Id).ToHashSet();
         var moved = renamed.Kept.Where(it => it.Old.Name != it.New.Name).Select(it => it.Old.Id).ToHashSet();
-        var hasNewOptions = FollowsOptions && Former.Options is not null && Former.Options != Wanted.Options;
+        var hasNewOptions = Wanted.Options is not null && Former.Options is not null
+            && Former.Options != (Table.IsTranslated ? _source : Wanted).Options;
         return Change(present, renamed.Table with
         {
             Parts = [.. present.AllParts.Where(part => !part.UsesAny(dropped)
-                && !(FollowsOptions && part.Role == PartRole.Check && part.UsesAny(moved) && Parts.IsOurs(part)))],
+                && !(Wanted.Options is not null && part.Role == PartRole.Check && part.UsesAny(moved)
+                    && Parts.IsOurs(part)))],
             Partitions = Parts.RenamedPartitions(present),
             Options = hasNewOptions ? Wanted.Options : present.Options,
         });
@@ -134,7 +146,8 @@ internal sealed class TableDifference
 
     private static HashSet<int> Retyped(Migration migration) =>
     [
-        .. migration.Kept.Where(it => it.Old.Type != it.New.Type).Select(it => it.Old.Id),
+        .. migration.Kept.Where(it => it.Old.Type != it.New.Type
+            || (it.New.Clause is not null && it.Old.Collation != it.New.Collation)).Select(it => it.Old.Id),
         .. migration.Dropped.Select(column => column.Id),
     ];
 

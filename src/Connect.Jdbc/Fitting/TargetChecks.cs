@@ -3,7 +3,9 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Control;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 using MySqlConnector;
 
@@ -31,12 +33,20 @@ internal sealed class TargetChecks(Database database, bool adopts, List<Finding>
                     $"rename it, or leave the table out with --exclude {table.FullName}");
         }
         var creations = translated.ConvertAll(table => table.Described.Creation!);
-        found.AddRange(ColumnCaveats.Of(
+        var caveats = (
             from creation in creations
             from column in CopiedColumns.Of(creation, Dialect)
             let caveat = column.Mapped?.Caveat
-            where caveat is not null
-            select (creation.Table.FullName, column.Source.Name, caveat)));
+            where caveat is not null && column.Source.Cast is null or { Function: CastFunction.None }
+            select (creation.Table.FullName, column.Source.Name, caveat)).ToList();
+
+        // Nearly every date and text of MySQL has a caveat, and the values that exist are counted.
+        if (Dialect.Product != TypeMapping.Postgres)
+            found.AddRange(ColumnCaveats.Of(caveats));
+        else if (caveats.Count > 0 && !database.Settings.Casts.Texts.Contains(CastRules.Defaults))
+            Hint("column_not_exact", $"the target cannot hold {string.Join(", or ", caveats.Select(it => it.caveat)
+                .Distinct())}", "none is needed unless such a value occurs. It then stops the pipeline, which names a "
+                + $"rule for it. To convert all of them, and tinyint(1) to boolean, give --cast {CastRules.Defaults}");
         found.AddRange(ColumnCaveats.OfGenerated(
             from creation in creations
             from column in creation.Table.Columns

@@ -45,7 +45,10 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             _plan.Before.AddRange(needed.Except(await _catalog.ObjectsAsync(cancellation)));
         _rehearsed.AddRange(_plan.Before.Select(sql => new MigrationStep(sql) { IsOptional = true }));
         foreach (var table in defined)
-            await PlanAsync(new(table, null, database.Dialect), found.GetValueOrDefault(table.Name), cancellation);
+        {
+            var present = found.GetValueOrDefault(table.Name);
+            await PlanAsync(new(table, table.WithOwner(null, null, present), database.Dialect), present, cancellation);
+        }
         _plan.After.AddRange(_foreignKeys.Select(step => step.Sql));
         var cascades = defined.Sum(table => Cascades(table.Described.Creation?.Table));
         var hidesOne = defined.Exists(table => table.Described.Creation?.Table.LeftOut?.Any(IsCascade) == true);
@@ -91,7 +94,7 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         }
         if (present is not null && await database.DescribeAsync(table.Name, cancellation) is { } copy)
             await Checks.OfExistingAsync(
-                table.Table, copy, SchemaComparison.OfColumns(table, present, database.Dialect), cancellation);
+                table.Table, copy, SchemaComparison.OfColumns(table, present), cancellation);
         var first = present is null ? table.Creation() : table.Shape(present);
         var (early, late) = (table.Steps(first), table.Steps(table.Tightening(first.Table)));
         late.AddRange(table.Additions(first.Table, part => part.Parent is null));

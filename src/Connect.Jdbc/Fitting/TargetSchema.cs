@@ -55,7 +55,8 @@ internal sealed class TargetSchema(
         var defined = wanted.All.FindAll(table => table.Definition is not null);
         var found = defined.Count == 0 ? [] : await _catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
         foreach (var table in defined)
-            _tables[table.FullName] = new TableDifference(table, FormerOf(table), database.Dialect);
+            _tables[table.FullName] = new TableDifference(table, table.WithOwner(FormerOf(table),
+                known.GetValueOrDefault(table.Name), found.GetValueOrDefault(table.Name)), database.Dialect);
         var fitting = new DefinedTables(database, _editor, Followed, _tables.Values, found);
 
         // The pipeline's own tables come first, because they may have to give up names.

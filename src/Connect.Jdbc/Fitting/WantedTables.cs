@@ -21,20 +21,34 @@ internal sealed record WantedTable(DescribedTable Described, TableName Name)
 
     public bool IsTranslated { get; init; }
 
+    /// <summary>Whether a table that the pipeline has no record of is one that the user has made.</summary>
+    public bool MayBeUsers { get; init; }
+
     public IReadOnlyList<string> Prerequisites =>
         Definition is null || IsTranslated ? [] : Described.Creation?.Prerequisites ?? [];
+
+    /// <summary>Returns a table's former version, with who has made the table.</summary>
+    /// <param name="known">What is stored of it.</param>
+    /// <param name="present">The target's table.</param>
+    public FollowedTable? WithOwner(FollowedTable? former, FollowedTable? known, TableDefinition? present) =>
+        !IsTranslated || Described.Creation is not { } creation ? former
+        : (former ?? new(creation.Table, [])) with { IsUsers = present is not null && (known?.IsUsers ?? MayBeUsers) };
 }
 
 /// <summary>What a target is to have for some tables, whose foreign keys refer only to each other.</summary>
-/// <param name="Untranslated">The defaults, indexes and constraints that the target's product cannot have.</param>
+/// <param name="Gaps">The defaults, indexes and constraints that the target's product cannot have.</param>
 /// <param name="LeftOut">The parts that use a hidden column or refer to another table.</param>
-internal sealed record WantedTables(List<WantedTable> All, List<string> Untranslated, List<string> LeftOut)
+internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<string> LeftOut)
 {
+    public List<string> Untranslated => Gaps.ConvertAll(gap => $"{gap}");
+
     public static async Task<WantedTables> OfAsync(Database database, IReadOnlyList<DescribedTable> tables,
         Func<JournalTable, TableName> nameOf, CancellationToken cancellation)
     {
         var (catalog, dialect) = (new TargetDefinitions(database), database.Dialect);
         var schema = await catalog.DefaultSchemaAsync(cancellation);
+        tables = [.. tables.Select(it => it.Creation is { } creation && creation.Product != dialect.Product
+            ? it with { Creation = database.Settings.Casts.Apply(creation) } : it)];
         var named = tables.Select(table => new WantedTable(table, Qualified(nameOf(table.Table.Names)))).ToList();
         var creations = tables.Select(table => table.Creation).OfType<Migration>().ToList();
         if (creations.Count == 0 || database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
@@ -43,15 +57,21 @@ internal sealed record WantedTables(List<WantedTable> All, List<string> Untransl
         List<string> leftOut = [.. creations.SelectMany(creation => LeftOutOf(creation.Table))];
         creations = creations.ConvertAll(
             it => it with { After = it.Table with { Parts = [.. it.Table.AllParts.Where(HasParent)] } });
+        var sharesCollations = creations[0].Product != TypeMapping.Postgres && dialect.Product != TypeMapping.Postgres
+            && !database.Settings.IsReleased;
         var translation = creations[0].Product == dialect.Product ? null
-            : new Translation(dialect, creations, NameOf, await catalog.TakenNamesAsync(cancellation));
+            : new Translation(dialect, creations, NameOf, await catalog.TakenNamesAsync(cancellation))
+            {
+                Collations = sharesCollations ? await Collations.ReadAsync(database, cancellation) : null,
+            };
         var relocation = new Relocation(dialect, NameOf);
         var all = named.Zip(creations, (table, creation) => table with
         {
             Definition = Completed(translation?.Of(creation) ?? relocation.Of(creation.Table), table.Name),
             IsTranslated = translation is not null,
+            MayBeUsers = !database.Settings.IsReleased,
         });
-        return new([.. all], translation?.LeftOut ?? [], leftOut);
+        return new([.. all], translation?.Gaps ?? [], leftOut);
 
         TableName Qualified(TableName name) => name with { Schema = name.Schema ?? schema };
 

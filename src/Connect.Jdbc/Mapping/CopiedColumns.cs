@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Mapping;
@@ -14,9 +15,13 @@ internal static class CopiedColumns
            select (column, TypeOf(creation.Product, creation.Table, column, target)),
     ];
 
-    /// <summary>The columns of a key share the length of an index evenly.</summary>
+    /// <summary>A cast applies if it is possible. The columns of a key share the length of an index evenly.</summary>
     public static MappedType? TypeOf(string product, TableDefinition table, ColumnDefinition column, SqlDialect target)
     {
+        if (column.Cast?.Type is { } given && Conversions.Normalized(given, target) is var type
+            && new Conversions(product, table, target).OriginOf(column, target.Parse(type)).Conversion
+                != Conversion.Impossible)
+            return new MappedType(type);
         var keys = table.AllParts.Where(part => part.IsPlain && part.RefusesRows)
             .Select(part => part.Columns ?? []).Append([.. table.KeyIds]);
         var shares = keys.Where(key => key.Contains(column.Id)).Max(key => (int?)key.Count);

@@ -35,6 +35,10 @@ internal sealed partial class Relocation(SqlDialect dialect, Func<string, string
     public static string Cut(string name, string ending) =>
         Encoding.UTF8.GetByteCount(name + ending) <= MaxNameBytes ? name + ending : Cut(name[..^1], ending);
 
+    /// <summary>Ends a name that is too long with a digest, so that it stays distinct.</summary>
+    public static string Shortened(string name) => Cut(name, "") == name ? name
+        : Cut(name, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 4));
+
     private static bool IsSame(TableName name, string schema, string table) =>
         name.Name == table && (name.Schema ?? schema) == schema;
 
@@ -59,9 +63,7 @@ internal sealed partial class Relocation(SqlDialect dialect, Func<string, string
             var parts = Split(quoted);
             if (parts.SequenceEqual([table.Schema, table.Name]))
                 return dialect.Quote(name);
-            var own = $"{name.Name}_{parts[^1]}";
-            if (Cut(own, "") != own)
-                own = Cut(own, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(own)), 0, 4));
+            var own = Shortened($"{name.Name}_{parts[^1]}");
             return dialect.Quote(new TableName(parts.Count > 1 ? name.Schema : null, own));
         }
     }

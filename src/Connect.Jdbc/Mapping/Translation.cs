@@ -6,7 +6,7 @@ using Millrace.Schemas.Types;
 namespace Millrace.Connect.Jdbc.Mapping;
 
 /// <summary>Turns definitions into those of another product. Columns keep their ids. Single use.</summary>
-internal sealed class Translation
+internal sealed partial class Translation
 {
     /// <summary>The characters that MySQL indexes of a long column.</summary>
     private const int MaxPrefix = 191;
@@ -36,38 +36,42 @@ internal sealed class Translation
     }
 
     /// <summary>The defaults, indexes and constraints that the target does not get.</summary>
-    public List<string> LeftOut { get; } = [];
+    public List<Gap> Gaps { get; } = [];
+
+    /// <summary>The target's; null if texts are to be equal only if their characters are.</summary>
+    public Collations? Collations { get; init; }
 
     private bool IsPostgres => _dialect.Product == TypeMapping.Postgres;
 
-    /// <summary>The result has no part for its key.</summary>
+    /// <summary>The result may have no part for its key.</summary>
     public TableDefinition Of(Migration creation)
     {
         var (table, name) = (creation.Table, NameOf(creation.Table));
         List<ColumnDefinition> columns = [.. table.Columns.Where(column => TypeOf(table, column.Name) is not null)
             .Select(column => ColumnOf(creation.Product, table, column))];
         var parts = columns.Where(column => column.IsCounted).SelectMany(column => Counter(table, column)).ToList();
-        foreach (var part in table.AllParts.Where(part => part.Role is not (PartRole.Identity or PartRole.Sequence)))
+        foreach (var part in PartsOf(table))
         {
-            if (ReferenceEquals(part, table.KeyPart))
+            // Only MySQL and MariaDB share a key on a prefix.
+            if (ReferenceEquals(part, table.KeyPart) && !(IsWithinMySql(table) && SharedIndexOf(table, part) != null))
                 continue;
-            var translated = !part.IsPlain ? null
-                : part.Parent is { } parent ? ForeignKeyOf(table, part, parent) : IndexOf(table, part);
-            if (translated is null)
-                LeftOut.Add($"{part.BareName} of {table.FullName}");
-            else
+            if (PartOf(table, part) is { } translated)
                 parts.Add(translated);
+            else
+                Gaps.Add(new Gap(KindOf(part), table.FullName, part.BareName, part.Sql));
         }
         return new TableDefinition(name.Schema ?? "", name.Name, columns, table.Key)
         {
             Parts = parts,
-            Options = IsPostgres ? null : TypeMapping.TableOptions(_dialect),
+            Options = IsPostgres ? null : OptionsOf(table),
         };
     }
 
     private static IEnumerable<(Place Own, Place Parent)> Ends(TableDefinition table, PartDefinition part) =>
         part.Parent is not { } parent ? [] : table.NamesOf(part.Columns).Zip(
             parent.Columns, (own, other) => (new Place(table.FullName, own), new Place(parent.FullName, other)));
+
+    private bool IsWithinMySql(TableDefinition table) => !IsPostgres && table.Options is not null;
 
     private TableName NameOf(TableDefinition table) => _nameOf(table.Schema, table.Name);
 
@@ -88,32 +92,6 @@ internal sealed class Translation
             _types[narrow] = _types[wide];
     }
 
-    private ColumnDefinition ColumnOf(string product, TableDefinition table, ColumnDefinition column)
-    {
-        var type = _types[new(table.FullName, column.Name)];
-        var isCounted = column.IsCounted && (IsPostgres || AutoIncrementOf(table)?.Id == column.Id);
-        var value = PortableDefault.Of(product, column.Default)?.SqlFor(_dialect.Parse(type), _dialect);
-        var isFilled = column.IsCounted || column.Default?.StartsWith("NULL::", StringComparison.Ordinal) == false;
-        if (isFilled && !isCounted && value is null)
-            LeftOut.Add($"the default of {table.FullName}.{column.Name}");
-        if (column.Clause?.Contains(" ON UPDATE CURRENT_TIMESTAMP", StringComparison.OrdinalIgnoreCase) == true)
-            LeftOut.Add($"ON UPDATE of {column.Name} of {table.FullName}");
-        var filler = isCounted ? " AUTO_INCREMENT" : value is null ? "" : $" DEFAULT {value}";
-        return new ColumnDefinition(column.Id, column.Name, type)
-        {
-            NotNull = column.NotNull,
-            Default = value,
-            IsCounted = isCounted,
-            IsMasked = column.IsMasked,
-            Clause = IsPostgres ? null : $"{type} {(column.NotNull ? "NOT NULL" : "NULL")}{filler}",
-        };
-    }
-
-    /// <summary>MySQL counts only one column of a table, for which the key's columns come first.</summary>
-    private ColumnDefinition? AutoIncrementOf(TableDefinition table) => table.Key.Select(table.Find)
-        .Concat(table.Columns).FirstOrDefault(column => column is { IsCounted: true, NotNull: true }
-            && _types[new(table.FullName, column.Name)].Contains("int", StringComparison.Ordinal));
-
     private IEnumerable<PartDefinition> Counter(TableDefinition table, ColumnDefinition column)
     {
         var (name, quoted) = (NameOf(table), _dialect.Quote(column.Name));
@@ -121,9 +99,10 @@ internal sealed class Translation
         var part = new PartDefinition("counter", "INDEX", quoted, "") { Columns = [column.Id], IsPlain = true };
 
         // AUTO_INCREMENT needs an index that begins with its column.
+        var isIndexed = table.KeyIds.FirstOrDefault() == column.Id || (IsWithinMySql(table)
+            && table.AllParts.Any(it => it is { Kind: "INDEX", Columns: [var first, ..] } && first == column.Id));
         if (!IsPostgres)
-            return table.Key is [var first, ..] && first == column.Name ? []
-                : [IndexOf(table, part with { Role = PartRole.Index })!];
+            return isIndexed ? [] : [IndexOf(table, part with { Role = PartRole.Index })!];
         if (_dialect.Parse(column.Type).Kind == LogicalKind.Integer)
             return [As("IDENTITY", PartRole.Identity, $"{alter} ADD GENERATED BY DEFAULT AS IDENTITY")];
 

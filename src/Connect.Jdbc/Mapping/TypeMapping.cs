@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Connect.Jdbc.MySql;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 
 namespace Millrace.Connect.Jdbc.Mapping;
@@ -44,6 +46,10 @@ internal static partial class TypeMapping
         return sourceProduct == Postgres ? OfPostgres(type, target.Product == MariaDb, keyLength)
             : target.Product == Postgres ? InPostgres(type) : WithinMySql(type, target.Product == MariaDb);
     }
+
+    /// <summary>A source's dialect, for the names of its types and for queries.</summary>
+    public static SqlDialect DialectOf(string product) => product == Postgres
+        ? new PostgresDialect(new Dictionary<string, string>()) : new MySqlDialect(product == MariaDb);
 
     /// <summary>What follows the columns of CREATE TABLE. Texts that differ in the source must not collide in a key.
     /// </summary>

@@ -15,6 +15,9 @@ internal sealed record FollowedTable(TableDefinition Source, IReadOnlyList<strin
 {
     /// <summary>Whether a migration has left the table's rows to a copy.</summary>
     public bool AwaitsCopy { get; init; }
+
+    /// <summary>Between products: whether the user has made the table, whose columns then stay as they are.</summary>
+    public bool IsUsers { get; init; }
 }
 
 /// <summary>

@@ -78,6 +78,7 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         };
         await followed.WriteAsync(names.New, new(table, [.. (known?.Parts ?? []).Except(removed).Union(added)])
         {
+            IsUsers = known?.IsUsers == true,
             AwaitsCopy = known?.AwaitsCopy == true || NeedsCopy(migration),
         }, cancellation);
     }

@@ -272,8 +272,31 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         }
     }
 
-    /// <summary>The next statement is written while the server runs the one before.</summary>
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)
+    {
+        foreach (var (part, empty) in (Settings.IsPipeline ? EmptyEnums.Split(step) : null) ?? [(step, [])])
+        {
+            await SendAsync(part, sql => empty.Length == 0
+                ? ExecuteAsync(sql, cancellation) : WriteEmptyEnumsAsync(sql, empty, cancellation));
+        }
+    }
+
+    private async Task WriteEmptyEnumsAsync(string sql, string[] columns, CancellationToken cancellation)
+    {
+        try
+        {
+            EmptyEnums.RequireOnly(
+                columns, await RunAsync($"SET sql_mode = '{EmptyEnums.Mode}'; {sql}; SHOW WARNINGS", cancellation));
+        }
+        finally
+        {
+            if (_connection.State == System.Data.ConnectionState.Open)
+                await ExecuteAsync($"SET sql_mode = '{MySqlDialect.Mode}'", CancellationToken.None);
+        }
+    }
+
+    /// <summary>The next statement is written while the server runs the one before.</summary>
+    private async Task SendAsync(Step step, Func<string, Task> run)
     {
         var running = Task.CompletedTask;
         try
@@ -283,7 +306,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
                 await running;
                 if (sql.Length * 3L > _maxPacketBytes && Encoding.UTF8.GetByteCount(sql) + 2 > _maxPacketBytes)
                     throw new SinkRecordException($"the row exceeds max_allowed_packet, {_maxPacketBytes} bytes");
-                running = ExecuteAsync(sql, cancellation);
+                running = run(sql);
             }
             await running;
         }

@@ -14,7 +14,7 @@ internal sealed class PollingSettings
     public PollingSettings(ConnectorConfig config)
     {
         Config = config;
-        Url = JdbcUrl.Parse(config[PollingProperties.ConnectionUrl]);
+        Url = JdbcUrl.Parse(config[PollingProperties.ConnectionUrl], needsDatabase: false);
         if (Url.Product is not (Product.Postgres or Product.MySql))
             throw new ConfigException(PollingProperties.ConnectionUrl, null,
                 "must begin with jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://; no other database is polled");

@@ -58,9 +58,10 @@ internal static partial class TableSelection
         var schemas = config[property] is { Length: > 0 } like ? new UserPattern(property, RegexOf(like)) : null;
         return [.. all.Where(IsSearched).Where(IsChosen).OrderBy(FullName, StringComparer.Ordinal)];
 
-        // A table of another MySQL database is polled only if a filter names that database.
+        // A table of another MySQL database is polled only if a filter names that database, or the URL none.
         bool IsSearched(TableName name) => schemas?.IsMatch(name.Schema!)
-            ?? (!settings.IsMySql || name.Schema == settings.Url.Database || included.Count > 0
+            ?? (!settings.IsMySql || settings.Url.Database.Length == 0
+                || name.Schema == settings.Url.Database || included.Count > 0
                 || whitelist.Any(entry => entry != name.Name && Is(session, entry, name)));
 
         bool IsChosen(TableName name) =>

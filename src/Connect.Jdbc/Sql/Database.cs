@@ -63,6 +63,10 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <summary>Receives the DDL that records have made necessary.</summary>
     public Action<string>? Altered { get; set; }
 
+    /// <summary>Gives the columns of a pipeline's table their <see cref="Column.Origin"/>.</summary>
+    public Func<Table, CancellationToken, Task<Table>> WithOriginsAsync { get; set; } =
+        (table, _) => Task.FromResult(table);
+
     /// <summary>How long the current call has taken; null between calls. Any thread may read it.</summary>
     public TimeSpan? BusyFor => Volatile.Read(ref _calledAt) is > 0 and var at ? Stopwatch.GetElapsedTime(at) : null;
 

@@ -51,6 +51,9 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         sessions.GetAsync(token => target.LostAsync(tables, token), cancellation);
 
+    public Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
+        sessions.GetAsync(token => new CastColumns(target.Database).RecastAsync(tables, token), cancellation);
+
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         var copy = new JdbcCopy(sessions, target, order);

@@ -1,4 +1,5 @@
 using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Copies;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
@@ -40,20 +41,25 @@ internal sealed record PairedTable(
                 || copy.Columns.FirstOrDefault(it => it.Name == name) is not { } stored)
                 return null;
             if (!stored.IsComputed || table.Key.Contains(name))
-                columns.Add(Pair(creation, defined, stored, target.Dialect));
+                columns.Add(Pair(creation, defined, stored, target));
         }
         return new PairedTable(table.Table, DialectOf(creation), copy, columns, table.Key.Count);
     }
 
-    public static SqlDialect DialectOf(Migration creation) => creation.Product == TypeMapping.Postgres
-        ? new PostgresDialect(new Dictionary<string, string>())
-        : new MySqlDialect(creation.Product == TypeMapping.MariaDb);
+    public static SqlDialect DialectOf(Migration creation) => TypeMapping.DialectOf(creation.Product);
 
-    public static PairedColumn Pair(Migration creation, ColumnDefinition defined, Column stored, SqlDialect target)
+    public static PairedColumn Pair(Migration creation, ColumnDefinition defined, Column stored, Database target)
     {
-        var mapped = TypeMapping.Of(creation.Product, defined.BaseType ?? defined.Type, target);
+        var mapped = TypeMapping.Of(creation.Product, defined.BaseType ?? defined.Type, target.Dialect);
         var source = mapped is null && HasType(stored, defined) ? stored : ColumnOf(defined, DialectOf(creation));
-        return new PairedColumn(source, stored, mapped);
+        if (mapped is null)
+            return new PairedColumn(source, stored, mapped);
+        var origin = new Conversions(creation.Product, creation.Table, target.Dialect)
+            .OriginOf(defined with { Cast = target.Settings.Casts.Of(creation.Table, defined) }, stored.Logical);
+        (source, stored) = new ConvertedSql(DialectOf(creation), target.Dialect)
+            .Of(source, stored, origin, creation.Table.Key.Contains(defined.Name));
+        var isComparable = origin.IsConverted || (mapped.IsComparable && origin.Conversion != Conversion.Spatial);
+        return new PairedColumn(source, stored, mapped with { IsComparable = isComparable });
     }
 
     private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };

@@ -1,6 +1,9 @@
+using System.Data.Common;
 using System.Text;
 using System.Text.Json;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
@@ -8,6 +11,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -28,6 +32,9 @@ internal sealed class Refusals(Database database, bool isCopying)
             { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };
         var column = refusal.Field ?? (failure is null ? null : await ColumnsAsync(record, refusal, cancellation));
         var problem = Problem(table, KeyOf(record), column, drift?.Message ?? failure?.Message ?? refusal.Message);
+        if (drift is null && await CastAsync(table, record, column, refusal, cancellation) is { } option)
+            return new(table.FullName, problem, refusal)
+            { Remedy = $"run 'millrace pipeline alter {database.Settings.Connector} {option}'" };
         var needsOnlyCopy = !isCopying && (drift is not null || failure is { ViolatesUniqueKey: true });
         return new(table.FullName, problem, refusal) { Remedy = needsOnlyCopy ? null : ThenCopy(ChangeEither, table) };
     }
@@ -53,7 +60,8 @@ internal sealed class Refusals(Database database, bool isCopying)
 
     private static string? KeyOf(SinkRecord record) => record.Key.Struct is not { Schema.Fields: { } fields } key
         ? record.Key.Text
-        : string.Join(", ", fields.Select(field => $"{field.Name}={Logical.Text(field.Schema, key[field.Name])}"));
+        : string.Join(", ", fields.Select(field => $"{field.Name}="
+            + (key[field.Name].Verbatim ?? Logical.Text(field.Schema, key[field.Name]))));
 
     private static string? PayloadOf(byte[]? key)
     {
@@ -70,6 +78,25 @@ internal sealed class Refusals(Database database, bool isCopying)
     private string ThenCopy(string change, JournalTable table) =>
         $"{change}, and run 'millrace pipeline resync {database.Settings.Connector} "
         + $"--tables {NameList.Argument(table.FullName)}'";
+
+    /// <summary>The option with which a column of another product takes a refused value; null if none does.</summary>
+    private async Task<string?> CastAsync(
+        JournalTable table, SinkRecord record, string? name, Exception refusal, CancellationToken cancellation)
+    {
+        var failure = database.FailureOf(refusal);
+        var isOfConstraint = refusal.InnerException is DbException { SqlState: ['2', '3', ..] };
+        if (name is null || (isOfConstraint && failure?.ViolatesNotNull != true) || record.Row is not { } row
+            || CastColumns.SourceOf(database) is null)
+            return null;
+        var tables = new Tables(database, _ => { }, mayChange: false);
+        var layout = await tables.BindAsync(record, Operation.Upsert, cancellation);
+        if (layout?.Columns.FirstOrDefault(it => it.Name == name) is not { Origin: { } origin } column)
+            return null;
+        var advice = new CastAdvice(table.FullName, column, origin, layout.Keys.Any(key => key.Name == name));
+        var at = row.Schema.IndexOf(name);
+        return isOfConstraint ? advice.AllowingNull : row.Values[at] is { IsNull: false, IsUnchanged: false } value
+            ? advice.For(DataType.Of(row.Schema.Fields?[at].Schema), value, database.Dialect is PostgresDialect) : null;
+    }
 
     private async Task<string?> ColumnsAsync(SinkRecord record, Exception refusal, CancellationToken cancellation)
     {

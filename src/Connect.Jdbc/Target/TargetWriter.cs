@@ -176,7 +176,7 @@ internal sealed class TargetWriter
                 continue;
             if (change.Migration is { } migration)
             {
-                await MigrateAsync(table, change, migration, cancellation);
+                await MigrateAsync(table, change, Database.Settings.Casts.Apply(migration), cancellation);
                 continue;
             }
             if (_rows.Convert(table, change) is not { } record)

@@ -25,4 +25,13 @@ internal sealed record Column(string Name, string Type, DataType Logical)
     public bool ComparesLoosely { get; init; }
 
     public string? Collation { get; init; }
+
+    /// <summary>Set for a writer in a pipeline between two products.</summary>
+    public ColumnOrigin? Origin { get; init; }
+
+    /// <summary>What a comparison reads in the place of the column; null for the column itself.</summary>
+    public string? Expression { get; init; }
+
+    /// <summary>Whether a comparison needs no digest of its values.</summary>
+    public bool IsShort { get; init; }
 }

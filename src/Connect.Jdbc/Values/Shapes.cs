@@ -31,6 +31,14 @@ internal static class Shapes
         };
     }
 
+    /// <summary>A point or a line string as PostgreSQL's point or path; null if it is another geometry.</summary>
+    public static string? Coordinates(Struct? shape, string type) => shape is null ? null : Wkb(shape) switch
+    {
+        [1, 1, 0, 0, 0, ..] when type == "point" => Points(shape, counts: 0)[0],
+        [1, 2, 0, 0, 0, ..] when type == "path" => $"[{string.Join(',', Points(shape, counts: 1))}]",
+        _ => null,
+    };
+
     /// <summary>Splits the text for a spatial column.</summary>
     public static (int Srid, string Wkb) Parts(string text) =>
         TryParts(text) ?? throw new FormatException("the value is not one of Debezium's geometries");

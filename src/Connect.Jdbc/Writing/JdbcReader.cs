@@ -136,7 +136,10 @@ internal sealed class JdbcReader(Database database) : ISinkReader
             fields.Remove(field.Name);
         foreach (var (i, field) in row.Layout.Fields.Index())
         {
-            if (texts[i] is { } text)
+            // A pipeline's checksums compare the columns that it converts.
+            if (row.Layout.Columns[i].Origin is { IsConverted: true })
+                fields[field.Name] = StoredValue.NotWritten;
+            else if (texts[i] is { } text)
                 fields[field.Name] = columns[i].Read(text) with { Zone = _settings.Zone };
         }
         return fields;

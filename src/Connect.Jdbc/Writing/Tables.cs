@@ -199,7 +199,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];
-        return _layouts[shape] = new Layout(table!, [.. written.Select(b => b.Field)], columns, Text)
+        RecordField[] converted = [.. written.Select(b => b.Field).Zip(columns, ConvertedField.Of)];
+        return _layouts[shape] = new Layout(table!, converted, columns, Text)
         {
             Untyped = [.. bound.Where(b => b.Column is null).Select(b => b.Field)],
         };
@@ -270,6 +271,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             return await DescribeAsync(name, cancellation);
         if (!IsLatest(table))
             _layouts.Clear();
+        table = await database.WithOriginsAsync(table, cancellation);
         return _tables[name] = table with { Reactions = await database.ReactionsAsync(name, cancellation) };
     }
 

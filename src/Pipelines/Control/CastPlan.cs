@@ -25,6 +25,8 @@ internal sealed class CastPlan(
     {
         if (!pair.HasDefinitions || ((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ICastTarget target)
             return _after.Texts.Count == 0 ? [] : [CastRules.NotBetweenProducts];
+        if (_after.Texts.Count == 0 && (copied.Count == 0 || pair.Source.Name == pair.Target.Name))
+            return [];
         await using var source = ((ICapturePlugin)connectors.Plugins.Of(capture.Given))
             .NewVerification(capture, connectors.BootstrapServers).NewScanner();
         var survey = new CastSurvey(source, [.. copied.Where(it => it.Obstacle is null).Select(it => it.Published)],

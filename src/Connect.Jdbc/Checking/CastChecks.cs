@@ -1,0 +1,97 @@
+using Millrace.Connect.Jdbc.Fitting;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Target;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Casts;
+using Millrace.Schemas.Tables;
+using MySqlConnector;
+
+namespace Millrace.Connect.Jdbc.Checking;
+
+/// <summary>Checks cast rules against the columns that a copy would give the target, and their values. Single use.
+/// </summary>
+internal sealed class CastChecks(Database database, CastSurvey survey)
+{
+    private readonly CastRules _rules = database.Settings.Casts;
+
+    /// <summary>The first problem of each rule.</summary>
+    private readonly Dictionary<string, string> _problems = [];
+
+    private SqlDialect Dialect => database.Dialect;
+
+    public async Task<List<Finding>> RunAsync(CancellationToken cancellation)
+    {
+        var product = survey.Tables is [{ Creation: { } first }, ..] ? first.Product : CastColumns.SourceOf(database);
+        if (product is null || product == Dialect.Product)
+            return _rules.Texts.Count == 0 ? [] : [CastRules.NotBetweenProducts];
+        foreach (var rule in _rules.Texts.Select(CastRules.Parse))
+        {
+            if (rule.Text == CastRules.Defaults && Dialect is not PostgresDialect)
+                _problems[rule.Text] = "it is for a copy from MySQL or MariaDB to PostgreSQL";
+            else if (rule.Cast?.Type is { } type && !await HasTypeAsync(type, cancellation))
+                _problems[rule.Text] = $"the target has no type {type}";
+        }
+        var counts = new ValueCounts(survey, TypeMapping.DialectOf(product));
+        var tables = await new CastColumns(database).ReadAsync(survey.Tables, cancellation);
+        foreach (var table in tables.OrderBy(it => it.Difference.Table.Described.Table.EstimatedRows))
+            await counts.CountAsync(table.Difference.Table.Described, [.. ProbesOf(table)], cancellation);
+        return
+        [
+            .. _problems.Select(it => new Finding("cast_not_possible",
+                $"the cast rule \"{it.Key}\" is not possible: {it.Value}", "correct or remove it")),
+            .. counts.Findings(),
+        ];
+    }
+
+    /// <summary>MySQL parses a statement before it looks for its table.</summary>
+    private async Task<bool> HasTypeAsync(string given, CancellationToken cancellation)
+    {
+        var type = Conversions.Normalized(given, Dialect);
+        if (Dialect is PostgresDialect)
+            return await database.TryAsync($"SELECT NULL::{type} WHERE false", cancellation) is null;
+        return await database.TryAsync($"ALTER TABLE {Dialect.Quote(database.Owner)} ADD n {type}", cancellation)
+            is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable or MySqlErrorCode.TableAccessDenied };
+    }
+
+    private IEnumerable<(string Column, ValueProbe Probe)> ProbesOf(TranslatedTable table)
+    {
+        var (source, product) = (table.Creation.Table, table.Creation.Product);
+        var conversions = new Conversions(product, source, Dialect);
+        var shape = table.Present is null ? table.Difference.Wanted : table.Difference.Shape(table.Present).Table;
+        foreach (var column in source.Columns.Where(it => it is { IsMasked: false, Generated: null }))
+        {
+            if (shape.Find(column.Name) is not { } stored)
+                continue;
+            var origin = conversions.OriginOf(column, stored);
+            if (_rules.RuleOf(source, column) is { Text: not CastRules.Defaults, Cast: { } cast } rule
+                && ProblemOf(cast, table, origin, conversions) is { } problem)
+                _problems.TryAdd(rule.Text, $"{source.FullName}.{column.Name} {problem}");
+            var target = new Column(stored.Name, stored.Type, Dialect.Parse(stored.BaseType ?? stored.Type));
+            var advice = new CastAdvice(source.FullName, target, origin, source.Key.Contains(column.Name))
+            {
+                PrefersType = !table.Difference.IsUsers,
+            };
+            var refusesNull = stored.NotNull && (!column.NotNull || CastRule.YieldsNull(origin.Function));
+            var probes = new ValueProbes(TypeMapping.DialectOf(product), Dialect, target, origin, advice);
+            foreach (var probe in probes.All(refusesNull))
+                yield return (column.Name, probe);
+        }
+    }
+
+    /// <summary>A rule for a type passes over keys, and over the types of the user's own tables.</summary>
+    private string? ProblemOf(ColumnCast cast, TranslatedTable table, ColumnOrigin origin, Conversions conversions)
+    {
+        var column = origin.Source;
+        if (cast.Type is { } type && conversions.OriginOf(column, Dialect.Parse(Conversions.Normalized(type, Dialect)))
+            .Conversion == Conversion.Impossible)
+            return $"is {column.Type}, which cannot be converted to {type}";
+        var isKey = table.Creation.Table.Key.Contains(column.Name);
+        if (cast.Function == origin.Function || (!cast.IsOfColumn && (isKey || table.Difference.IsUsers)))
+            return null;
+        return isKey ? "is part of the key, whose values must not change"
+            : cast.Function == CastFunction.TinyintToBoolean ? "must be an integer, and be cast to boolean"
+            : $"is {column.Type}, to which {CastRule.NameOf(cast.Function)} does not apply";
+    }
+}

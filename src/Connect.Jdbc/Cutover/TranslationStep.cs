@@ -1,0 +1,128 @@
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Target;
+using Millrace.Pipelines.Cutover;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Cutover;
+
+/// <summary>
+/// Names what tables lose in another product, and activates their <see cref="FillTrigger"/>. An application that has
+/// made its own tables has chosen what they lack, so their differences do not change its behavior.
+/// </summary>
+internal sealed class TranslationStep(Database database, CutoverContext context) : ICutoverStep
+{
+    private SqlDialect Dialect => database.Dialect;
+
+    public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
+    {
+        var tables = await new CastColumns(database).ReadAsync(context.Tables, cancellation);
+        var active = await ActiveAsync(tables, cancellation);
+        var differences = new List<Difference>();
+        foreach (var table in tables)
+        {
+            if (table.Present is not { } present)
+                continue;
+            differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table)))
+                .Select(it => table.Difference.IsUsers ? it with { ChangesBehavior = false } : it));
+        }
+        return [.. differences, .. OfCollations(tables.FindAll(table => !table.Difference.IsUsers))];
+    }
+
+    public async Task ActivateAsync(CancellationToken cancellation)
+    {
+        var tables = await new CastColumns(database).ReadAsync(context.Tables, cancellation);
+        var passive = tables.Except(await ActiveAsync(tables, cancellation));
+        foreach (var trigger in passive.Select(it => new FillTrigger(it, Dialect)).Where(it => it.Fills.Count > 0))
+        {
+            if (await database.TryAsync(trigger.Creation, cancellation) is { } refusal)
+                context.Target.Found(new Finding("trigger_refused",
+                    $"the target refuses a trigger on {trigger.Table}: {refusal.Message}", "remove the cause"));
+            else
+                context.Target.Altered(trigger.Creation);
+        }
+    }
+
+    public async Task DeactivateAsync(CancellationToken cancellation)
+    {
+        var tables = await new CastColumns(database).ReadAsync(context.Tables, cancellation);
+        foreach (var table in await ActiveAsync(tables, cancellation))
+        {
+            var sql = new FillTrigger(table, Dialect).Removal;
+            await database.QueryAsync(sql, cancellation);
+            context.Target.Altered(sql);
+        }
+    }
+
+    private static string NameOf(TranslatedTable table, string member) => $"{table.Creation.Table.FullName}.{member}";
+
+    /// <summary>A gap is closed once the user has given the column a default, or has added a part of that name.
+    /// </summary>
+    private static IEnumerable<Difference> OfParts(TranslatedTable table, TableDefinition present)
+    {
+        foreach (var gap in table.Gaps.Where(gap => gap.Kind == GapKind.Default
+            ? present.Find(gap.Name) is { Default: null, IsCounted: false }
+            : !present.AllParts.Any(part => part.BareName == gap.Name)))
+        {
+            yield return new($"{gap.Kind}".ToLowerInvariant(), NameOf(table, gap.Name),
+                $"the target has no counterpart of {gap.Sql.Trim()}")
+            { ChangesBehavior = gap.Kind != GapKind.Index };
+        }
+        foreach (var key in present.AllParts.Where(
+            part => part.Parent is not null && part.Sql.EndsWith(" NOT VALID", StringComparison.Ordinal)))
+            yield return new("constraint", NameOf(table, key.BareName), "it is NOT VALID: old rows may lack a parent")
+            { ChangesBehavior = false };
+    }
+
+    /// <summary>One difference names all columns, because nearly every text of MySQL ignores case.</summary>
+    private IEnumerable<Difference> OfCollations(List<TranslatedTable> tables)
+    {
+        var columns = (
+            from table in tables
+            from column in table.Creation.Table.Columns
+            let stored = table.Present?.Find(column.Name)
+            where stored is not null && ColumnTypes.IsText(stored.Type)
+                && column.Type.Split('(')[0] is not ("enum" or "set")
+            select (Name: NameOf(table, column.Name), Own: CollationOf(table.Creation.Table, column),
+                Other: CollationOf(table.Present, stored))).Where(it => it.Own is not null && it.Own != it.Other)
+            .ToLookup(it => Collations.IgnoresCase(it.Own) && !Collations.IgnoresCase(it.Other));
+        if (columns.Contains(true))
+            yield return new("collation", "case-sensitivity", "comparisons and unique keys ignore case only in the "
+                + $"source: {NameList.Of(columns[true].Select(it => it.Name))}"
+                + (Dialect is PostgresDialect ? ". To keep that, give --cast \"type varchar to citext\"" : ""));
+        foreach (var same in columns[false].Where(it => it.Other is not null).GroupBy(it => (it.Own, it.Other)))
+            yield return new("collation", $"{same.Key.Own}", $"the target has {same.Key.Other} in its place")
+            { ChangesBehavior = false };
+
+        static string? CollationOf(TableDefinition? table, ColumnDefinition column) =>
+            column.Type.Split('.')[^1] == "citext" ? "citext_ci"
+            : table is null ? null : MySqlClause.CollationOf(table, column);
+    }
+
+    private IEnumerable<Difference> OfColumns(TranslatedTable table, TableDefinition present, bool isActive)
+    {
+        var trigger = new FillTrigger(table, Dialect);
+        if (trigger.Fills.Count > 0 && !isActive)
+            yield return new("trigger", NameOf(table, FillTrigger.Name),
+                $"only the source fills {string.Join(", ", trigger.Fills.Keys)}")
+            { Repair = CutoverRepair.Activate, Statement = trigger.Creation };
+        foreach (var column in table.Creation.Table.Columns.Where(it => !trigger.Fills.ContainsKey(it.Name)))
+        {
+            var (clause, stored) = (new MySqlClause(column.Clause), present.Find(column.Name));
+            if ((column.Generated ?? clause.Expression) is { } expression && stored?.Uses is null)
+                yield return new("column", NameOf(table, column.Name), $"only the source computes {expression}");
+            else if (clause.IsSetOnUpdate && !new MySqlClause(stored?.Clause).IsSetOnUpdate)
+                yield return new("column", NameOf(table, column.Name), "only the source sets it ON UPDATE");
+        }
+    }
+
+    /// <summary>The tables that have their trigger.</summary>
+    private async Task<List<TranslatedTable>> ActiveAsync(List<TranslatedTable> tables, CancellationToken cancellation)
+    {
+        var rows = tables.Count == 0 || Dialect is not PostgresDialect ? [] : await database.QueryAsync(
+            $"SELECT tgrelid FROM pg_trigger WHERE tgname = '{FillTrigger.Name}'", cancellation);
+        return tables.FindAll(table => rows.Exists(row => row[0] == table.Present?.Id));
+    }
+}

@@ -1,0 +1,59 @@
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Casts;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Mapping;
+
+/// <summary>Words the --cast with which a column takes a value that it refuses. Null says that none would.</summary>
+/// <param name="table">The full name of the source's table.</param>
+/// <param name="column">The target's column.</param>
+internal sealed class CastAdvice(string table, Column column, ColumnOrigin origin, bool isKey)
+{
+    private ColumnCast Present => (origin.Source.Cast ?? new()) with { Function = origin.Function };
+
+    /// <summary>Whether a function is advised for all columns of the type, unless this one has a rule.</summary>
+    public bool PrefersType { get; init; }
+
+    public string? AllowingNull => isKey ? null : ForColumn(Present with { DropsNotNull = true });
+
+    /// <summary>The usual type holds more than a chosen one, and text holds any number or date.</summary>
+    public string? Widening => column.Declared != origin.UsualType ? To(origin.UsualType)
+        : column.Kind == LogicalKind.Decimal || Conversions.HasDate(column.Logical) ? To(Text) : null;
+
+    private string Text => isKey ? "varchar(255)" : "text";
+
+    public string? Using(CastFunction function)
+    {
+        if (isKey)
+            return function == CastFunction.ZeroDatesToNull ? To(Text) : Widening;
+        var cast = Present with { Function = function };
+        return PrefersType && origin.Source.Cast is null && function != CastFunction.TinyintToBoolean
+            ? Option($"type {CastType.Of(origin.Source.Type).Name}", cast) : ForColumn(cast);
+    }
+
+    /// <summary>For a value that the column's type does not hold.</summary>
+    /// <param name="from">Its type in the event.</param>
+    /// <param name="isForPostgres">Whether the target is PostgreSQL.</param>
+    public string? For(DataType from, Value value, bool isForPostgres)
+    {
+        CastFunction[] functions = column.Kind == LogicalKind.Boolean ? [CastFunction.TinyintToBoolean]
+            : isForPostgres ? [CastFunction.ZeroDatesToNull, CastFunction.RemoveNullCharacters]
+            : value.Verbatim is [>= '0' and <= '9', _, _, _, '-', ..] ? [CastFunction.ZeroDatesToNull]
+            : [CastFunction.InfinityToNull];
+        var function = Array.Find(functions, it => it != origin.Function && ConvertedField.Changes(it, from, value));
+        return function == CastFunction.None ? Widening : Using(function);
+    }
+
+    private static string Option(string selector, ColumnCast cast) =>
+        $"--cast \"{selector}{CastRule.OptionsOf(cast)}\"";
+
+    /// <summary>A rule cannot have the labels of an enum.</summary>
+    private string To(string type) =>
+        ForColumn(Present with { Type = type.Contains('\'', StringComparison.Ordinal) ? Text : type });
+
+    private string ForColumn(ColumnCast cast) =>
+        Option($"column {NameList.Argument($"{table}.{column.Name}").Trim('"')}", cast);
+}

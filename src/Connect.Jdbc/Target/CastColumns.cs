@@ -1,0 +1,99 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Fitting;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>A table of another product, and what its target has.</summary>
+/// <param name="Creation">The source's table with its casts.</param>
+/// <param name="Present">Null if the target lacks it.</param>
+internal sealed record TranslatedTable(
+    Migration Creation, TableDifference Difference, TableDefinition? Present, IReadOnlyList<Gap> Gaps);
+
+/// <summary>
+/// Reads the casts of a target's columns. They are stored with each table's DDL, so they are those of the rows at the
+/// target's position, whatever the source has by now. Owned by one session.
+/// </summary>
+internal sealed class CastColumns(Database database)
+{
+    private const string MySql = "MySQL";
+
+    private bool _hasStore;
+
+    private Tables Names => field ??= new(database, _ => { });
+
+    /// <summary>The product of a pipeline's source, if it is another one that has definitions.</summary>
+    public static string? SourceOf(Database target) => (target.Settings.SourceScheme, target.Dialect.Product) switch
+    {
+        _ when target.Settings.Url.Product is not (Product.Postgres or Product.MySql) => null,
+        ("postgresql", not TypeMapping.Postgres) => TypeMapping.Postgres,
+        ("mariadb", not TypeMapping.MariaDb) => TypeMapping.MariaDb,
+        ("mysql", not MySql) => MySql,
+
+        // Either scheme may lead to either server, and only two products can have casts.
+        ("mysql" or "mariadb", var own) when target.Settings.Casts.Texts.Count > 0 =>
+            own == MySql ? TypeMapping.MariaDb : MySql,
+        _ => null,
+    };
+
+    /// <summary>Gives the columns their origins. A type that the user has chosen is never widened.</summary>
+    public async Task<Table> WithOriginsAsync(Table table, CancellationToken cancellation)
+    {
+        if (SourceOf(database) is not { } product || await FindAsync([table.Name], cancellation) is not [{ } known])
+            return table;
+        var conversions = new Conversions(product, known.Source, database.Dialect);
+        var columns = table.Columns.Select(it => known.Source.Find(it.Name) is not { } source ? it : it with
+        {
+            Origin = conversions.OriginOf(source, it.Logical),
+            KeepsType = it.KeepsType || known.IsUsers || source.Cast?.Type is not null,
+        });
+        return table with { Columns = [.. columns] };
+    }
+
+    /// <inheritdoc cref="Pipelines.Targets.ITarget.RecastAsync"/>
+    public async Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        var known = await FindAsync([.. tables.Select(Names.NameOf)], cancellation);
+        return [.. tables.Where((_, at) => !HasPresentCasts(known[at]?.Source)).Select(table => table.FullName)];
+
+        bool HasPresentCasts(TableDefinition? table) => table is { Columns.Count: > 0 }
+            && table.Columns.All(column => column.Cast == database.Settings.Casts.Of(table, column));
+    }
+
+    /// <summary>Returns none within one product.</summary>
+    public async Task<List<TranslatedTable>> ReadAsync(
+        IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    {
+        if (tables.All(table => table.Creation?.Product is not { } product || product == database.Dialect.Product))
+            return [];
+        var wanted = await WantedTables.OfAsync(database, tables, Names.NameOf, cancellation);
+        if (wanted.All.FindAll(table => table.IsTranslated) is not [_, ..] translated)
+            return [];
+        var names = translated.ConvertAll(table => table.Name);
+        var found = await new TargetDefinitions(database).ReadAsync(names, cancellation);
+        return [.. translated.Zip(await FindAsync(names, cancellation), (table, known) =>
+        {
+            var (creation, present) = (table.Described.Creation!, found.GetValueOrDefault(table.Name));
+            var former = Lineage.Of(creation.Table, known, [], present?.Columns.Select(it => it.Name) ?? []);
+            var difference = new TableDifference(table, table.WithOwner(former, known, present), database.Dialect);
+            return new TranslatedTable(
+                creation, difference, present, wanted.Gaps.FindAll(gap => gap.Table == table.FullName));
+        })];
+    }
+
+    private async Task<List<FollowedTable?>> FindAsync(List<TableName> tables, CancellationToken cancellation)
+    {
+        _hasStore = _hasStore || await new PipelineStore(database).ExistsAsync(cancellation);
+        var schema = await new TargetDefinitions(database).DefaultSchemaAsync(cancellation);
+        var names = tables.ConvertAll(name => name with { Schema = name.Schema ?? schema });
+        var followed = new FollowedTables(new StoredTexts(database, StoredTexts.Definitions));
+        var known = _hasStore ? await followed.ReadAsync(names, cancellation) : [];
+        return names.ConvertAll(name => known.GetValueOrDefault(name));
+    }
+}

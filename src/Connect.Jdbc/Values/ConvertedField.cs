@@ -1,0 +1,118 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using System.Text.Unicode;
+using Millrace.Connect.Sinks;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Jdbc.Values;
+
+/// <summary>Applies a column's cast function and conversion for the writer. Fit then decides about the result.
+/// </summary>
+internal sealed partial class ConvertedField(RecordField original, Column column, ColumnOrigin origin)
+{
+    private const long StartOfYearOne = -62_135_596_800;
+    private const int UuidBytes = 16;
+
+    private readonly DataType _from = original.Schema.Logical;
+
+    /// <summary>Returns the field with the values that a column is to get.</summary>
+    public static RecordField Of(RecordField field, Column column)
+    {
+        if (column.Origin is not { IsConverted: true } origin)
+            return field;
+        var converted = field with { Read = new ConvertedField(field, column, origin).Read };
+        var schema = column.Kind == LogicalKind.Bytes ? Schema.Bytes : Schema.String;
+        return ChangesForm(origin.Conversion) ? converted with { Schema = schema, RowIndex = null } : converted;
+    }
+
+    /// <summary>Whether a function changes a value that is neither null nor unchanged.</summary>
+    public static bool Changes(CastFunction function, DataType type, Value value) =>
+        Apply(function, type, value) != value;
+
+    private static bool ChangesForm(Conversion conversion) => conversion is Conversion.TimeToText
+        or Conversion.Uuid or Conversion.Utf8 or Conversion.SetToArray or Conversion.Coordinates;
+
+    private static Value Apply(CastFunction function, DataType type, Value value) => (function, value.Kind) switch
+    {
+        (CastFunction.ZeroDatesToNull, _) when HasDate(type) && IsZeroDate(type, value) => default,
+        (CastFunction.InfinityToNull, _) when IsNotFinite(type, value) => default,
+        (CastFunction.TinyintToBoolean, DataKind.Integer) => Value.Of(value.AsInt64 == 0 ? 0 : 1),
+        (CastFunction.EmptyStringToNull, DataKind.String) when value.Utf8.IsEmpty => default,
+        (CastFunction.RightTrim, DataKind.String) => Value.OfUtf8(value.Utf8.TrimEnd((byte)' ')),
+        (CastFunction.RemoveNullCharacters, DataKind.String) => WithoutNul(type, value),
+        _ => value,
+    };
+
+    private static bool HasDate(DataType type) =>
+        type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp;
+
+    private static bool IsZeroDate(DataType type, Value value) => value.Kind == DataKind.Verbatim
+        || type.ReadTemporal(value) is { Infinity: 0, Seconds: < StartOfYearOne };
+
+    private static bool IsNotFinite(DataType type, Value value) => HasDate(type) && value.Kind != DataKind.Verbatim
+        ? type.ReadTemporal(value).Infinity != 0
+        : (type.IsNumeric || HasDate(type)) && value.Kind is DataKind.String or DataKind.Verbatim
+            && $"{value}".TrimStart('-') is "NaN" or "Infinity" or "infinity";
+
+    private static Value WithoutNul(DataType type, Value text)
+    {
+        if (type.Kind == LogicalKind.Json && text.Utf8.Span.IndexOf(@"\u0000"u8) >= 0)
+            return Value.Of(EscapedNul().Replace($"{text}", "$1"));
+        return text.Utf8.Span.Contains((byte)0)
+            ? Value.Of($"{text}".Replace("\0", "", StringComparison.Ordinal)) : text;
+    }
+
+    private Value Read(SinkRecord record)
+    {
+        var value = original.Read(record);
+        if (value.IsNull || value.IsUnchanged)
+            return value;
+        try
+        {
+            value = Apply(origin.Function, _from, value);
+            return value.IsNull ? value : Convert(value);
+        }
+        catch (FormatException e)
+        {
+            throw new SinkRecordException(e.Message, original.Name, record, e);
+        }
+    }
+
+    private Value Convert(Value value) => origin.Conversion switch
+    {
+        Conversion.TimeToText => Value.Of(TimeText(value)),
+        Conversion.Uuid when column.Kind == LogicalKind.Bytes =>
+            Value.OfBytes(UuidOf(value).ToByteArray(bigEndian: true)),
+        Conversion.Uuid => Value.Of(
+            UuidOf(value).ToString(column.Kind == LogicalKind.String ? "N" : "D", CultureInfo.InvariantCulture)),
+        Conversion.Utf8 when column.Kind == LogicalKind.Bytes => Value.OfBytes(value.Utf8),
+        Conversion.Utf8 => Utf8.IsValid(value.AsBytes.Span) ? Value.OfUtf8(value.AsBytes) : throw Mismatch(),
+        Conversion.SetToArray => Value.Of(
+            value.Utf8.IsEmpty ? "{}" : $"{{{string.Join(',', $"{value}".Split(',').Select(Literals.Quoted))}}}"),
+        Conversion.Coordinates => Value.Of(Shapes.Coordinates(value.Struct, column.Type) ?? throw Mismatch()),
+        _ => value,
+    };
+
+    /// <summary>A time as both databases print it in UTC, without the zeros that end its fraction.</summary>
+    private string TimeText(Value value)
+    {
+        var text = value.Verbatim ?? _from.ReadTemporal(value).ToString().Replace('T', ' ').TrimEnd('Z');
+        return text.Contains('.', StringComparison.Ordinal) ? text.TrimEnd('0').TrimEnd('.') : text;
+    }
+
+    private Guid UuidOf(Value value)
+    {
+        if (_from.Kind == LogicalKind.Bytes)
+            return value.AsBytes.Length == UuidBytes ? new Guid(value.AsBytes.Span, bigEndian: true) : throw Mismatch();
+        return Guid.TryParseExact($"{value}", value.Utf8.Length == 2 * UuidBytes ? "N" : "D", out var id) ? id
+            : throw Mismatch();
+    }
+
+    private ConversionException Mismatch() => new(_from, column.Logical, Loss.Mismatch);
+
+    /// <summary>An escaped backslash is matched too, so that it does not begin another escape.</summary>
+    [GeneratedRegex(@"(\\\\)|\\u0000")]
+    private static partial Regex EscapedNul();
+}
