@@ -1,0 +1,71 @@
+using System.Collections.Concurrent;
+using Millrace.Integration.Apps.Databases;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
+using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Apps;
+
+/// <summary>The servers that all moves share, each started when it is first needed. Sources and targets are in
+/// different servers, so that a target lacks the source's owner.</summary>
+public sealed class AppServers : IAsyncDisposable
+{
+    /// <summary>The role in PostgreSQL whose members may set session_replication_role.</summary>
+    internal const string ReplicaRole = "loaders";
+
+    private readonly ConcurrentDictionary<string, Lazy<Task<IAsyncDisposable>>> _servers = new();
+    private int _databases;
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in _servers.Values.Where(server => server.Value.IsCompletedSuccessfully))
+            await (await server.Value).DisposeAsync();
+    }
+
+    /// <summary>A server that finds the pg_dump of the databases' version.</summary>
+    internal Task<MillraceServer> MillraceAsync() => SharedAsync("millrace", () => MillraceServer.StartWithEnvironment(
+        $"PATH={PostgresAppDatabase.Binaries}:{Environment.GetEnvironmentVariable("PATH")}"));
+
+    /// <summary>Creates a database whose owner may also read the server's log.</summary>
+    internal async Task<AppDatabase> SourceAsync(string product)
+    {
+        var database = await CreateAsync(product, "origin");
+        await database.Admin.QueryAsync(database is PostgresAppDatabase
+            ? $"ALTER ROLE {database.Name} REPLICATION"
+            : $"GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {database.Name}");
+        return database;
+    }
+
+    internal Task<AppDatabase> TargetAsync(string product) => CreateAsync(product, "moved");
+
+    private static async Task<PrivatePostgres> StartPostgresAsync()
+    {
+        var postgres = await PrivatePostgres.StartAsync(
+            "max_connections=300 deadlock_timeout=3s", PostgresAppDatabase.Binaries);
+        await postgres.SqlAsync(
+            "postgres", $"CREATE ROLE {ReplicaRole}; GRANT SET ON PARAMETER session_replication_role TO {ReplicaRole}");
+        return postgres;
+    }
+
+    private async Task<AppDatabase> CreateAsync(string product, string side)
+    {
+        var name = $"{side}{Interlocked.Increment(ref _databases):000}";
+        if (product == "postgresql")
+        {
+            var postgres = await SharedAsync($"{product} {side}", StartPostgresAsync);
+            await postgres.SqlAsync("postgres", $"CREATE ROLE {name} LOGIN");
+            await postgres.CreateDatabaseAsync(name, $"OWNER {name}");
+            return new PostgresAppDatabase(postgres, name);
+        }
+        var mysql = await SharedAsync($"{product} {side}",
+            () => PrivateMySql.StartWithBinlogAsync(product, "--log-bin-trust-function-creators=ON"));
+        await mysql.ScriptAsync($"CREATE DATABASE {name}; "
+            + $"CREATE USER {name} IDENTIFIED BY '{PipelineCommands.Password}'; GRANT ALL ON {name}.* TO {name}");
+        return new MySqlAppDatabase(mysql, name);
+    }
+
+    private async Task<T> SharedAsync<T>(string key, Func<Task<T>> start)
+        where T : IAsyncDisposable =>
+        (T)await _servers.GetOrAdd(key, _ => new Lazy<Task<IAsyncDisposable>>(async () => await start())).Value;
+}

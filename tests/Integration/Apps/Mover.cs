@@ -1,0 +1,127 @@
+using System.CommandLine.Parsing;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Millrace.Integration.Apps.Databases;
+using Millrace.Integration.Commands;
+using Millrace.Integration.Life;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Apps;
+
+/// <summary>The user who moves an application: gives two URLs, and beyond them only what a message names. Advice that
+/// gives up data, or that repairs a wrong copy, fails the move.</summary>
+internal sealed partial class Mover(MillraceServer server, string pipeline, Action<string> note) : IAsyncDisposable
+{
+    private static readonly TimeSpan MaxRetrying = TimeSpan.FromSeconds(40), FixDelay = TimeSpan.FromSeconds(10);
+
+    private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{server.Http}") };
+    private readonly Stopwatch _retrying = new(), _sinceFix = new();
+    private Status _status = Status.Unavailable("not requested yet");
+
+    /// <summary>The flags and commands that messages have named.</summary>
+    public List<string> Followed { get; } = [];
+
+    public async Task ReplicateAsync(AppDatabase source, AppDatabase target)
+    {
+        string[] command = ["replicate", source.Url, target.Url, "--name", pipeline];
+        var (code, text) = await RunAsync(command);
+        if (code == 2)
+        {
+            Followed.AddRange(NamedFlag().Matches(text).Select(flag => flag.Value.Replace('\'', '"')).Distinct());
+            Assert.True(Followed.Count > 0, $"replicate refuses, and names no flag: {text}");
+            (code, text) = await RunAsync([.. command, .. Followed.SelectMany(CommandLineParser.SplitCommandLine)]);
+            Assert.True(code != 2, $"replicate still refuses with the flags that it has named: {text}");
+        }
+        await CatchUpAsync();
+    }
+
+    /// <summary>Returns when the target has all that the source has now.</summary>
+    public Task CatchUpAsync() => Poll.Until(
+        async () => await AttendAsync() && await AttendAsync(waits: true), () => $"It does not catch up: {_status}");
+
+    /// <summary>Runs the command that a stopped pipeline names. Returns whether the pipeline is healthy.</summary>
+    public async Task<bool> AttendAsync(bool waits = false)
+    {
+        await ReadStatusAsync(waits);
+        if (!_status.NeedsUser)
+            return _status.IsHealthy;
+        var fix = NamedCommand().Match(_status.Message).Groups[1].Value;
+        if (Followed.Contains(fix) && _sinceFix.Elapsed < FixDelay)
+            return false;
+        note(_status.Message);
+        Assert.True(fix != "" && !GivesUp().IsMatch(fix), $"It stops without a way on: {_status.Message}");
+        Assert.False(Followed.Contains(fix), $"The named command does not help: {_status.Message}");
+        Followed.Add(fix);
+        await RunAsync([.. CommandLineParser.SplitCommandLine(fix)]);
+        _sinceFix.Restart();
+        return false;
+    }
+
+    /// <summary>Returns the output of a cutover that is safe.</summary>
+    /// <param name="mayAccept">Whether the target's product may lack something of the source's.</param>
+    public async Task<string> CutOverAsync(bool mayAccept, params string[] options)
+    {
+        await CatchUpAsync();
+        string[] command = ["pipeline", "cutover", pipeline, .. options];
+        var (code, text) = await RunAsync(command);
+        if (code != 0 && mayAccept && NamedAcceptance().Match(text) is { Success: true } flag)
+        {
+            Followed.Add(flag.Value);
+            (code, text) = await RunAsync([.. command, .. CommandLineParser.SplitCommandLine(flag.Value)]);
+        }
+        Assert.True(code == 0, $"cutover refuses: {text}");
+        return text;
+    }
+
+    public async Task DeleteAsync()
+    {
+        var (code, output, errors) = await InProcess.Try("", "pipeline", "delete", pipeline, "--http", server.Http);
+        Assert.True(code == 0, $"The pipeline cannot be deleted: {errors}{output}");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await DeleteAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _http.Dispose();
+    }
+
+    private async Task ReadStatusAsync(bool waits)
+    {
+        using var response = await _http.GetAsync(new Uri($"pipelines/{pipeline}?wait={waits}", UriKind.Relative));
+        var before = _status.State;
+        _status = new Status(JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
+        if (_status.State != before)
+            note($"{_status.State} {_status.Message}");
+        if (_status.State == "retrying")
+            _retrying.Start();
+        else
+            _retrying.Reset();
+        Assert.True(_retrying.Elapsed < MaxRetrying, $"It keeps retrying: {_status.Message}");
+    }
+
+    /// <summary>Watches the status meanwhile, because a command waits for a pipeline that retries.</summary>
+    private async Task<(int Code, string Text)> RunAsync(string[] arguments)
+    {
+        note($"millrace {string.Join(' ', arguments)}");
+        var running = InProcess.Try("", [.. arguments, "--http", server.Http]);
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(2));
+        while (await Task.WhenAny(running, timer.WaitForNextTickAsync().AsTask()) != running)
+            await ReadStatusAsync(waits: false);
+        var (code, output, errors) = await running;
+        note($"exit code {code}: {output}{errors}");
+        return (code, output + errors);
+    }
+
+    [GeneratedRegex("""(?<=Fix:.*)--(set-replica-identity|adopt|allow-drops|cast ("[^"]+"|'[^']+'|[^\s']*[\w)]))""")]
+    private static partial Regex NamedFlag();
+
+    [GeneratedRegex("Fix:.*?'millrace ([^']+)'")]
+    private static partial Regex NamedCommand();
+
+    [GeneratedRegex("(?<='millrace pipeline cutover [^']*)--accept [^']+")]
+    private static partial Regex NamedAcceptance();
+
+    [GeneratedRegex("--(exclude|skip-migration|ignore-cascades|repair|on-error)|pipeline delete")]
+    private static partial Regex GivesUp();
+}
