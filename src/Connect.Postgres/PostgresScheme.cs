@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Pipelines.Filters;
@@ -27,6 +28,8 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
     internal override bool OmitsUnchangedValues => true;
 
     internal override bool CarriesCode => true;
+
+    internal override bool HasEventTriggers => true;
 
     internal override FilterDialect Filters => new PostgresFilters();
 
@@ -85,19 +88,30 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
         return Equals(await QueryAsync(one, Instance, cancellation), await QueryAsync(other, Instance, cancellation));
     }
 
+    internal override async Task<Finding?> CheckEventTriggerAsync(
+        ConnectorConfig capture, CancellationToken cancellation)
+    {
+        await using var session = await OpenAsync(capture, cancellation);
+        return await new EventTrigger(session, capture).CheckAsync(cancellation);
+    }
+
     internal override async Task RemoveAsync(ConnectorConfig capture, bool isRehearsal, CancellationToken cancellation)
     {
         if (!capture.Given.TryGetValue(Publication, out var name))
             return;
         var drop = $"DROP PUBLICATION IF EXISTS {PostgresEndpoint.Quoted(name)}";
+        await using (var session = await OpenAsync(capture, cancellation))
+            drop += $"; {await new EventTrigger(session, capture).RemovalAsync(cancellation)}";
         await QueryAsync(capture, $"BEGIN READ WRITE; {drop}; {(isRehearsal ? "ROLLBACK" : "COMMIT")}", cancellation);
     }
 
     /// <summary>A probe changes no settings, which would stay in the session of a target's pooler.</summary>
+    private static Task<NpgsqlConnection> OpenAsync(ConnectorConfig config, CancellationToken cancellation) =>
+        SqlSession.OpenAsync(PostgresEndpoint.Of(config).Probe, "millrace", timeoutSeconds: 30, cancellation);
+
     private static async Task<object?> QueryAsync(ConnectorConfig config, string sql, CancellationToken cancellation)
     {
-        await using var session =
-            await SqlSession.OpenAsync(PostgresEndpoint.Of(config).Probe, "millrace", timeoutSeconds: 30, cancellation);
+        await using var session = await OpenAsync(config, cancellation);
         await using var command = new NpgsqlCommand(sql, session);
         return await command.ExecuteScalarAsync(cancellation);
     }

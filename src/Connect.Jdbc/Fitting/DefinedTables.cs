@@ -60,7 +60,6 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
     private Task RunAsync(TableDifference table, List<MigrationStep> steps, CancellationToken cancellation) =>
         editor.RunAsync(table.Table.FullName, table.Name, steps, cancellation);
 
-    /// <summary>A new label of an enum cannot be used before it is committed.</summary>
     private async Task PrepareObjectsAsync(TableDifference table, CancellationToken cancellation)
     {
         if (table.Table.Prerequisites.Count == 0)
@@ -69,17 +68,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
         List<MigrationStep> missing =
             [.. table.Table.Prerequisites.Where(_objects.Add)
                 .Select(sql => new MigrationStep(sql) { IsOptional = true })];
-        if (missing.Count == 0)
-            return;
-
-        // The former labels show the renames. Without them, every missing label is added.
-        foreach (var before in (TableDefinition?[])[table.Former, null])
-        {
-            var labels = await EnumLabels.StatementsAsync(
-                database, new Migration(database.Dialect.Product, before, table.Wanted), cancellation);
-            await RunAsync(table, labels.ConvertAll(sql => new MigrationStep(sql)), cancellation);
-        }
-        await editor.AtomicallyAsync(() => RunAsync(table, missing, cancellation), cancellation);
+        if (missing.Count > 0)
+            await editor.AtomicallyAsync(() => RunAsync(table, missing, cancellation), cancellation);
     }
 
     private async Task CreateAsync(TableDifference table, CancellationToken cancellation)
@@ -95,14 +85,22 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
         var present = await _catalog.FindAsync(table.Name, cancellation);
         if (present is not null && !table.NeedsNewTable(present))
         {
-            await ChangeAsync(table, present, table.Renames, cancellation);
+            var renamed = await ChangeAsync(table, present, table.Renames, cancellation);
+            if (renamed.Columns.Count < present.Columns.Count)
+                await RestoreSequencesAsync(table, cancellation);
             await ShapeAsync(table, cancellation);
             return;
         }
         if (present is not null)
             await RunAsync(table, table.Steps(new Migration(database.Dialect.Product, present, null)), cancellation);
+        await RestoreSequencesAsync(table, cancellation);
         await CreateAsync(table, cancellation);
     }
+
+    /// <summary>A dropped column takes its sequence along, which the column that replaces it may call.</summary>
+    private Task RestoreSequencesAsync(TableDifference table, CancellationToken cancellation) => RunAsync(table,
+        [.. table.Table.Prerequisites.Where(sql => sql.StartsWith("CREATE SEQUENCE ", StringComparison.Ordinal))
+            .Select(sql => new MigrationStep(sql) { IsOptional = true })], cancellation);
 
     private async Task ShapeAsync(TableDifference table, CancellationToken cancellation)
     {

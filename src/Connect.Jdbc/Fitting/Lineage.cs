@@ -26,7 +26,11 @@ internal static class Lineage
             if (migration.Before is not { } before)
                 break;
             var later = versions[^1];
-            versions.Add(WithIds(before, old => migration.After.Find(old.Id) is { } now ? later.Find(now.Name) : null));
+
+            // After a statement that cannot be read, only their names identify the columns.
+            var after = migration.After.Columns.Count > 0 ? migration.After : before;
+            versions.Add(before.Columns.Count == 0 ? later with { Schema = before.Schema, Name = before.Name }
+                : WithIds(before, old => after.Find(old.Id) is { } now ? later.Find(now.Name) : null));
         }
 
         // The order of the names shows whether a swap has been followed.

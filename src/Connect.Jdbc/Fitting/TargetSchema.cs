@@ -28,6 +28,7 @@ internal sealed class TargetSchema(
     private readonly Dictionary<string, TableDifference> _tables = [];
     private readonly HashSet<string> _copied = [];
     private MissedTables? _missed;
+    private DefinedTypes? _types;
     private ICopyProgress? _progress;
 
     private FollowedTables Followed => new(store);
@@ -46,6 +47,7 @@ internal sealed class TargetSchema(
         if (wanted.Collision(database.IgnoresCaseOfTables) is var (second, problem))
             throw _editor.Refused(second, problem, "give one another name with --rename, or",
                 $"--exclude {NameList.Argument(second)}");
+        new LaterDefinitions(database, _editor, context).Check(order, wanted);
         var ruled = new RuledTables(database, _editor, Followed);
         await FollowMissedAsync(await ruled.RenameAsync(order, wanted, cancellation), cancellation);
         await ruled.UnlinkAsync(wanted, cancellation);
@@ -53,6 +55,11 @@ internal sealed class TargetSchema(
         foreach (var table in wanted.All.Where(IsForeign))
             known.Remove(table.Name);
         var defined = wanted.All.FindAll(table => table.Definition is not null);
+        var typed = from table in defined
+                    where _copied.Contains(table.FullName) && table.Definition is { Uses: [_, ..] }
+                    select new TypedTable(table, table.Definition!, known.GetValueOrDefault(table.Name)?.Source);
+        _types = new DefinedTypes(database, _editor, [.. typed], defined);
+        await _types.PrepareAsync(cancellation);
         var found = defined.Count == 0 ? [] : await _catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
         foreach (var table in defined)
             _tables[table.FullName] = new TableDifference(table, table.WithOwner(FormerOf(table),
@@ -76,8 +83,9 @@ internal sealed class TargetSchema(
 
         FollowedTable? FormerOf(WantedTable table) => IsForeign(table) || table.Described.Creation is not { } creation
             ? null
-            : Lineage.Of(creation.Table, known.GetValueOrDefault(table.Name), order.Missed,
-                found.GetValueOrDefault(table.Name)?.Columns.Select(column => column.Name) ?? []);
+            : DefinedTypes.WithTypesOf(found.GetValueOrDefault(table.Name),
+                Lineage.Of(creation.Table, known.GetValueOrDefault(table.Name), order.Missed,
+                    found.GetValueOrDefault(table.Name)?.Columns.Select(column => column.Name) ?? []));
     }
 
     /// <summary>Adds the missing indexes of a table that has its rows. Tables may run at once.</summary>
@@ -99,11 +107,17 @@ internal sealed class TargetSchema(
     {
         if (_missed is not null)
             await _missed.ForgetAsync(cancellation);
+        if (_types is not null)
+            await _types.FinishAsync(cancellation);
         var parents = _tables.Values.Where(IsCopied).Select(table => table.Name.Name).ToHashSet();
         var tables = _tables.Values.Where(it => IsCopied(it) || it.Wanted.AllParts.Any(RefersToCopy)).ToList();
         var found = tables.Count == 0 ? [] : await _catalog.ReadAsync(tables.Select(it => it.Name), cancellation);
         tables.RemoveAll(table => !found.ContainsKey(table.Name));
-        foreach (var table in tables.Where(IsCopied))
+
+        // After a swap, the old table's key gives up its name before the new one takes it.
+        var keys = tables.ToLookup(table => table.Wanted.KeyPart?.BareName);
+        foreach (var table in tables.Where(IsCopied).OrderByDescending(
+            table => found[table.Name].AllParts.Any(part => keys[part.BareName].Any(other => other != table))))
         {
             await CompleteAsync(table, table.Steps(table.Tightening(found[table.Name])));
             await CompleteAsync(table, table.Additions(found[table.Name], part => part.Parent is null));

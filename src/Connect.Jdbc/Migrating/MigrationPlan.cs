@@ -11,6 +11,9 @@ internal sealed record MigrationStep(string Sql)
     /// <summary>Whether the rows stay right without it, so that a refusal is only reported.</summary>
     public bool IsOptional { get; init; }
 
+    /// <summary>Whether it adds or renames an index or a constraint, whose name no other object may have.</summary>
+    public bool NamesPart { get; init; }
+
     /// <summary>What runs in its place if it is refused.</summary>
     public string? Fallback { get; init; }
 

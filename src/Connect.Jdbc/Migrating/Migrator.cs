@@ -1,10 +1,8 @@
 using System.Data.Common;
-using System.Text.RegularExpressions;
 using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using Npgsql;
@@ -17,10 +15,11 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// 2. No statement commits a part of a source transaction. One that would is run after a rollback, and the transaction
 /// is written again.
 /// 3. No data is dropped without the user's consent.
+/// 4. In a pipeline, a copy takes the place of a migration that cannot be derived or is refused.
 /// </summary>
 /// <param name="marks">Holds the <see cref="MigrationMarks"/>.</param>
 /// <param name="pipeline">Null for a plain sink.</param>
-internal sealed partial class Migrator(
+internal sealed class Migrator(
     Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found, StreamedTables? pipeline = null)
 {
     private readonly StepRunner _runner = new(database, log, found, pipeline?.Altered);
@@ -43,6 +42,8 @@ internal sealed partial class Migrator(
         if (migration.IsDeparture || database.Settings.SkippedMigrations.Contains(record.Id))
             return;
         var run = new Run(record, migration, former, name);
+        if (pipeline?.ObstacleOf(migration) is { } obstacle)
+            throw LeftToCopy(run, obstacle);
         if (migration.Problem is { } problem)
             throw Stopped(run, problem, "make the change in the target yourself");
         if (pipeline is null && migration is { FillsRows: true, IsBackfilled: false }
@@ -56,7 +57,8 @@ internal sealed partial class Migrator(
         if (migration.Before is null && existing is not null && await database.HasRowsAsync(name, cancellation))
             throw Stopped(run, $"it creates the table, but the target's {name} has rows already",
                 "rename or drop that table, and resume. Or accept that the source's rows replace its own");
-        await RequireSameCascadesAsync(run, former, cancellation);
+        if (pipeline is null)
+            await RequireSameCascadesAsync(run, former, cancellation);
         await (database.Settings.Url.Product switch
         {
             Product.Postgres => InPostgresAsync(run, existing, cancellation),
@@ -65,9 +67,19 @@ internal sealed partial class Migrator(
         });
     }
 
-    /// <summary>Whether a statement of MySQL may add or drop a cascading foreign key.</summary>
-    public static bool MayChangeCascades(Migration migration) =>
-        migration.Statement is { } sql && (DroppedConstraint().IsMatch(sql) || SchemaPlan.HasCascade(sql));
+    private static TableRefusedException LeftToCopy(Run run, string problem) =>
+        new(run.Migration.Table.FullName, $"table {run.Migration.Table.FullName} is copied again after a migration")
+        {
+            IsOfMigration = true,
+            CopyReason = $"a migration is left to a copy, because {problem}",
+        };
+
+    /// <summary>Whether the step may only have come too early or too late among those of other tables.</summary>
+    private static bool IsOutOfOrder(MigrationStep step, DbException refusal) => StepRunner.IsDuplicate(refusal)
+        ? step.NamesPart
+        : refusal.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.UndefinedColumn
+            or PostgresErrorCodes.DatatypeMismatch
+            or PostgresErrorCodes.InvalidTextRepresentation or PostgresErrorCodes.InvalidObjectDefinition;
 
     private static SinkUnavailableException Repeated(Run run) =>
         new($"a source transaction is written again, because the migration of {run.Name} needs a commit of its own");
@@ -79,9 +91,9 @@ internal sealed partial class Migrator(
         if (!database.Settings.AppliesCascades || run.Migration.Product == database.Dialect.Product
             || run.Migration.Statement is not { } sql)
             return;
-        var mayDropOne = DroppedConstraint().IsMatch(sql)
+        var mayDropOne = MySqlStatements.DropsConstraint(run.Migration)
             && (await database.CascadedTablesAsync(cancellation)).Contains(table.Name);
-        if (mayDropOne || SchemaPlan.HasCascade(sql))
+        if (mayDropOne || MySqlStatements.AddsCascade(run.Migration))
             throw Stopped(run, $"cascading foreign keys are not changed in {database.Dialect.Product}: {sql}",
                 "make the whole change in the target yourself");
     }
@@ -97,20 +109,53 @@ internal sealed partial class Migrator(
 
     private async Task InPostgresAsync(Run run, Table? existing, CancellationToken cancellation)
     {
+        await RenameUsedAsync(run, cancellation);
         var labels = await EnumLabels.StatementsAsync(database, run.Migration, cancellation);
         if (labels.Exists(EnumLabels.NeedsCommit))
         {
             var wasOpen = await database.AbortAsync(cancellation);
+
+            // The rollback may have undone a rename.
+            var committed = await EnumLabels.StatementsAsync(database, run.Migration, cancellation);
+            if (committed.Exists(EnumLabels.NeedsCommit))
+                labels = committed;
+            else if (pipeline is not null)
+                throw LeftToCopy(run, "it changes an enum that its transaction has created");
             foreach (var sql in labels)
                 await RunAsync(run, new MigrationStep(sql), cancellation);
             if (wasOpen)
                 throw Repeated(run);
             labels.Clear();
         }
-        var placed = pipeline?.Relocated(run.Migration) ?? run.Migration;
+
+        // A plain sink copies no policies, so row security would hide all rows from its readers.
+        var placed = pipeline?.Relocated(run.Migration)
+            ?? run.Migration with { After = run.Migration.After is { } it ? it with { HasRowSecurity = false } : null };
         var steps = await StepsAsync(
             run, new PostgresPlan(placed, run.Name, existing, database.Dialect), existing, cancellation);
         await InTransactionAsync(run, [.. labels.Select(sql => new MigrationStep(sql)), .. steps], cancellation);
+        if (pipeline is null)
+            return;
+
+        // The statements above follow the labels of an enum that the table has used before.
+        var followed = run.Migration.KeptUses.Where(it => it.Old == it.New || it.New.Kind == UsedKind.Enum);
+        var others = (run.Migration.After?.Uses ?? []).Except(followed.Select(it => it.New));
+        if (await UsedObjects.DifferingAsync(database, others, cancellation) is [var type, ..])
+            throw LeftToCopy(run, $"it replaces or changes type {type.Name}");
+    }
+
+    private async Task RenameUsedAsync(Run run, CancellationToken cancellation)
+    {
+        if (run.Migration.KeptUses.All(it => it.Old.Name == it.New.Name))
+            return;
+        var name = run.Former with { Schema = run.Former.Schema ?? run.Migration.Table.Schema };
+        var present = await new TargetDefinitions(database).FindAsync(name, cancellation);
+        foreach (var renamed in UsedObjects.Renamed(run.Migration.Before, run.Migration.Table, present))
+        {
+            await _runner.BeginAsync(cancellation);
+            foreach (var step in UsedObjects.Rename(renamed.Present.Kind, renamed.Present.Name, renamed.Name))
+                await RunAsync(run, step with { IsOptional = step.IsOptional || pipeline is null }, cancellation);
+        }
     }
 
     private async Task InMySqlAsync(Run run, Table? existing, CancellationToken cancellation)
@@ -178,6 +223,8 @@ internal sealed partial class Migrator(
     {
         if (await _runner.TryAsync(step, cancellation) is not { } refusal)
             return;
+        if (pipeline is not null && (!step.IsOptional || IsOutOfOrder(step, refusal)))
+            throw LeftToCopy(run, StepRunner.Refusal(step, refusal));
         if (!step.IsOptional)
             throw Stopped(run, StepRunner.Refusal(step, refusal),
                 "remove the cause and resume. Or make the whole change in the target yourself");
@@ -197,9 +244,6 @@ internal sealed partial class Migrator(
             : $"add {id} to {JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}";
         return _runner.Stop(table, $"a migration of {table} cannot be followed: {problem}", $"{fix}, and then {skip}");
     }
-
-    [GeneratedRegex(@"\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b", RegexOptions.IgnoreCase)]
-    private static partial Regex DroppedConstraint();
 
     private sealed record Run(SinkRecord Record, Migration Migration, TableName Former, TableName Name);
 }

@@ -13,24 +13,26 @@ internal static partial class PostgresParts
     public static IEnumerable<MigrationStep> Removed(TableDefinition before, TableDefinition after, string table)
     {
         var remaining = All(after).ToDictionary(part => part.Id);
-        var gone = All(before).Reverse().Where(part => !remaining.ContainsKey(part.Id));
+        var gone = All(before).Reverse().Where(part => remaining.GetValueOrDefault(part.Id)?.IsSame(part) != true);
         foreach (var part in gone)
         {
             if (Dropped(part, part.Partition ?? table) is { } step)
                 yield return step;
         }
-        foreach (var part in All(before).Where(part => remaining.ContainsKey(part.Id)))
+        foreach (var part in All(before).Except(gone))
         {
             if (remaining[part.Id].Name != part.Name && Renamed(part, remaining[part.Id].Name, table) is { } sql)
-                yield return new MigrationStep(sql) { IsOptional = true };
+                yield return new MigrationStep(sql) { IsOptional = true, NamesPart = true };
         }
     }
 
     public static IEnumerable<MigrationStep> Added(TableDefinition? before, TableDefinition after) =>
-        All(after).ExceptBy(All(before).Select(part => part.Id), part => part.Id)
+        All(after).GroupJoin(All(before), now => now.Id, old => old.Id, (now, old) => old.Any(now.IsSame) ? null : now)
+            .OfType<PartDefinition>()
             .Select(part => new MigrationStep(part.Sql)
             {
                 IsOptional = !part.IsRequired,
+                NamesPart = part.Kind is "INDEX" or "CONSTRAINT",
                 Fallback = FallbackOf(part),
                 IsFallbackReported = part.Role == PartRole.ForeignKey,
             });
@@ -70,7 +72,7 @@ internal static partial class PostgresParts
 
     /// <summary>A name without its schema. A dot within quotes follows an odd number of them.</summary>
     public static string LastPart(string name) => name[(Enumerable.Range(0, name.Length)
-        .First(at => name[at] == '.' && name.AsSpan(0, at).Count('"') % 2 == 0) + 1)..];
+        .FirstOrDefault(at => name[at] == '.' && name.AsSpan(0, at).Count('"') % 2 == 0, -1) + 1)..];
 
     [GeneratedRegex("SEQUENCE NAME .+ (?=INCREMENT)")]
     private static partial Regex SequenceName();

@@ -26,7 +26,11 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
                 + (column.NotNull ? " NOT NULL" : ""));
         var create = CreateTable(columns) + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
         var needsKey = table.Key.Count > 0 && !(HasParts && table.KeyPart is { IsRequired: true });
-        return [.. Prerequisites(), new(create), .. needsKey ? AddedKey() : [], .. AddedParts(before: null)];
+        return
+        [
+            .. Prerequisites(), new(create), .. RowSecurity(), .. needsKey ? AddedKey() : [],
+            .. AddedParts(before: null),
+        ];
     }
 
     /// <summary>CASCADE would also drop the user's views.</summary>
@@ -34,6 +38,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     [
         new(ForEach("format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint "
             + $"WHERE confrelid = {Regclass} AND conparentid = 0")),
+        ReleasedSequences(column: null),
         new($"DROP TABLE {Quoted}") { Drops = "the table" },
     ];
 
@@ -41,7 +46,9 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     [
         // A table takes its sequences along to another schema, so they must not be created there first.
         .. Prerequisites().Where(CreatesSchema), .. RenamedTable(),
-        .. Prerequisites().Where(step => !CreatesSchema(step)), .. RemovedParts(),
+        .. Prerequisites().Where(step => !CreatesSchema(step)), .. RemovedParts(), .. RowSecurity(),
+        .. Dropped.Where(_ => Migration.Before?.Uses?.Any(used => used.Kind == UsedKind.Sequence) == true)
+            .Select(column => ReleasedSequences(column.Name)),
         .. Dropped.OrderBy(column => column.Generated is null).Select(column =>
             Altered($"DROP COLUMN {Dialect.Quote(column.Name)}") with { Drops = ColumnsNamed([column]) }),
         .. RenamedColumns(), .. RemovedKey(),
@@ -59,6 +66,21 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     /// <summary>A statement that runs the statements which a query returns.</summary>
     private string ForEach(string query) =>
         "DO " + Dialect.Literal($"DECLARE s text; BEGIN FOR s IN SELECT {query} LOOP EXECUTE s; END LOOP; END");
+
+    /// <summary>A table or column that replaces another may call its sequence, which must outlive the drop.</summary>
+    private MigrationStep ReleasedSequences(string? column) => new(ForEach(
+        "format('ALTER SEQUENCE %s OWNED BY NONE', seqrelid::regclass) FROM pg_sequence "
+        + "JOIN pg_depend o ON o.classid = 'pg_class'::regclass AND o.objid = seqrelid AND o.deptype = 'a' "
+        + "JOIN pg_attribute ON (attrelid, attnum) = (o.refobjid, o.refobjsubid) "
+        + "JOIN pg_depend u ON u.classid = 'pg_attrdef'::regclass AND u.refobjid = seqrelid "
+        + $"JOIN pg_attrdef d ON d.oid = u.objid WHERE attrelid = {Regclass} "
+        + "AND (coalesce(pg_partition_root(adrelid)::oid, adrelid) <> attrelid"
+        + (column is null ? ")" : $" OR adnum <> attnum) AND attname = {Dialect.Literal(column)}")));
+
+    /// <summary>It is never turned off here, because the target's user may rely on it.</summary>
+    private IEnumerable<MigrationStep> RowSecurity() =>
+        IsSameProduct && Migration.Table.HasRowSecurity && Migration.Before?.HasRowSecurity != true
+            ? [Altered("ENABLE ROW LEVEL SECURITY")] : [];
 
     private IEnumerable<MigrationStep> Prerequisites() => (IsSameProduct ? Migration.Prerequisites ?? [] : [])
         .Select(sql => new MigrationStep(sql) { IsOptional = true });
@@ -84,7 +106,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
 
     private IEnumerable<MigrationStep> RenamedKey() =>
         HasParts && Migration is { Before.KeyName: { } old, After.KeyName: { } now } && old != now
-            ? [Altered($"RENAME CONSTRAINT {old} TO {now}") with { IsOptional = true }] : [];
+            ? [Altered($"RENAME CONSTRAINT {old} TO {now}") with { IsOptional = true, NamesPart = true }] : [];
 
     private IEnumerable<MigrationStep> RemovedKey() => !Migration.ChangesKey ? [] :
     [
@@ -120,7 +142,10 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             return Altered(change);
         var hasDefault = IsSameProduct && Migration.Before!.Find(column.Id)!.Default is not null;
         var sql = Altered((hasDefault ? $"ALTER COLUMN {name} DROP DEFAULT, " : "") + change).Sql;
-        return new MigrationStep($"{sql} USING {name}::{type}")
+
+        // Only users' types have a schema, and two of them have no cast.
+        var needsText = type.Contains('.') && Migration.Before!.Find(column.Id)!.Type.Contains('.');
+        return new MigrationStep($"{sql} USING {name}{(needsText ? "::text" : "")}::{type}")
         {
             Fallback = column.IsRewritten || Migration.ReplacesKeys ? $"{sql} USING NULL"
                 : $"{sql} USING {name}::text::{type}",

@@ -27,9 +27,31 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         var lacksStatement = migration is { Product: not TypeMapping.Postgres, Statement: null, RenamesTable: false };
         if (migration.Product != database.Dialect.Product)
             return migration.FillsRows || migration.Before is null || lacksStatement
-                || Migrator.MayChangeCascades(migration);
+                || MayChangeDetails(migration);
         var isRenamed = migration.Statement is not null && nameOf(table.Schema, table.Name).Name != table.Name;
         return migration.RewritesRows || migration.Problem is not null || lacksStatement || isRenamed;
+    }
+
+    /// <summary>Why only a copy can make a migration; null if its statements are to be tried.</summary>
+    public string? ObstacleOf(Migration migration)
+    {
+        if (migration.Problem is not null || database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
+            return migration.Problem;
+        if (migration.ReplacesKeys)
+            return "it gives the rows other keys";
+        if (migration.Product != database.Dialect.Product)
+            return MySqlStatements.AddsCascade(migration) ? "it adds a cascading foreign key" : null;
+        if (!HasParts(migration) || migration is not { Before: { } before, After: { } after })
+            return null;
+        if (!migration.ChangesKey && after.Key.Count > 0 && !before.KeyIds.SequenceEqual(after.KeyIds))
+            return "it reorders the key";
+        var domains = (before.Uses ?? []).SelectMany(
+            old => (after.Uses ?? []).Where(now => now.Id == old.Id || now.Name == old.Name), (old, now) => (old, now));
+        return domains.All(it => RulesOf(before, it.old).SequenceEqual(RulesOf(after, it.now))) ? null
+            : "it changes a domain";
+
+        static IEnumerable<string> RulesOf(TableDefinition table, UsedObject domain) =>
+            (table.DomainRules ?? []).Where(rule => rule.Domain == domain.Id).Select(rule => rule.Add);
     }
 
     /// <summary>Returns a table's name as the copy knows it: in PostgreSQL with its schema.</summary>
@@ -82,6 +104,16 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
             AwaitsCopy = known?.AwaitsCopy == true || NeedsCopy(migration),
         }, cancellation);
     }
+
+    /// <summary>Only a copy translates defaults, NOT NULL, indexes and constraints for another product.</summary>
+    private static bool MayChangeDetails(Migration migration) => MySqlStatements.MayChangeDetails(migration)
+        || migration.Added.Any(column => column.NotNull || column.Default is not null)
+        || migration.Kept.Any(it => DetailsOf(it.Old) != DetailsOf(it.New))
+        || !(migration.Before?.Parts ?? []).Select(it => it.Id).SequenceEqual(
+            migration.Table.AllParts.Select(it => it.Id));
+
+    private static (string, bool, string?) DetailsOf(ColumnDefinition column) =>
+        (column.Type, column.NotNull, column.Default);
 
     private static IEnumerable<string> PartsOf(TableDefinition? table) =>
         (table?.Parts ?? []).Select(part => part.BareName);

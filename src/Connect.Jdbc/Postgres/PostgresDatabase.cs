@@ -41,6 +41,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     /// <summary>The session_replication_role that this session's writes have or imitate, as an expression.</summary>
     private string Role => Settings.IsPipeline ? "'replica'" : "current_setting('session_replication_role')";
 
+    /// <summary>Whether a domain, an enum or a composite type has refused a value.</summary>
+    public static bool IsAboutType(Exception refusal) => refusal.GetBaseException()
+        is PostgresException and ({ DataTypeName: not null } or { Routine: "enum_in" or "record_in" });
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var table = OidOf(name);
@@ -343,7 +347,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             catch (PostgresException e) when (KindOf(e) == FailureKind.Poison)
             {
                 await ReopenIfClosedAsync(cancellation);
-                return row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})");
+                return row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})",
+                    Settings.IsPipeline && IsAboutType(e) ? e : null);
             }
         }
         return null;

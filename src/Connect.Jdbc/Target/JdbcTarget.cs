@@ -1,3 +1,4 @@
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -36,11 +37,11 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         sessions.GetAsync(target.ClaimAsync, cancellation);
 
     public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
-        sessions.RunAsync(token => target.WriteAsync(changes, token), cancellation);
+        ApplyAsync(token => target.WriteAsync(changes, token), cancellation);
 
     public Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
-        sessions.RunAsync(token => target.CommitAsync(changes, position, state, token), cancellation);
+        ApplyAsync(token => target.CommitAsync(changes, position, state, token), cancellation);
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
@@ -77,4 +78,21 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     }
 
     public ValueTask DisposeAsync() => sessions.CloseAsync(sessions.All);
+
+    /// <summary>The source's log does not mark a change of a type, so a row can precede that migration.</summary>
+    private async Task ApplyAsync(Func<CancellationToken, Task> write, CancellationToken cancellation)
+    {
+        try
+        {
+            await sessions.RunAsync(write, cancellation);
+        }
+        catch (TableRefusedException refused) when (PostgresDatabase.IsAboutType(refused))
+        {
+            throw new TableRefusedException(refused.Table, refused.Message, refused)
+            {
+                IsOfMigration = true,
+                CopyReason = "a type in the target has refused a value",
+            };
+        }
+    }
 }

@@ -44,6 +44,9 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
             if (old is null && (now is null || (now.Unknown is not null && statement is RenameTables)))
                 continue;
             var migration = MigrationOf(statement, sql, context, old, now);
+            if (migration.Problem is not null && old is not null && !_publisher.Hidden.IsEmpty
+                && await tables.Reader.ReadAsync(old.Name, cancellation) is { } present)
+                TableCreations.RequireMasks(tables.Schemas.Server, [old], [present]);
             if (migration.Statement is { } text)
             {
                 var options = await CharsetAsync(statement, sql, now!, cancellation);

@@ -75,6 +75,8 @@ internal static class PostgresProperties
         Among("initial", "always", "initial_only", "no_data", "when_needed", SnapshotProperties.ByConfiguration));
     public static readonly IntSetting SnapshotFetchSize = new(Own, "snapshot.fetch.size", 10_240,
         "Without effect: snapshots use COPY", AtLeast(1));
+    public static readonly BoolSetting EventTrigger = new(Own, MigrationProperties.EventTrigger, false,
+        "In a pipeline's capture, creates an event trigger that marks the transactions with DDL");
     public static readonly IntSetting GapCheckIntervalMs = new(Own, "gap.check.interval.ms", 10_000,
         "Interval of checks for publication changes and new tables", AtLeast(100));
     public static readonly PathSetting StreamingSpoolDirectory = new(Own, "streaming.spool.directory", "",

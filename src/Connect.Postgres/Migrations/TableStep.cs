@@ -27,7 +27,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     /// <param name="seen">The table at the stream's position, with the catalog's constraints.</param>
     public static TableStep Of(TrackedTable? known, TrackedTable seen, Tightening tightening, HiddenColumns hidden)
     {
-        var before = known?.State;
+        var before = known?.State.WithTypeNamesOf(seen.State);
         var after = seen.State with
         {
             Columns = [.. seen.State.Columns.Select(column =>
@@ -45,7 +45,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
                 NotNull = column.NotNull && (tightening != Tightening.None || after.Key.Contains(column.Name)
                     || (before?.Find(column.Id)?.NotNull == true && !column.IsRewritten)),
             })],
-            Parts = possible.FindAll(part => before?.Parts?.Any(old => old.Id == part.Id) == true
+            Parts = possible.FindAll(part => before?.Parts?.Any(part.IsSame) == true
                 || tightening >= (part.Role == PartRole.ForeignKey ? Tightening.All : Tightening.WithoutForeignKeys)),
         };
         var isLoose = seen.IsLoose || after.Parts!.Count < possible.Count
@@ -157,9 +157,16 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         after.Key.Count > 0 || before is null || before.KeyIds.Any(id => after.Find(id) is null) ? after.Key
             : [.. before.KeyIds.Select(id => after.Find(id)!.Name)];
 
+    /// <summary>A state that an earlier release has stored lacks all but the parts, and their modes.</summary>
+    private static bool HasSameDetails(TableDefinition one, TableDefinition other) => one.Uses is null
+        ? one.AllParts.SequenceEqual(other.AllParts.Select(part => part with { Mode = null }))
+        : one.AllParts.SequenceEqual(other.AllParts) && one.Uses.SequenceEqual(other.Uses ?? [])
+            && (one.DomainRules ?? []).SequenceEqual(other.DomainRules ?? [])
+            && one.HasRowSecurity == other.HasRowSecurity;
+
     private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
         && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
-        && (one.Parts ?? []).SequenceEqual(other.Parts ?? []) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
+        && HasSameDetails(one, other) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
         && (one.KeyName is null || other.KeyName is null || one.KeyName == other.KeyName)
         && (one.Partitions ?? []).SequenceEqual(other.Partitions ?? []);
 }

@@ -120,6 +120,8 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
                 : null,
             Rows = Rows,
             Migrations = _migrations,
+            AtCommit = _migrations is null || context.Journal is null || !WatchesMigrations ? null
+                : new CommitMigrations(new(_sql, _filter), _reads.Schemas, _migrations, _tables.AwaitDdlAsync),
             EarlyUpdates = _migrations is null ? null : new EarlyUpdates(_sql, _config, output),
         };
         await new ChangeStream(stream, _transactions, inProgress, _requests, context.Progress)
@@ -291,6 +293,8 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     private async Task<CaptureOffset> CommitStartAsync(
         JournalStart journal, CaptureOffset start, StoredOffsets stored, CancellationToken cancellation)
     {
+        if (await new EventTrigger(_sql, _config).ApplyAsync(cancellation) is { } refused)
+            context.Progress.Findings.Add(refused, context.Log);
         var selection = new Selection(_config, stored.Position is not { } position ? null
             : CaptureOffset.Of(LsnPosition.Parse, position, stored.State).Stored.Lists);
         var tables = _start!.Tables;

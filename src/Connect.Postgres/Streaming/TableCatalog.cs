@@ -39,6 +39,10 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     /// <summary>The last Relation message of a table that <see cref="Find"/> knows.</summary>
     public Relation MessageOf(uint relation) => _relations[relation];
 
+    /// <inheritdoc cref="CommitVisibility.AwaitDdlAsync"/>
+    public Task AwaitDdlAsync(uint transaction, CancellationToken cancellation) =>
+        _visibility.AwaitDdlAsync(transaction, cancellation);
+
     /// <summary>
     /// Returns the table's schema with the enum labels and attributes added to its types since it was described. Each
     /// label is looked up only once, because a renamed or dropped one is no longer in the catalog.

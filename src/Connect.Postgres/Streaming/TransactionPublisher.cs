@@ -48,6 +48,9 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     /// <summary>Null unless migrations are published.</summary>
     public TableMigrations? Migrations { get; init; }
 
+    /// <summary>Null unless migrations are written to a journal.</summary>
+    public CommitMigrations? AtCommit { get; init; }
+
     /// <summary>Null unless migrations are published.</summary>
     public EarlyUpdates? EarlyUpdates { get; init; }
 
@@ -165,6 +168,7 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
         _wal.Lsn = start.Value;
         _source.At = _wal;
         cursor.Relation = relation;
+        AtCommit?.NoteChange(relation, table.Table);
         if (Migrations?.IsChecked(relation, table, change) == false)
             await Migrations.CheckAsync(tables.MessageOf(relation), table, change, cancellation);
         if (Complete is not null && output.Publishes(table, change))
@@ -185,8 +189,10 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
         if (message.Prefix == MigrationWatch.MessagePrefix)
         {
             _source.At = _wal with { Lsn = start.Value };
-            if (!isPublished && message.IsTransactional && Migrations is not null)
-                await Migrations.ApplyAsync(message.Content, cancellation);
+            if (isPublished || !message.IsTransactional || Migrations is null)
+                return;
+            AtCommit?.NoteMessage(message.Content.Span);
+            await Migrations.ApplyAsync(message.Content, cancellation);
             return;
         }
         if (isPublished || !_messageFilter.Includes(message.Prefix))
@@ -212,10 +218,19 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
         return output.SendMessageAsync(Messages.Key(message), Messages.Value(message, position), cancellation);
     }
 
+    private async ValueTask MigrateAndCommitAsync(
+        CommitMigrations migrations, Lsn end, Lsn start, CancellationToken cancellation)
+    {
+        await migrations.PublishAsync(_wal.TransactionId, cancellation);
+        await CommitAsync(end, start, cancellation);
+    }
+
     private ValueTask CommitAsync(Lsn end, Lsn start, CancellationToken cancellation)
     {
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a commit outside of a transaction");
+        if (AtCommit is { IsDue: true } migrations)
+            return MigrateAndCommitAsync(migrations, end, start, cancellation);
         IsOpen = false;
         if (_isPublished)
             return ReplayedAsync(end, cancellation);

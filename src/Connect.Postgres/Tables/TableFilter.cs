@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -6,7 +7,7 @@ using Millrace.Connect.Postgres.Config;
 namespace Millrace.Connect.Postgres.Tables;
 
 /// <summary>Selects the captured schemas, tables and columns, and the columns of the record key.</summary>
-internal sealed class TableFilter
+internal sealed partial class TableFilter
 {
     private static readonly string[] ChoosingProperties =
     [
@@ -65,6 +66,8 @@ internal sealed class TableFilter
     public bool IsListed(string schema, string table)
     {
         var name = $"{schema}.{table}";
+        if (_isOfPipeline && RepackTable().IsMatch(name))
+            return false;
         return schema is not ("pg_catalog" or "information_schema" or "pg_toast")
             && (_added.Contains(name)
                 || (Passes(schema, _schemaInclude, _schemaExclude) && Passes(name, _tableInclude, _tableExclude)));
@@ -108,6 +111,10 @@ internal sealed class TableFilter
 
     /// <summary>Whether the last version of each row of a table is kept.</summary>
     public bool KeepsRows(TableDescription table) => _rowState.Any(e => table.RuleNames.Any(e.IsMatch));
+
+    /// <summary>pg_repack fills these, gives their files to the original table, and drops them.</summary>
+    [GeneratedRegex(@"\Arepack\.(log|table)_[0-9]+\z")]
+    private static partial Regex RepackTable();
 
     private static bool Passes(string name, IReadOnlyList<UserPattern> include, IReadOnlyList<UserPattern> exclude) =>
         (include.Count == 0 || include.Any(e => e.IsMatch(name))) && !exclude.Any(e => e.IsMatch(name));

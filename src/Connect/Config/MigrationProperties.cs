@@ -6,6 +6,8 @@ namespace Millrace.Connect.Config;
 /// <summary>The properties of the sources that can publish migrations.</summary>
 internal static class MigrationProperties
 {
+    public const string EventTrigger = "migrations.event.trigger";
+
     public static readonly SettingList All = new();
 
     public static readonly BoolSetting Provide = new(All, "provide.migrations", false,
@@ -22,6 +24,8 @@ internal static class MigrationProperties
 
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
+        if (config.All.GetValueOrDefault(EventTrigger) == "true" && !JournalProperties.HasJournal(config.All))
+            report.Warn(EventTrigger, "only a pipeline's capture uses it");
         if (!config[Provide])
         {
             if (config.Given.ContainsKey(Backfill.Name))

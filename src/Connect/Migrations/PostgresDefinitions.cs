@@ -18,12 +18,6 @@ internal static class PostgresDefinitions
         + "pg_catalog.set_config('extra_float_digits', '3', true), pg_catalog.set_config('TimeZone', 'UTC', true), "
         + "pg_catalog.set_config('standard_conforming_strings', 'on', true)) IS NULL";
 
-    /// <summary>The columns a, their types t, and the labels e of their enums.</summary>
-    public const string Enums = """
-        pg_attribute a JOIN pg_type t ON t.oid = atttypid AND atttypid >= 16384
-          JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype)
-        """;
-
     /// <summary>The name of type t for other products, if it is an enum, an array of one, or a domain.</summary>
     public const string BaseType = """
         (WITH RECURSIVE base (id, mod, suffix) AS (SELECT t.oid, -1, ''
@@ -135,8 +129,8 @@ internal static class PostgresDefinitions
         """;
 
     private const string Labels = $"""
-        SELECT DISTINCT e.oid::text AS id, enumtypid::regtype::text AS type, enumlabel AS text, enumsortorder
-        FROM {Enums} WHERE attrelid = r.oid ORDER BY 2, enumsortorder
+        SELECT e.oid::text AS id, enumtypid::regtype::text AS type, enumlabel AS text, enumsortorder
+        FROM pg_enum e WHERE enumtypid = ANY ({PostgresUses.Types}) ORDER BY 2, enumsortorder
         """;
 
     /// <summary>
@@ -156,6 +150,9 @@ internal static class PostgresDefinitions
           'columns', ARRAY(SELECT row_to_json(x) FROM ({Columns}) x),
           'parts', ARRAY(SELECT row_to_json(x) FROM ({Parts}) x),
           'partitions', ARRAY(SELECT row_to_json(x) FROM ({Partitions}) x),
+          'has_row_security', r.relrowsecurity,
+          'uses', ARRAY(SELECT row_to_json(x) FROM ({PostgresUses.Objects}) x),
+          'domain_rules', ARRAY(SELECT row_to_json(x) FROM ({PostgresUses.DomainRules}) x),
           'labels', ARRAY(SELECT row_to_json(x) FROM ({Labels}) x))::text
         FROM (SELECT root, array_agg(node ORDER BY depth, node) AS members FROM tree GROUP BY root) trees
           JOIN pg_class r ON r.oid = root JOIN pg_namespace n ON n.oid = r.relnamespace

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
@@ -38,6 +39,7 @@ internal sealed partial class PipelineChange(
         var capture = await ConnectorDraft.OfAsync(connectors, stored.Status.Capture, cancellation);
         var sink = await ConnectorDraft.OfAsync(connectors, stored.Name, cancellation);
         request.Check();
+        RequireKnownMigrations();
         _found.AddRange(_wanted.IdleRemovalsOf(request));
         _wanted = _wanted.With(request);
         _wanted.Check();
@@ -52,6 +54,9 @@ internal sealed partial class PipelineChange(
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
+        if (request.EventTrigger == true
+            && await _pair.Source.CheckEventTriggerAsync(capture.Resolve(), cancellation) is { } trigger)
+            _found.Add(trigger);
         if (_addsTables)
             EndStoredAdoption(sink);
         if (IsRepeated)
@@ -65,6 +70,21 @@ internal sealed partial class PipelineChange(
         await PipelineRepairs.RestartFailedAsync(connectors, stored.Name);
         return plan;
     }
+
+    /// <summary>Only a stop shows a migration's id, so any other would skip nothing, or the wrong one.</summary>
+    private void RequireKnownMigrations()
+    {
+        var status = stored.Status;
+        var named = status.History.Select(it => it.Text).Concat(status.Tables.Select(table => table.Fix))
+            .Append(status.Problem).SelectMany(text => NamedMigration().Matches(text ?? "")).Select(id => id.Value);
+        var known = named.Concat(stored.Definition.SkipMigrations).Append("indexes");
+        if (request.SkipMigrations.Except(known).FirstOrDefault() is { } unknown)
+            throw new ConnectorException($"no migration with the id {unknown} has stopped pipeline {stored.Name}",
+                $"give the id that 'millrace pipeline status {stored.Name}' names");
+    }
+
+    [GeneratedRegex(@"(?<=--skip-migration )[^\s']+|(?<=add )\S+(?= to migrations\.skip)")]
+    private static partial Regex NamedMigration();
 
     private bool ChangeSelection(ConnectorDraft capture)
     {

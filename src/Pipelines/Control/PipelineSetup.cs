@@ -208,6 +208,9 @@ internal sealed partial class PipelineSetup(
             LacksKey = tables.Exists(table => !table.HasKey),
         };
         var found = isShared ? await checks.OfSharedAsync(cancellation) : await checks.OfNewAsync(cancellation);
+        var mayGetTrigger = request.EventTrigger ?? (!isShared && Pair.HasDefinitions);
+        if (mayGetTrigger && await Pair.Source.CheckEventTriggerAsync(capture, cancellation) is { } trigger)
+            found.Add(trigger);
         if (continues)
             found.RemoveAll(finding => finding.Name == "slot_without_position");
 

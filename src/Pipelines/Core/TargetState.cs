@@ -89,6 +89,13 @@ internal sealed record TargetState
         });
     }
 
+    /// <summary>
+    /// Orders a copy before which the target applies nothing, even if the table is new. So a refused migration is never
+    /// tried again, and its transaction appears whole.
+    /// </summary>
+    public TargetState OrderAtOnce(string table, string reason) =>
+        Order([table], reason).Change([table], it => it with { Phase = TablePhase.Stale });
+
     /// <param name="isOwn">Whether the request names this target's pipeline, and so speaks for its rows.</param>
     public TargetState Take(RepairRequest request, bool isOwn)
     {

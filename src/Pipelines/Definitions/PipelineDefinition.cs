@@ -74,6 +74,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
         AllowDrops = request.AllowDrops ?? AllowDrops,
         AllowSourceCode = request.AllowSourceCode ?? AllowSourceCode,
+        EventTrigger = request.EventTrigger ?? EventTrigger,
         Adopt = request.Adopt ?? Adopt,
         NoTopics = request.NoTopics ?? NoTopics,
         Jobs = request.Jobs ?? Jobs,

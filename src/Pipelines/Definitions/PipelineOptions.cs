@@ -40,6 +40,9 @@ public abstract record PipelineOptions
     /// <summary>Lets the source's functions run in the target with the rights of its login.</summary>
     public bool? AllowSourceCode { get; init; }
 
+    /// <summary>Has a trigger in the source mark the transactions that have DDL.</summary>
+    public bool? EventTrigger { get; init; }
+
     /// <summary>Accepts tables that have rows in the target, and replaces the rows that differ.</summary>
     public bool? Adopt { get; init; }
 

@@ -55,12 +55,15 @@ internal static class SourceProperties
     /// <exception cref="ConnectorException">A policy has no effect on this source.</exception>
     public static Dictionary<string, string?> OfPolicies(SourceScheme scheme, PipelineOptions options)
     {
+        if (options.EventTrigger == true && !scheme.HasEventTriggers)
+            throw new ConnectorException("--event-trigger has no effect on this source", "remove the option");
         if (options.MaxSourceWalBytes > 0 && !scheme.RetainsLog)
             throw new ConnectorException(
                 "--max-source-wal has no effect: this source does not keep its log for a pipeline",
                 "remove the option");
         return new()
         {
+            [MigrationProperties.EventTrigger] = PropertyLists.Unless(options.EventTrigger, standard: false),
             [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
             [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
             [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),

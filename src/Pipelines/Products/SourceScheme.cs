@@ -25,6 +25,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether a table's definition can bring functions, which a target of this product would run.</summary>
     internal virtual bool CarriesCode => false;
 
+    /// <summary>Whether the log lacks DDL, whose place a trigger can mark.</summary>
+    internal virtual bool HasEventTriggers => false;
+
     /// <summary>Whether the names of tables and topics have the database before the schema.</summary>
     internal virtual bool NamesDatabase => false;
 
@@ -57,6 +60,10 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     internal virtual Task<bool> AreOneAsync(
         ConnectorConfig one, ConnectorConfig other, CancellationToken cancellation) =>
         Task.FromResult(false);
+
+    /// <summary>Refuses an event trigger that the login cannot create, or offers one that it can.</summary>
+    internal virtual Task<Finding?> CheckEventTriggerAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        Task.FromResult<Finding?>(null);
 
     /// <summary>Removes what a deleted capture has left in the database, apart from its position.</summary>
     /// <param name="isRehearsal">Only finds out whether the database would refuse.</param>

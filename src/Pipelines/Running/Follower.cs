@@ -83,7 +83,8 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>
     /// The rest of a transaction that has ordered a table's copy may need rows that the target lacks.
     /// </summary>
-    private bool IsAboutToBeCopied(TableRefusedException refused) => refused.Remedy is null && !IsAtomic
+    private bool IsAboutToBeCopied(TableRefusedException refused) =>
+        refused is { Remedy: null, IsOfMigration: false } && !IsAtomic
         && cursor.State.Tables.GetValueOrDefault(refused.Table)?.IsDue == true
         && cursor.Stored?.Tables.GetValueOrDefault(refused.Table)?.IsDue != true;
 

@@ -63,6 +63,20 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
         }
     }
 
+    /// <summary>Whether the journal has a migration of a table after a position.</summary>
+    public async Task<bool> HasMigrationAsync(string table, JournalPosition from, CancellationToken cancellation)
+    {
+        if (await parts.Journal.EndAsync(cancellation) is not { } end || end.Journal != from.Journal
+            || end.Offset < from.Offset)
+            return false;
+        await foreach (var entries in ReadAsync(from, end, JournalContent.Definitions, cancellation))
+        {
+            if (entries.Exists(it => it is ChangeEntry { Migration: { } found } && found.Table.FullName == table))
+                return true;
+        }
+        return false;
+    }
+
     /// <summary>Reads the entries after one commit, up to and with another.</summary>
     public async IAsyncEnumerable<List<JournalEntry>> ReadAsync(JournalPosition from, JournalPosition to,
         JournalContent content, [EnumeratorCancellation] CancellationToken cancellation)

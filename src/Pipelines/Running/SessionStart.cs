@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect;
+using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
@@ -33,7 +34,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             await RelocateAsync(cursor, cancellation);
         var lost = await Follower.FindLostAsync(cursor, cancellation);
         if (refused is not null && !isRequested && !lost.Contains(refused.Table))
-            cursor.State = await HandleAsync(cursor.State, refused, cancellation);
+            cursor.State = await HandleAsync(cursor, refused, cancellation);
         await cursor.CommitAsync([], cancellation);
         return cursor;
     }
@@ -95,12 +96,19 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
     }
 
     private async Task<TargetState> HandleAsync(
-        TargetState state, TableRefusedException refused, CancellationToken cancellation)
+        TargetCursor cursor, TableRefusedException refused, CancellationToken cancellation)
     {
-        var table = refused.Table;
+        var (state, table) = (cursor.State, refused.Table);
+        if (refused.IsOfMigration)
+            return state.OrderAtOnce(table, progress.Redact(refused.CopyReason));
         if (refused.IsExpected)
             return state.Order([table], refused.CopyReason);
 
+
+        // A table that is not due was refused outside a copy, so the copy is tried only once.
+        var isStreamedRow = refused.InnerException is SinkRecordException && !state.Due.Contains(table);
+        if (isStreamedRow && await _search.HasMigrationAsync(table, cursor.Position, cancellation))
+            return state.OrderAtOnce(table, "the target has refused a row before a further migration");
         var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
             throw new ConnectorException(refused.Message, remedy, refused);

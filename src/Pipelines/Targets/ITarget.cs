@@ -84,6 +84,9 @@ internal sealed class TableRefusedException(string table, string problem, Except
     /// <summary>Whether the refused transaction itself orders a copy of the table, so that no user is needed.</summary>
     public bool IsExpected { get; init; }
 
+    /// <summary>Whether a copy takes the place of the refused migration, and of all that follow it.</summary>
+    public bool IsOfMigration { get; init; }
+
     /// <summary>Why that copy is needed, as a clause for the pipeline's history.</summary>
     public string CopyReason { get; init; } = "a migration has changed its rows";
 }

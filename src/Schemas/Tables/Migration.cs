@@ -81,7 +81,12 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     /// <summary>Whether even a database of the source's product needs the rows again.</summary>
     [JsonIgnore]
     public bool RewritesRows => MayRemoveKeys || After?.Columns.Any(column => column.IsRewritten) == true
-        || ReusesLabels;
+        || ReusesLabels || KeptUses.Any(it => it.New.Kind == UsedKind.Composite && it.Old.Shape != it.New.Shape);
+
+    /// <summary>The types and sequences that the table uses both before and after.</summary>
+    [JsonIgnore]
+    public IEnumerable<(UsedObject Old, UsedObject New)> KeptUses =>
+        (Before?.Uses ?? []).Join(After?.Uses ?? [], old => old.Id, now => now.Id, (old, now) => (old, now));
 
     /// <summary>Whether an enum's label takes the name that another had.</summary>
     [JsonIgnore]

@@ -15,6 +15,9 @@ internal sealed record PartDefinition(string Id, string Kind, string Name, strin
     /// <summary>A partition's relfilenode.</summary>
     public string? File { get; init; }
 
+    /// <summary>What can be altered while its id stays, such as DEFERRABLE; null if that is not known.</summary>
+    public string? Mode { get; init; }
+
     public PartRole Role { get; init; }
 
     /// <summary>The ids of the columns of an index's or a foreign key's key, in their order.</summary>
@@ -41,10 +44,13 @@ internal sealed record PartDefinition(string Id, string Kind, string Name, strin
     [JsonIgnore]
     public bool RefusesRows => IsUnique || Role is PartRole.Check or PartRole.Exclusion or PartRole.ForeignKey;
 
+    /// <summary>Whether at most its name differs. A part whose mode has changed is dropped and added again.</summary>
+    public bool IsSame(PartDefinition other) => Id == other.Id && (Mode ?? other.Mode) == (other.Mode ?? Mode);
+
     public bool UsesAny(IReadOnlySet<int> columns) => columns.Overlaps(Uses ?? []);
 
     /// <summary>Only what is needed to drop or rename it.</summary>
-    public PartDefinition Remembered() => new(Id, Kind, Name, "") { File = File, Partition = Partition };
+    public PartDefinition Remembered() => new(Id, Kind, Name, "") { File = File, Partition = Partition, Mode = Mode };
 }
 
 [JsonConverter(typeof(JsonStringEnumConverter<PartRole>))]

@@ -56,6 +56,25 @@ internal sealed record TableDefinition(
     /// <summary>PostgreSQL: the labels of its columns' enums, in their order.</summary>
     public IReadOnlyList<EnumLabel>? Labels { get; init; }
 
+    /// <summary>PostgreSQL: its types and sequences; null in a definition that an earlier release has stored.</summary>
+    public IReadOnlyList<UsedObject>? Uses { get; init; }
+
+    public IReadOnlyList<DomainRule>? DomainRules { get; init; }
+
+    public bool HasRowSecurity { get; init; }
+
+    /// <summary>Gives its columns' types the names that they have in a later table, as a rename is no new type.
+    /// </summary>
+    public TableDefinition WithTypeNamesOf(TableDefinition later)
+    {
+        var names = (Uses ?? []).Join(later.Uses ?? [], it => it.Id, it => it.Id, (old, now) => (old, now))
+            .ToLookup(it => it.old.Name, it => it.now.Name);
+        return this with { Columns = [.. Columns.Select(column => column with { Type = Renamed(column.Type) })] };
+
+        string Renamed(string type) =>
+            type is [.. var element, '[', ']'] ? $"{Renamed(element)}[]" : names[type].FirstOrDefault(type);
+    }
+
     public ColumnDefinition? Find(int id) => Columns.FirstOrDefault(column => column.Id == id);
 
     public ColumnDefinition? Find(string name) => Columns.FirstOrDefault(column => column.Name == name);

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.MySql.Binlog;
@@ -10,7 +9,7 @@ namespace Millrace.Integration.Pipelines;
 
 /// <summary>Pipelines whose sources are migrated at the worst moments, and in the ways that tools do it.</summary>
 [Collection(nameof(BinlogServers))]
-public sealed partial class MigratedPipelineTests(PipelineServers servers, BinlogServers binlogs)
+public sealed class MigratedPipelineTests(PipelineServers servers, BinlogServers binlogs)
     : IClassFixture<PipelineServers>
 {
     private const string Plain =
@@ -146,7 +145,8 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
             "ALTER TYPE e RENAME TO old; CREATE TYPE e AS ENUM ('b', 'a'); "
             + "ALTER TABLE t ALTER v TYPE e USING v::text::e; DROP TYPE old");
         await pipeline.UntilStatusAsync("REPLICA IDENTITY");
-        Assert.Contains("type public.e differs", await pipeline.CommandAsync(1, "cutover"));
+        await pipeline.UntilAsync(async status => status.Contains("copied public.t", StringComparison.Ordinal)
+            && await pipeline.Target.LinesAsync("SELECT enum_range(NULL::e)") is ["{b,a}"], () => "the new enum");
 
         await pipeline.Target.RunAsync("ALTER TABLE t DROP v");
         await pipeline.Source.RunAsync("UPDATE t SET v = 'a'");
@@ -229,10 +229,13 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
         await pipeline.UntilEqualAsync(withDdl: false);
 
         await pipeline.Source.RunAsync("ALTER TABLE child DROP FOREIGN KEY of_t; DELETE FROM t WHERE id = 1");
-        var status = await pipeline.UntilFailedAsync("cascading foreign keys are not changed in PostgreSQL");
-        await pipeline.Target.RunAsync("DO $$ BEGIN EXECUTE (SELECT 'ALTER TABLE child DROP CONSTRAINT ' || conname "
-            + "FROM pg_constraint WHERE confrelid = 't'::regclass); END $$");
-        await pipeline.ReplicateAsync(SkipOption().Match(status).Value.Split(' '));
+        await pipeline.UntilEqualAsync(withDdl: false);
+
+        // PostgreSQL's foreign keys need a unique index.
+        await pipeline.Source.RunAsync("SET restrict_fk_on_non_standard_key = 0; CREATE INDEX by_v ON t (v); "
+            + "ALTER TABLE u ADD v varchar(40), ADD FOREIGN KEY (v) REFERENCES t (v) ON DELETE CASCADE");
+        await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} --ignore-cascades");
+        await pipeline.CommandAsync(0, "alter", "--ignore-cascades");
         await pipeline.UntilEqualAsync(withDdl: false);
     }
 
@@ -306,7 +309,4 @@ public sealed partial class MigratedPipelineTests(PipelineServers servers, Binlo
             ? TestDatabase.CreateAsync(await servers.PostgresAsync(), name)
             : TestDatabase.CreateAsync(await binlogs.GetAsync(product), name));
     }
-
-    [GeneratedRegex(@"--skip-migration [\w.-]+")]
-    private static partial Regex SkipOption();
 }

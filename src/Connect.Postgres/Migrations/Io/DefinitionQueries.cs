@@ -1,3 +1,4 @@
+using Millrace.Connect.Migrations;
 using static Millrace.Connect.Migrations.PostgresDefinitions;
 
 namespace Millrace.Connect.Postgres.Migrations.Io;
@@ -15,14 +16,28 @@ internal static class DefinitionQueries
     /// <summary>A digest of all that a definition has. It takes no lock on a table.</summary>
     public const string Fingerprints = $"""
         {Tree}
-        SELECT root, md5(string_agg(concat_ws(' ', c.oid, nspname, relname, relfilenode, relreplident,
-          ARRAY(SELECT xmin::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
-          ARRAY(SELECT oid FROM pg_attrdef WHERE adrelid = c.oid ORDER BY 1),
-          ARRAY(SELECT concat(oid, conname) FROM pg_constraint WHERE conrelid = c.oid ORDER BY 1),
+        SELECT root, md5(string_agg(concat_ws(' ', r.oid, nspname, relname, relfilenode, relreplident, relrowsecurity,
+          ARRAY(SELECT xmin::text FROM pg_attribute WHERE attrelid = r.oid AND attnum > 0 ORDER BY attnum),
+          ARRAY(SELECT oid FROM pg_attrdef WHERE adrelid = r.oid ORDER BY 1),
+          ARRAY(SELECT concat(oid, xmin) FROM pg_constraint WHERE conrelid = r.oid ORDER BY 1),
           ARRAY(SELECT concat(i.oid, i.relname) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
-            WHERE indrelid = c.oid AND indisvalid ORDER BY 1),
-          ARRAY(SELECT concat(e.oid, enumlabel) FROM {Enums} WHERE attrelid = c.oid ORDER BY 1)), ',' ORDER BY c.oid))
-        FROM tree JOIN pg_class c ON c.oid = member JOIN pg_namespace n ON n.oid = relnamespace GROUP BY root
+            WHERE indrelid = r.oid AND indisvalid ORDER BY 1),
+          ARRAY(SELECT writer::text FROM ({PostgresUses.Writers}) uses WHERE depth = 0 ORDER BY 1)),
+          ',' ORDER BY r.oid))
+        FROM tree JOIN pg_class r ON r.oid = member JOIN pg_namespace n ON n.oid = relnamespace GROUP BY root
+        """;
+
+    /// <summary>The newest transaction among those that have written a definition's rows in the catalog.</summary>
+    public const string LastWriters = $"""
+        {Tree}
+        SELECT DISTINCT ON (root) root, writer FROM tree JOIN pg_class r ON r.oid = member, LATERAL (
+          {PostgresUses.Writers} UNION ALL SELECT r.xmin
+          UNION ALL SELECT xmin FROM pg_namespace WHERE oid = r.relnamespace
+          UNION ALL SELECT xmin FROM pg_attribute WHERE attrelid = r.oid
+          UNION ALL SELECT xmin FROM pg_attrdef WHERE adrelid = r.oid
+          UNION ALL SELECT xmin FROM pg_constraint WHERE conrelid = r.oid
+          UNION ALL SELECT i.xmin FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = r.oid) writers
+        ORDER BY root, abs(age(writer)::bigint)
         """;
 
     /// <summary>The last column number, and the files.</summary>

@@ -55,7 +55,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     }
 
     public async Task<Dictionary<uint, string>> FingerprintsAsync(uint[] oids, CancellationToken cancellation) =>
-        (await QueryAsync(DefinitionQueries.Fingerprints, [oids], cancellation))
+        (await WithoutJitAsync(DefinitionQueries.Fingerprints, oids, cancellation))
             .ToDictionary(row => Oid(row[0]), row => row[1]!);
 
     public async Task<Dictionary<uint, string?>> ObstaclesAsync(uint[] oids, CancellationToken cancellation) =>
@@ -76,6 +76,8 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     {
         var fingerprints = await FingerprintsAsync(oids, cancellation);
         var tables = await ReadAsync(oids, cancellation);
+        if (tables.Values.Any(table => table.Partitions?.Any(partition => partition.Name == partition.Id) == true))
+            throw new IOException("the catalog changed while it was read: a partition was dropped");
         var files = await ByTableAsync(DefinitionQueries.Files);
         var stamps = await ByTableAsync(DefinitionQueries.Stamps);
         return
@@ -94,6 +96,23 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
             (await QueryAsync(query, [oids], cancellation)).ToLookup(row => Oid(row[0]));
     }
 
+    /// <summary>Reads all that the migrations of some tables need.</summary>
+    public async Task<List<Description>> DescribeAsync(
+        uint[] oids, TableSchemas schemas, CancellationToken cancellation)
+    {
+        var catalog = new Catalog(sql);
+        var described = (await catalog.TablesAsync(oids, cancellation)).ToDictionary(table => table.Oid);
+        await catalog.LoadTypesAsync(
+            described.Values.SelectMany(table => table.Columns).Select(column => column.TypeOid), cancellation);
+        var objects = await ObjectsAsync(cancellation);
+        return (await TablesAsync(oids, cancellation)).ConvertAll(
+            table => new Description(table, schemas.Build(described[table.Oid], null, catalog.Types), objects));
+    }
+
+    public async Task<Dictionary<uint, uint>> LastWritersAsync(uint[] oids, CancellationToken cancellation) =>
+        (await WithoutJitAsync(DefinitionQueries.LastWriters, oids, cancellation))
+            .ToDictionary(row => Oid(row[0]), row => Oid(row[1]));
+
     /// <summary>The columns of a Relation message with the names of their types, and without numbers.</summary>
     public async Task<List<ColumnDefinition>> ColumnsAsync(Relation relation, CancellationToken cancellation)
     {
@@ -110,6 +129,13 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     /// <summary>Returns the rows as text.</summary>
     public Task<List<string?[]>> QueryAsync(string query, CancellationToken cancellation) =>
         QueryAsync(query, [], cancellation);
+
+    /// <summary>The planner overestimates recursive queries, and compiling one takes far longer than it runs.</summary>
+    private async Task<List<string?[]>> WithoutJitAsync(string query, uint[] oids, CancellationToken cancellation)
+    {
+        await QueryAsync("SET jit = off", cancellation);
+        return await QueryAsync(query, [oids], cancellation);
+    }
 
     private async Task<List<string?[]>> QueryAsync(string query, Array[] parameters, CancellationToken cancellation)
     {
@@ -135,7 +161,16 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     private static TableDefinition AsStreamed(TableDefinition table) => table with
     {
         KeyName = table.KeyPart is { Role: PartRole.PrimaryKey } key ? key.Name : null,
-        Parts = [.. table.AllParts.Where(part => part is { Partition: null, Role: not PartRole.PrimaryKey })],
+        Parts = [.. table.AllParts.Where(part => part is { Partition: null, Role: not PartRole.PrimaryKey })
+            .Where(part => part.Sql.Length > 0).Select(part => part with { Mode = ModeOf(part) })],
+    };
+
+    private static string ModeOf(PartDefinition part) => part.Role switch
+    {
+        PartRole.Sequence => $"{part.Columns?[0]}",
+        PartRole.Identity => part.Sql.Contains(" ALWAYS AS IDENTITY ", StringComparison.Ordinal) ? "ALWAYS" : "",
+        PartRole.ForeignKey or PartRole.Check => part.Sql[(part.Sql.LastIndexOf(')') + 1)..],
+        _ => "",
     };
 
     private static TrackedColumn TrackedOf(string?[] row) =>

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Connect.Postgres.Tables.Io;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Migrations.Io;
@@ -42,7 +41,7 @@ internal sealed class MigrationWatch(
                 || was.Fingerprint != fingerprints.GetValueOrDefault(it.Oid, "")
                 || (was.IsLoose && !migrations.IsReading))], cancellation);
             round.Gone.AddRange(known.Keys.Except(captured.Select(table => table.Oid)));
-            if (changed.Count + round.Gone.Count > 0 && await TryWriteAsync(sql, catalog, changed, round, cancellation))
+            if (changed.Count + round.Gone.Count > 0 && await TryWriteAsync(catalog, changed, round, cancellation))
                 await round.Done.Task.WaitAsync(cancellation);
             await Task.Delay(TimeSpan.FromTicks(pause), cancellation);
         }
@@ -50,8 +49,8 @@ internal sealed class MigrationWatch(
 
     /// <summary>Returns false if a table is locked or has just changed, so that the next round has to try again.
     /// </summary>
-    private async Task<bool> TryWriteAsync(NpgsqlConnection sql, Definitions catalog, List<TableDescription> changed,
-        WatchRound round, CancellationToken cancellation)
+    private async Task<bool> TryWriteAsync(
+        Definitions catalog, List<TableDescription> changed, WatchRound round, CancellationToken cancellation)
     {
         try
         {
@@ -60,7 +59,8 @@ internal sealed class MigrationWatch(
                 await catalog.QueryAsync("SET LOCAL lock_timeout = '100ms'; SET LOCAL synchronous_commit = local"
                     + string.Concat(changed.Select(it => $"; LOCK TABLE {it.QuotedName} IN ACCESS SHARE MODE NOWAIT")),
                     cancellation);
-                await DescribeAsync(sql, catalog, [.. changed.Select(table => table.Oid)], round, cancellation);
+                round.Tables.AddRange(
+                    await catalog.DescribeAsync([.. changed.Select(table => table.Oid)], schemas, cancellation));
                 await catalog.QueryAsync(
                     $"SELECT pg_logical_emit_message(true, '{MessagePrefix}', '{round.Token}')", cancellation);
                 return true;
@@ -71,17 +71,5 @@ internal sealed class MigrationWatch(
         {
             return false;
         }
-    }
-
-    private async Task DescribeAsync(
-        NpgsqlConnection sql, Definitions definitions, uint[] oids, WatchRound round, CancellationToken cancellation)
-    {
-        var catalog = new Catalog(sql);
-        var described = (await catalog.TablesAsync(oids, cancellation)).ToDictionary(table => table.Oid);
-        await catalog.LoadTypesAsync(
-            described.Values.SelectMany(table => table.Columns).Select(column => column.TypeOid), cancellation);
-        var objects = await definitions.ObjectsAsync(cancellation);
-        foreach (var table in await definitions.TablesAsync(oids, cancellation))
-            round.Tables.Add(new Description(table, schemas.Build(described[table.Oid], null, catalog.Types), objects));
     }
 }

@@ -17,7 +17,7 @@ namespace Millrace.Connect.Postgres.Migrations.Io;
 /// <see cref="MigrationWatch"/>. Used during the stream's turn, apart from what the watch calls. Invariants:
 /// 1. A migration and the state after it are stored in one Kafka transaction.
 /// 2. No row is published with columns that the table's published state does not have.
-/// 3. Only the watch adds constraints, because only its descriptions are exact at their position.
+/// 3. Only the watch and <see cref="CommitMigrations"/> add constraints, because only their descriptions are exact.
 /// </summary>
 internal sealed class TableMigrations(
     ConnectorConfig config, Definitions catalog, TableSchemas schemas, IChangeOutput output, TrackedTables start)
@@ -78,17 +78,30 @@ internal sealed class TableMigrations(
     {
         if (_round is not { } round || !Ascii.Equals(message.Span, round.Token))
             return;
-        foreach (var oid in round.Gone.Where(oid => !round.Superseded.Contains(oid)))
+        _round = null;
+        await PublishAsync([.. round.Gone.Except(round.Superseded)],
+            [.. round.Tables.ExceptBy(round.Superseded, it => it.Table.Oid)], cancellation);
+        round.Done.SetResult();
+    }
+
+    /// <summary>Publishes drops and descriptions that are true at the stream's position.</summary>
+    public async Task PublishAsync(List<uint> gone, List<Description> changed, CancellationToken cancellation)
+    {
+        foreach (var oid in gone)
             await DropAsync(oid, cancellation);
+
+        // A known table may give up the name of an index or a sequence that a new one takes.
+        changed = [.. changed.OrderBy(it => !Tables.ContainsKey(it.Table.Oid)).ThenBy(it => it.Table.Oid)];
         foreach (var tightening in (Tightening[])[Tightening.WithoutForeignKeys, Tightening.All])
         {
-            foreach (var described in round.Tables.Where(it => !round.Superseded.Contains(it.Table.Oid)))
+            foreach (var described in changed)
                 await StepAsync(described, IsReading ? Tightening.None : tightening, cancellation);
         }
-        foreach (var oid in round.Tables.Select(it => it.Table.Oid).Concat(round.Gone).Except(round.Superseded))
+        foreach (var oid in changed.Select(it => it.Table.Oid).Concat(gone))
+        {
             _renames.Remove(oid);
-        _round = null;
-        round.Done.SetResult();
+            _round?.Superseded.Add(oid);
+        }
     }
 
     private static MigrationPublisher NewPublisher(ConnectorConfig config, IChangeOutput output, TrackedTables start)

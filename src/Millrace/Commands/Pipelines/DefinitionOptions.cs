@@ -46,6 +46,9 @@ internal sealed partial class DefinitionOptions
     private readonly Option<bool> _allowCode =
         Flag("--allow-source-code", "Let the source's functions run in the target, also as its superuser.");
 
+    private readonly Option<bool> _eventTrigger = Flag("--event-trigger",
+        "Create an event trigger in a PostgreSQL source, so that migrations arrive within their transactions.");
+
     private readonly Option<bool> _adopt =
         Flag("--adopt", "Accept tables that have rows in the target, and replace the rows that differ.");
 
@@ -96,6 +99,7 @@ internal sealed partial class DefinitionOptions
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _adopt, _onGap,
             _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
             _cast,
+            _eventTrigger,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -122,6 +126,7 @@ internal sealed partial class DefinitionOptions
             IgnoreCascades = Given(_ignoreCascades),
             AllowDrops = Given(_allowDrops),
             AllowSourceCode = Given(_allowCode),
+            EventTrigger = Given(_eventTrigger),
             Adopt = Given(_adopt),
             NoTopics = Given(_noTopics),
             Jobs = result.GetValue(_jobs),

@@ -1,0 +1,36 @@
+using System.Text.RegularExpressions;
+using Millrace.Pipelines.Control;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Migrating;
+
+/// <summary>Finds by its keywords what a statement of MySQL may change beyond its migration's columns. Pure.</summary>
+internal static partial class MySqlStatements
+{
+    public static bool AddsCascade(Migration migration) => SchemaPlan.HasCascade(KeywordsOf(migration));
+
+    public static bool DropsConstraint(Migration migration) => DroppedConstraint().IsMatch(KeywordsOf(migration));
+
+    /// <summary>Whether it may change a default, a collation, an index or a constraint.</summary>
+    public static bool MayChangeDetails(Migration migration) => Detail().IsMatch(KeywordsOf(migration));
+
+    /// <summary>The statement without its strings, quoted names and comments.</summary>
+    private static string KeywordsOf(Migration migration)
+    {
+        var sql = migration.Statement ?? "";
+        var hasEscapes = migration.SqlMode?.Contains("NO_BACKSLASH_ESCAPES", StringComparison.Ordinal) != true;
+        return Skipped().Replace(hasEscapes ? sql : sql.Replace('\\', ' '), " ");
+    }
+
+    /// <summary>The server runs what follows an exclamation mark in a comment.</summary>
+    [GeneratedRegex("""`[^`]*`|'(?>[^'\\]|\\.)*'|"(?>[^"\\]|\\.)*"|/\*M?!\d*|/\*.*?\*/|(#|--(?=\s))[^\n]*""",
+        RegexOptions.Singleline)]
+    private static partial Regex Skipped();
+
+    [GeneratedRegex(@"\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex DroppedConstraint();
+
+    [GeneratedRegex(@"\b(DEFAULT(?!\s+NULL\b)|SET|NOT|DROP|MODIFY|CHANGE|INDEX|KEY|UNIQUE|FULLTEXT|SPATIAL|CHECK"
+        + @"|REFERENCES|SERIAL|COLLATE|CHARSET|UPDATE)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Detail();
+}

@@ -1,0 +1,115 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Sessions;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres.Migrations.Io;
+
+/// <summary>
+/// Installs and removes the event triggers that write a <see cref="DdlNotice"/>. Their function runs with the rights of
+/// the statement's user, reads no table, and catches its errors, so it cannot make a statement fail.
+/// </summary>
+internal sealed class EventTrigger(NpgsqlConnection sql, ConnectorConfig config)
+{
+    private const string FindingName = "event_trigger";
+
+    /// <summary>Only the locks show the ids of the session's subtransactions.</summary>
+    private const string Body = $"""
+        DECLARE dropped text;
+        BEGIN
+          IF tg_event = 'sql_drop' THEN
+            SELECT string_agg(objid::text, ',') INTO dropped FROM pg_event_trigger_dropped_objects()
+              WHERE object_type = 'table' AND NOT is_temporary;
+            IF dropped IS NULL THEN RETURN; END IF;
+          ELSIF NOT EXISTS (SELECT FROM pg_event_trigger_ddl_commands()
+              WHERE schema_name <> 'pg_temp' AND object_type ~ '^(table|index|sequence|domain)|type') THEN
+            RETURN;
+          END IF;
+          PERFORM pg_logical_emit_message(true, '{MigrationWatch.MessagePrefix}',
+              concat('ddl:', string_agg(transactionid::text, ','), ':', dropped))
+            FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid';
+        EXCEPTION WHEN OTHERS THEN NULL;
+        END
+        """;
+
+    private readonly bool _isWanted = config[PostgresProperties.EventTrigger];
+
+    /// <summary>A slot's name has only letters, digits and underscores.</summary>
+    private string Name => $"{config[PostgresProperties.SlotName]}_ddl";
+
+    private string Schema => PostgresEndpoint.Quoted(Name);
+
+    private string Function => $"{Schema}.millrace_note_ddl()";
+
+    private string Drop => $"DROP FUNCTION IF EXISTS {Function} CASCADE; DROP SCHEMA IF EXISTS {Schema}";
+
+    /// <summary>The schema is always a new one, so that no other user can own it or the function.</summary>
+    private string Create => $"""
+        {Drop}; CREATE SCHEMA {Schema};
+        CREATE FUNCTION {Function} RETURNS event_trigger LANGUAGE plpgsql
+          SET search_path = pg_catalog, pg_temp AS $${Body}$$;
+        CREATE EVENT TRIGGER "{Name}_end" ON ddl_command_end EXECUTE FUNCTION {Function};
+        CREATE EVENT TRIGGER "{Name}_drop" ON sql_drop EXECUTE FUNCTION {Function}
+        """;
+
+    /// <summary>Returns an error if wanted triggers are impossible, and a hint if unwanted ones are possible.</summary>
+    public async Task<Finding?> CheckAsync(CancellationToken cancellation)
+    {
+        if (_isWanted)
+            return await CountAsync(cancellation) < 2 && await TryAsync(Create, "ROLLBACK", cancellation) is { } refusal
+                ? new Finding(FindingName, $"the source cannot have an event trigger: {refusal}",
+                    "remove --event-trigger: migrations are also followed without it") : null;
+
+        // Some providers let their administrators create event triggers, which only an attempt shows.
+        var isAdministrator = await RunAsync(
+            "SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user", cancellation) is true;
+        return !isAdministrator || await TryAsync(Create, "ROLLBACK", cancellation) is not null ? null
+            : Hint("a migration can reach the target some seconds after the other changes of its transaction",
+                "none is needed. With --event-trigger, an event trigger in the source marks such transactions");
+    }
+
+    /// <summary>Makes the database as the property says. Returns a hint if it refuses.</summary>
+    public async Task<Finding?> ApplyAsync(CancellationToken cancellation)
+    {
+        if (await CountAsync(cancellation) == (_isWanted ? 2 : 0)
+            || await TryAsync(_isWanted ? Create : Drop, "COMMIT", cancellation) is not { } refusal)
+            return null;
+        return _isWanted
+            ? Hint($"the event trigger cannot be created: {refusal}", "none is needed: migrations follow without it")
+            : Hint($"the event trigger cannot be removed: {refusal}", $"as its owner, run {Drop};");
+    }
+
+    /// <summary>The statements that remove the triggers; empty if the capture has none.</summary>
+    public async Task<string> RemovalAsync(CancellationToken cancellation) =>
+        _isWanted || await CountAsync(cancellation) > 0 ? Drop : "";
+
+    private static Finding Hint(string problem, string cure) =>
+        new(FindingName, problem, cure) { Severity = Severity.Hint };
+
+    private async Task<long> CountAsync(CancellationToken cancellation) => (long?)await RunAsync(
+        $"SELECT count(*) FROM pg_event_trigger WHERE evtname IN ('{Name}_end', '{Name}_drop')", cancellation) ?? 0;
+
+    /// <summary>Returns why the statements cannot run; null if they have.</summary>
+    private async Task<string?> TryAsync(string statements, string end, CancellationToken cancellation)
+    {
+        if (sql.PostgreSqlVersion.Major < MigrationWatch.FirstVersion)
+            return $"its messages need PostgreSQL {MigrationWatch.FirstVersion} or later";
+        try
+        {
+            await RunAsync(
+                $"BEGIN READ WRITE; SET LOCAL synchronous_commit = local; {statements}; {end}", cancellation);
+            return null;
+        }
+        catch (PostgresException refusal) when (!refusal.IsTransient)
+        {
+            await RunAsync("ROLLBACK", cancellation);
+            return refusal.MessageText;
+        }
+    }
+
+    private async Task<object?> RunAsync(string statements, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(statements, sql);
+        return await command.ExecuteScalarAsync(cancellation);
+    }
+}
