@@ -33,8 +33,9 @@ internal static class FoldedTopics
                 row[table.Note] = text;
             foreach (var dropped in row.Keys.Except(source.Keys).ToList())
                 row.Remove(dropped);
-            foreach (var added in table.Added)
-                row.TryAdd(added.Name, source[added.Name]);
+            var typed = source.Keys.Where(column => column.StartsWith(SchemaChanges.Typed, StringComparison.Ordinal));
+            foreach (var added in table.Added.Select(column => column.Name).Concat(typed))
+                row.TryAdd(added, source[added]);
             if (mayBeCompacted && row.GetValueOrDefault("body") == Unchanged)
                 row["body"] = source["body"];
         }

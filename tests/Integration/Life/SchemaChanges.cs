@@ -5,6 +5,9 @@ namespace Millrace.Integration.Life;
 /// <summary>Migrates the source, and the application's model of it.</summary>
 internal sealed class SchemaChanges(Scene scene, Random random)
 {
+    /// <summary>Begins the names of the columns that have a type of their own, and that the model lacks.</summary>
+    public const string Typed = "typed";
+
     private Application Application => scene.Application;
 
     private bool IsPostgres => scene.Source is PostgresDatabase;
@@ -19,7 +22,7 @@ internal sealed class SchemaChanges(Scene scene, Random random)
         if (mayRename)
             choices.Add(RenameNoteAsync);
         if (scene.Source is SqlDatabase)
-            choices.AddRange(RelationalChoices(table, mayRename));
+            choices.AddRange(RelationalChoices(table, mayRename).Concat(WholeSchemaChoices(table, mayRename)));
         await random.Pick<Func<Table, Task>>(choices)(table);
         await Application.WriteAsync(2);
     });
@@ -35,6 +38,81 @@ internal sealed class SchemaChanges(Scene scene, Random random)
         var isNeeded = table == Application.Accounts || table == Application.Documents || Application.IsParent(table);
         if (!isNeeded && !scene.Definition.NamesColumnOf(table))
             yield return DropTableAsync;
+    }
+
+    private IEnumerable<Func<Table, Task>> WholeSchemaChoices(Table table, bool mayRename)
+    {
+        if (Application.IsParent(table))
+            yield return RetypeKeyAsync;
+
+        // The capture stops at a copy of a table that has hidden columns.
+        var hasRules = Application.Tables.Any(scene.Definition.NamesColumnOf);
+        if (mayRename && !hasRules && !Application.IsParent(table))
+            yield return SwapAsync;
+        if (!IsPostgres)
+            yield break;
+        yield return ReplaceEnumAsync;
+        yield return ChangeDomainAsync;
+        if (table.Parent is not null)
+            yield return it => RunAsync($"ALTER TABLE {it.Name} ALTER CONSTRAINT parent{it.Number} DEFERRABLE");
+    }
+
+    /// <summary>The key gets its type back, which later tables' foreign keys have.</summary>
+    private async Task RetypeKeyAsync(Table table)
+    {
+        var children = Application.Tables.Where(it => it.Parent == table).ToList();
+        foreach (var type in (string[])["bigint", "int"])
+        {
+            await RunAsync(IsPostgres
+                ? $"{Each(_ => $"ALTER parent TYPE {type}")}; ALTER TABLE {table.Name} ALTER n TYPE {type}"
+                : $"{Each(it => $"DROP FOREIGN KEY parent{it.Number}")}; "
+                    + $"ALTER TABLE {table.Name} MODIFY n {type} NOT NULL; "
+                    + Each(it => $"MODIFY parent {type}, ADD {ForeignKeyOf(it)}"));
+            await Application.WriteAsync(2);
+        }
+
+        string Each(Func<Table, string> clause) =>
+            string.Join("; ", children.Select(child => $"ALTER TABLE {child.Name} {clause(child)}"));
+    }
+
+    private static string ForeignKeyOf(Table table) => $"CONSTRAINT parent{table.Number} FOREIGN KEY (parent) "
+        + $"REFERENCES {table.Parent?.Name} (n) ON DELETE {table.OnDelete} ON UPDATE CASCADE";
+
+    /// <summary>Fills a copy with a further column and puts that in the table's place, as online tools do.</summary>
+    private async Task SwapAsync(Table table)
+    {
+        if (table.HasAmountIndex)
+            await ToggleIndexAsync(table);
+        var (name, copy, old) = (table.Name, $"_{table.Name}_new", $"_{table.Name}_old");
+        table.Added.Add(new Column(NewName("extra"), "int"));
+        scene.Reader.Excuse(table);
+        await RunAsync($"CREATE TABLE {copy} (LIKE {name}{(IsPostgres ? " INCLUDING ALL" : "")}); "
+            + $"ALTER TABLE {copy} ADD {table.Added[^1].Name} int; INSERT INTO {copy} SELECT *, n FROM {name}");
+        await RunAsync(IsPostgres ? $"ALTER TABLE {name} RENAME TO {old}; ALTER TABLE {copy} RENAME TO {name}"
+            : $"RENAME TABLE {name} TO {old}, {copy} TO {name}");
+        await RunAsync($"DROP TABLE {old}");
+        if (table.Parent is not null)
+            await RunAsync($"ALTER TABLE {name} ADD {ForeignKeyOf(table)}");
+    }
+
+    private async Task ReplaceEnumAsync(Table table)
+    {
+        var name = NewName(Typed);
+        await RunAsync($"CREATE TYPE {name} AS ENUM ('a', 'b'); "
+            + $"ALTER TABLE {table.Name} ADD {name} {name} DEFAULT 'b'");
+        await Application.WriteAsync(random.Next(20));
+        await RunAsync($"ALTER TYPE {name} RENAME TO old; CREATE TYPE {name} AS ENUM ('c', 'b'); "
+            + $"ALTER TABLE {table.Name} ALTER {name} DROP DEFAULT, "
+            + $"ALTER {name} TYPE {name} USING {name}::text::{name}, ALTER {name} SET DEFAULT 'c'; DROP TYPE old");
+    }
+
+    private async Task ChangeDomainAsync(Table table)
+    {
+        var name = NewName(Typed);
+        await RunAsync($"CREATE DOMAIN {name} AS int DEFAULT 1 CONSTRAINT small CHECK (VALUE < 10); "
+            + $"ALTER TABLE {table.Name} ADD {name} {name}");
+        await Application.WriteAsync(random.Next(20));
+        await RunAsync($"ALTER DOMAIN {name} DROP CONSTRAINT small; UPDATE {table.Name} SET {name} = n");
     }
 
     private string NewName(string prefix) => $"{prefix}_{random.GetHexString(6, lowercase: true)}";
