@@ -95,12 +95,13 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
         return await new TargetPlanner(database, adopts).PlanAsync(tables, cancellation);
     }
 
-    async Task<AdvancedSequences?> ISchemaPlanner.AdvanceSequencesAsync(
-        ConnectorConfig sink, ConnectorConfig capture, ICopyView view, CancellationToken cancellation)
-    {
-        await using var database = await ConnectAsync(sink, cancellation);
-        return await new Counters(database, view).AdvanceAsync(cancellation);
-    }
+    ITargetWatch? ICutoverTarget.NewWatch(TargetContext context, IReadOnlyList<JournalTable> tables) =>
+        new JdbcSettings(context.Config, flavor).Url.Product switch
+        {
+            Product.Postgres => new PostgresWatch(token => ConnectAsync(context.Config, token), tables, context.Found),
+            Product.MySql => new MySqlWatch(token => ConnectAsync(context.Config, token), tables),
+            _ => null,
+        };
 
     async Task<ICutoverSession> ICutoverTarget.OpenCutoverAsync(
         CutoverContext context, CancellationToken cancellation) =>
@@ -131,6 +132,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
     {
         await using var database = await ConnectAsync(config, cancellation);
         await TargetWriter.ForgetAsync(database, cancellation);
+        if (database.Settings.Url.Product == Product.Postgres)
+            await PostgresWatch.RemoveAsync(database, cancellation);
     }
 
     internal async Task<Database> ConnectAsync(ConnectorConfig config, CancellationToken cancellation)

@@ -36,7 +36,7 @@ internal sealed class CollectionCopier(MongoServer? source, MongoConnection targ
 
         if (weakened.Count > 0)
             plan.Findings.Add(new Finding("definition_left_out", "these would refuse or remove documents that the "
-                + $"source has, and are left out: {NameList.Of(weakened)}", "add them after the cutover")
+                + $"source has, and are left out: {NameList.Of(weakened)}", "the cutover adds all but caps")
             { Severity = Severity.Hint });
         return plan;
     }
@@ -59,8 +59,9 @@ internal sealed class CollectionCopier(MongoServer? source, MongoConnection targ
     {
         if (source is null)
             return [];
-        var wanted = await IndexesAsync(source.Client.GetDatabase(table.Schema), table.Name, cancellation);
-        var present = (await IndexesAsync(target.Database, name, cancellation)).Select(it => it["name"]).ToHashSet();
+        var wanted = await Catalog.IndexesAsync(source.Client.GetDatabase(table.Schema), table.Name, cancellation);
+        var present = (await Catalog.IndexesAsync(target.Database, name, cancellation))
+            .Select(it => it["name"]).ToHashSet();
         return !present.IsSubsetOf(wanted.Select(index => index["name"])) ? []
             : [.. wanted.ExceptBy(present, index => index["name"]).Select(index => Indexing(name, index, weakened))];
     }
@@ -76,15 +77,6 @@ internal sealed class CollectionCopier(MongoServer? source, MongoConnection targ
         using var all = await database.ListCollectionsAsync(null, cancellation);
         return (await all.ToListAsync(cancellation)).FindAll(
             it => it["type"] == "collection" && !it["name"].AsString.StartsWith("system.", StringComparison.Ordinal));
-    }
-
-    /// <summary>All indexes but that of _id.</summary>
-    public static async Task<List<BsonDocument>> IndexesAsync(
-        IMongoDatabase database, string collection, CancellationToken cancellation)
-    {
-        using var all = await database.GetCollection<BsonDocument>(collection).Indexes.ListAsync(cancellation);
-        return (await all.ToListAsync(cancellation))
-            .FindAll(index => index["name"] != "_id_" && !index.Contains("clustered"));
     }
 
     /// <summary>A validator may be newer than some documents, and a capped collection takes no transactions.</summary>

@@ -11,7 +11,7 @@ internal sealed class MongoConnection : IDisposable
 {
     private const int Unauthorized = 13;
 
-    private MongoConnection(MongoSettings settings)
+    private MongoConnection(MongoSettings settings, bool buildsIndexes)
     {
         var options = MongoClientSettings.FromUrl(settings.Url);
 
@@ -21,7 +21,7 @@ internal sealed class MongoConnection : IDisposable
         (options.ReadConcern, options.RetryReads, options.RetryWrites) = (ReadConcern.Local, false, false);
         if (!settings.Url.Url.Contains("serverSelectionTimeout", StringComparison.OrdinalIgnoreCase))
             options.ServerSelectionTimeout = TimeSpan.FromSeconds(5);
-        if (options.SocketTimeout == TimeSpan.Zero)
+        if (options.SocketTimeout == TimeSpan.Zero && !buildsIndexes)
             options.SocketTimeout = TimeSpan.FromMinutes(2);
         var config = settings.Config;
         var truststore = new Truststore(
@@ -43,9 +43,11 @@ internal sealed class MongoConnection : IDisposable
     /// <summary>False for a server that is not in a replica set.</summary>
     public bool HasTransactions { get; private set; }
 
-    public static async Task<MongoConnection> OpenAsync(MongoSettings settings, CancellationToken cancellation)
+    /// <param name="buildsIndexes">Whether a command may take any time.</param>
+    public static async Task<MongoConnection> OpenAsync(
+        MongoSettings settings, CancellationToken cancellation, bool buildsIndexes = false)
     {
-        var mongo = new MongoConnection(settings);
+        var mongo = new MongoConnection(settings, buildsIndexes);
         try
         {
             var hello = await mongo.AdminAsync(new BsonDocument("hello", 1), cancellation);

@@ -4,6 +4,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using MongoDB.Bson;
@@ -12,7 +13,7 @@ using MongoDB.Driver;
 namespace Millrace.Connect.Mongo;
 
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
-public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITargetFactory
+public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITargetFactory, ICutoverTarget
 {
     public IEnumerable<ConfigDefinition> Properties => MongoProperties.Of(flavor);
 
@@ -147,6 +148,9 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITarg
             .ToDictionary(table => table, table => target.Settings.CollectionOf(records.RoutedTopicOf(table)));
         return await new CollectionCopier(source, target).PlanAsync(names, adopts, cancellation);
     }
+
+    Task<ICutoverSession> ICutoverTarget.OpenCutoverAsync(CutoverContext context, CancellationToken cancellation) =>
+        MongoCutover.OpenAsync(this, new MongoSettings(context.Target.Config, flavor), context, cancellation);
 
     async Task<ITarget?> ITargetFactory.OpenTargetAsync(TargetContext context, CancellationToken cancellation)
     {

@@ -75,6 +75,10 @@ internal sealed class PipelineStore(MongoConnection mongo)
         return UpsertAsync(session, PartOf(table), new() { ["table"] = table, ["uuid"] = uuid }, cancellation);
     }
 
+    public Task ForgetUuidAsync(IClientSessionHandle session, string table, CancellationToken cancellation) =>
+        !Uuids.Remove(table) ? Task.CompletedTask
+            : UpdateAsync(session, Owned(PartOf(table)), new("$unset", new BsonDocument("uuid", 1)), cancellation);
+
     /// <summary>Lets another session copy a table. A later claim either finds its document, or is seen here.</summary>
     public async Task ClaimTableAsync(IClientSessionHandle session, string table, CancellationToken cancellation)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Connect.Journal;
+using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
@@ -28,6 +29,9 @@ internal sealed class PipelineTarget(
 
     /// <summary>Whether each collection that was written has a unique index.</summary>
     private readonly Dictionary<string, bool> _isUnique = [];
+
+    /// <summary>The collections that the source has dropped in the open transaction.</summary>
+    private readonly HashSet<JournalTable> _dropped = [];
 
     /// <summary>How long the finished writes of the open transaction have taken.</summary>
     private TimeSpan _writeTime;
@@ -73,6 +77,7 @@ internal sealed class PipelineTarget(
         await MongoConnection.CommitAsync(session, cancellation);
         Durable = position;
         _writeTime = TimeSpan.Zero;
+        await DropEmptiedAsync(cancellation);
     }
 
     public bool NeedsRows(Migration migration) => TableRecords.AreOutdatedBy(migration);
@@ -101,7 +106,7 @@ internal sealed class PipelineTarget(
         {
             var name = _documents.CollectionOf(table);
             var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(name);
-            if (isNew && await mongo.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation))
+            if (isNew && await HasDocumentsAsync(name, cancellation))
                 throw TableRecords.NotEmpty(table, $"collection {name}");
             await RefuseCappedAsync(table, name, cancellation);
             _owners.Claim(table, name, order);
@@ -140,13 +145,17 @@ internal sealed class PipelineTarget(
             await RefuseCappedAsync(table, name, cancellation);
             _owners.Claim(table, name);
             await _owners.StoreAsync(cancellation);
+            await CreateAsync(table, name, cancellation);
             _isUnique[name] = isUnique = await HasUniqueIndexAsync(name, cancellation);
         }
         try
         {
             var truncate = records.FindLastIndex(record => record.Kind == ChangeKind.Truncate);
             if (truncate >= 0)
+            {
+                await AcceptDropAsync(table, name, cancellation);
                 await TruncateAsync(mongo.Collection(name), mayCommit: truncate == 0, cancellation);
+            }
             records.RemoveRange(0, truncate + 1);
             mongo.Begin(session);
             var writer = new CollectionWriter(mongo, name, session, _sinkContext, _documents.Findings);
@@ -183,8 +192,56 @@ internal sealed class PipelineTarget(
         }
     }
 
+    /// <summary>A write would create a later collection without its collation, which cannot be added.</summary>
+    private async Task CreateAsync(JournalTable table, string name, CancellationToken cancellation)
+    {
+        if (mongo.Settings.Events != MongoEvents.Debezium || _store.Uuids.ContainsKey(table.FullName)
+            || await new TimeSeries(mongo).KindOfAsync(name, cancellation) is not null)
+            return;
+        using var source = await MongoServer.OpenAsync(context.Capture, cancellation);
+        var creation = await new CollectionCopier(source, mongo).CreationAsync(table, name, [], cancellation);
+        if (BsonDocument.Parse(creation) is not { ElementCount: > 1 } withOptions)
+            return;
+        await mongo.Database.RunCommandAsync<BsonDocument>(withOptions, null, cancellation);
+        context.Altered(creation);
+    }
+
+    /// <summary>From MongoDB, a truncate stands for a collection that is dropped or renamed.</summary>
+    private async Task AcceptDropAsync(JournalTable table, string name, CancellationToken cancellation)
+    {
+        var drops = new PipelineSettings(context.Config.Given).DropsCollections;
+        if (drops == true)
+            _dropped.Add(table);
+        else if (drops == false && await HasDocumentsAsync(name, cancellation))
+            throw new TableRefusedException(table.FullName,
+                $"the source has dropped or renamed {table.FullName}, which would drop data in the target")
+            {
+                Remedy = $"rename or drop the target's collection {name}, and resume. To follow all such changes, "
+                    + $"run 'millrace pipeline alter {context.Config.Name} --allow-drops'",
+            };
+    }
+
+    /// <summary>No transaction can drop a collection, so that follows the commit.</summary>
+    private async Task DropEmptiedAsync(CancellationToken cancellation)
+    {
+        foreach (var table in _dropped)
+        {
+            var name = _documents.CollectionOf(table);
+            if (await HasDocumentsAsync(name, cancellation))
+                continue;
+            await _store.ForgetUuidAsync(session, table.FullName, cancellation);
+            await mongo.Database.DropCollectionAsync(name, cancellation);
+            _isUnique.Remove(name);
+            context.Altered(new BsonDocument("drop", name).ToJson());
+        }
+        _dropped.Clear();
+    }
+
+    private Task<bool> HasDocumentsAsync(string name, CancellationToken cancellation) =>
+        mongo.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation);
+
     private async Task<bool> HasUniqueIndexAsync(string name, CancellationToken cancellation) =>
-        (await CollectionCopier.IndexesAsync(mongo.Database, name, cancellation))
+        (await Catalog.IndexesAsync(mongo.Database, name, cancellation))
             .Exists(index => index.Contains("unique"));
 
     private async Task RefuseCappedAsync(JournalTable table, string name, CancellationToken cancellation)

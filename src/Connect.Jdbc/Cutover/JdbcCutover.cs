@@ -10,6 +10,7 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
     public IReadOnlyList<ICutoverStep> Steps { get; } =
     [
         // The columns, indexes and constraints of the tables.
+        new TableStep(database, context),
 
         // The rows that no log carries.
 
@@ -19,6 +20,7 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         SuspensionOf(database, context),
 
         // The counters.
+        new CounterStep(database, context),
     ];
 
     public ValueTask DisposeAsync() => database.DisposeAsync();

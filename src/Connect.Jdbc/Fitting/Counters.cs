@@ -7,7 +7,6 @@ using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Migrations;
-using Millrace.Pipelines.Control;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Fitting;
@@ -37,18 +36,17 @@ internal sealed class Counters(Database database, ICopyView view)
 
     private bool IsPostgres => database.Settings.Url.Product == Product.Postgres;
 
-    /// <summary>Returns null if the target has no definitions of the source.</summary>
-    public async Task<AdvancedSequences?> AdvanceAsync(CancellationToken cancellation)
+    /// <summary>Returns their number; null if the target has no definitions of the source.</summary>
+    public async Task<int?> AdvanceAsync(IReadOnlyList<DescribedTable> described, CancellationToken cancellation)
     {
-        var described = await view.DescribeAsync(view.Tables, cancellation);
         var wanted = await WantedTables.OfAsync(
             database, described, new Tables(database, _ => { }).NameOf, cancellation);
         if (wanted.All.FindAll(table => table.Definition is not null) is not [var first, ..] tables)
             return null;
         if (IsPostgres && !first.IsTranslated)
-            return new(await AdvanceSequencesAsync(tables, cancellation), []);
+            return await AdvanceSequencesAsync(tables, cancellation);
         var found = await _catalog.ReadAsync(tables.Select(table => table.Name), cancellation);
-        var (count, missing) = (0, new List<string>());
+        var count = 0;
         foreach (var (name, creation) in tables.Select(table => (table.Name, table.Described.Creation!)))
         {
             foreach (var column in creation.Table.Columns.Where(it => it.IsCounted).Select(it => it.Name))
@@ -58,11 +56,9 @@ internal sealed class Counters(Database database, ICopyView view)
                 if (found.GetValueOrDefault(name)?.Find(column)?.IsCounted == true
                     && await TryRaiseAsync(name, column, next, cancellation))
                     count++;
-                else
-                    missing.Add($"{name}.{column} (next value {next})");
             }
         }
-        return new(count, missing);
+        return count;
     }
 
     private static decimal Number(string? digits) => decimal.Parse(digits ?? "1", CultureInfo.InvariantCulture);

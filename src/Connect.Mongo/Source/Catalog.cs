@@ -47,6 +47,15 @@ internal static class Catalog
             .OrderBy(entry => entry.Table.FullName, StringComparer.Ordinal)];
     }
 
+    /// <summary>All indexes but that of _id.</summary>
+    public static async Task<List<BsonDocument>> IndexesAsync(
+        IMongoDatabase database, string collection, CancellationToken cancellation)
+    {
+        using var all = await database.GetCollection<BsonDocument>(collection).Indexes.ListAsync(cancellation);
+        return (await all.ToListAsync(cancellation))
+            .FindAll(index => index["name"] != "_id_" && !index.Contains("clustered"));
+    }
+
     private static CatalogEntry EntryOf(string database, byte[] bson)
     {
         var images = RawFields.Find(RawFields.Find(bson, "options"u8).Document, "changeStreamPreAndPostImages"u8);

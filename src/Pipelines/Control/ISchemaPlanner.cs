@@ -13,15 +13,7 @@ internal interface ISchemaPlanner
     /// <param name="adopts">Whether the target's tables may have rows, and other definitions.</param>
     Task<SchemaPlan> PlanAsync(ConnectorConfig sink, ConnectorConfig capture, IReadOnlyList<DescribedTable> tables,
         bool adopts, CancellationToken cancellation);
-
-    /// <summary>Moves the target's sequences to the source's values. Returns null if it has none of them.</summary>
-    Task<AdvancedSequences?> AdvanceSequencesAsync(
-        ConnectorConfig sink, ConnectorConfig capture, ICopyView view, CancellationToken cancellation) =>
-        Task.FromResult<AdvancedSequences?>(null);
 }
-
-/// <param name="Missing">The columns that only the source counts.</param>
-public sealed record AdvancedSequences(int Count, IReadOnlyList<string> Missing);
 
 public sealed partial class SchemaPlan
 {

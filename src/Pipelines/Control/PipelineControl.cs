@@ -105,10 +105,6 @@ public sealed class PipelineControl(IConnectors connectors)
     public Task<PipelineVerdict> RepairAsync(string name, CancellationToken cancellation) =>
         new PipelineVerification(connectors, name).RunAsync(repairs: true, cancellation);
 
-    /// <summary>If the target can take the source's place, advances its sequences.</summary>
-    public Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation) =>
-        new PipelineCutover(connectors, name).RunAsync(cancellation);
-
     /// <summary>
     /// Deletes the sink. With the last pipeline of a capture that SQL does not use, it also deletes the source
     /// connector, its topics and what the source keeps for it. The target keeps its tables.

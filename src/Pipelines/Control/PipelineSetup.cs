@@ -31,6 +31,9 @@ internal sealed partial class PipelineSetup(
     /// <inheritdoc cref="PipelineControl.SqlReaderOf"/>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
+    /// <summary>Whether a cutover gives the pipeline its position, and starts it then.</summary>
+    public bool IsWayBack { get; init; }
+
     /// <summary>What the user has given, if the request also has the lists that the target remembers.</summary>
     private PipelineRequest Given { get => field ?? request; init; }
 
@@ -117,7 +120,8 @@ internal sealed partial class PipelineSetup(
                 await connectors.PutAsync(capture.Name, source.With(StartAt(checkpoint)), TargetState.Started));
         else
             await ReleasedPipelines.AddJournalAsync(connectors, shared.Name, CancellationToken.None);
-        PipelineException.ThrowIf(await connectors.PutAsync(name, sink, TargetState.Started));
+        var state = IsWayBack ? TargetState.Paused : TargetState.Started;
+        PipelineException.ThrowIf(await connectors.PutAsync(name, sink, state));
         return plan;
     }
 
@@ -188,13 +192,17 @@ internal sealed partial class PipelineSetup(
         _found.AddRange(await target.PreflightAsync(cancellation));
         if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
             throw new ConnectorException(unusable.Problem, unusable.Cure);
-        var checkpoint = await target.CheckpointAsync(cancellation);
+        var checkpoint = IsWayBack ? null : await target.CheckpointAsync(cancellation);
         if (checkpoint is null && request.SkipMigrations.Count > 0)
             throw new ConnectorException("a new pipeline has no migration to skip", "remove --skip-migration");
 
         // The migrations that such a target lacks are still to come, so its tables may differ in any way.
         var schema = checkpoint is not null ? new SchemaPlan()
             : await target.PlanAsync(capture, tables, request.Adopt == true, cancellation);
+
+        // A cutover turns off the old database's triggers if the new one has them too.
+        if (IsWayBack && connectors.Plugins.SourceOf($"{_target}").GetType() == Pair.Source.GetType())
+            schema.Findings.RemoveAll(finding => finding.Name == "target_trigger");
         _found.AddRange(schema.Findings);
         return (schema, checkpoint);
     }

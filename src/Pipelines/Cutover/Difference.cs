@@ -1,3 +1,6 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
 namespace Millrace.Pipelines.Cutover;
 
 /// <summary>One object that is not in a target as it is in the source.</summary>
@@ -15,9 +18,12 @@ public sealed record Difference(string Kind, string Name, string Detail)
 
     /// <summary>What would remove the difference in the target; null if no statement is known.</summary>
     public string? Statement { get; init; }
+
+    public override string ToString() => $"{Kind} {Name}: {Detail.ReplaceLineEndings(" ")}";
 }
 
 /// <summary>Which phase of a cutover removes a difference. One that outlasts its phase is left to the user.</summary>
+[JsonConverter(typeof(CutoverRepairJson))]
 public enum CutoverRepair
 {
     /// <summary>None: the user removes or accepts it.</summary>
@@ -33,3 +39,5 @@ public enum CutoverRepair
     /// </summary>
     Always,
 }
+
+internal sealed class CutoverRepairJson() : JsonStringEnumConverter<CutoverRepair>(JsonNamingPolicy.SnakeCaseLower);

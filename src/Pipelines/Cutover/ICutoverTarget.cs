@@ -1,4 +1,5 @@
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Cutover;
@@ -8,6 +9,9 @@ internal interface ICutoverTarget
 {
     /// <summary>Connects. The session is not the pipeline's, and does not fence it.</summary>
     Task<ICutoverSession> OpenCutoverAsync(CutoverContext context, CancellationToken cancellation);
+
+    /// <summary>Returns null if the product cannot show who writes its tables.</summary>
+    ITargetWatch? NewWatch(TargetContext context, IReadOnlyList<JournalTable> tables) => null;
 }
 
 /// <summary>The steps of one phase, and their connection. Calls are not concurrent.</summary>

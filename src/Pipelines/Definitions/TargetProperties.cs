@@ -28,9 +28,11 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     public bool HasDefinitions => Source.HasDefinitions && Target.HasDefinitions;
 
     /// <summary>Whether the target gets the source's own definitions, or else the types of its events.</summary>
-    public bool CopiesSchema => HasDefinitions || (Source.HasDocuments && Target.HasDocuments);
+    public bool CopiesSchema => HasDefinitions || CopiesCollections;
 
     public bool AppliesCascades => Source.HidesCascades && Target.HasDefinitions;
+
+    private bool CopiesCollections => Source.HasDocuments && Target.HasDocuments;
 
     private bool FollowsMigrations => Source.HasDefinitions && Target.IsRelational;
 
@@ -75,6 +77,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         properties[PipelineSettings.CaptureProperty] = SourceProperties.NameOf(prefix);
         if (FollowsMigrations)
             properties["migrations.enabled"] = "true";
+        if (CopiesCollections)
+            properties[PipelineSettings.DropsProperty] = "false";
         if (RunsSourceCode)
             properties[CodeEnabled] = "false";
         if (AppliesCascades)
@@ -93,7 +97,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// <exception cref="ConnectorException">A policy has no effect between these products.</exception>
     public Dictionary<string, string?> OfPolicies(PipelineOptions options)
     {
-        if (options.AllowDrops == true && !FollowsMigrations)
+        if (options.AllowDrops == true && !FollowsMigrations && !CopiesCollections)
             throw new ConnectorException("--allow-drops has no effect: migrations change only relational targets, "
                 + "and only from a source that gives its tables' definitions", "remove the option");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
@@ -101,7 +105,9 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
         return new()
         {
-            [DropsEnabled] = PropertyLists.Unless(options.AllowDrops, standard: false),
+            [DropsEnabled] = CopiesCollections ? null : PropertyLists.Unless(options.AllowDrops, standard: false),
+            [PipelineSettings.DropsProperty] =
+                CopiesCollections ? PropertyLists.Unless(options.AllowDrops, standard: null) : null,
             [CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null),
             [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
             [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),

@@ -65,8 +65,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         _state ??= new StateTopic(source, servers);
         if (!_isLoaded)
             Load(await _state.ReportOfAsync(name, cancellation));
+        var mark = await _state.MarkOfAsync(name, cancellation);
+        if (mark is { Stage: not CutoverStage.Activated })
+            throw mark.RefusalOf(name);
         var context = new TargetContext(config, source, servers)
         {
+            IsActive = mark is not null,
             Log = notice => output.Log(notice.From("connector", name)),
             Found = Progress.Find,
             Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
@@ -86,6 +90,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var selection = new TableSelection(source);
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
+            Cutover = mark,
             Rules = rules.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
             Recast = Target.RecastAsync,

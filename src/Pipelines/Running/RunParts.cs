@@ -34,6 +34,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Brings a target that was written without a journal to the journal; null for any other.</summary>
     public Func<CancellationToken, Task<Takeover?>> TakeOver { get; init; } = _ => Task.FromResult<Takeover?>(null);
 
+    /// <summary>Set if the session may store only its position.</summary>
+    public CutoverMark? Cutover { get; init; }
+
     public ValueTask DisposeAsync()
     {
         Journal.Dispose();

@@ -68,6 +68,7 @@ internal sealed class TargetCursor(
     {
         if (changes.Count == 0)
             return;
+        RequirePassive(changes);
         progress.Await("the target to take changes");
         await parts.Target.WriteAsync(changes, cancellation);
         progress.Count(changes);
@@ -75,6 +76,7 @@ internal sealed class TargetCursor(
 
     public async Task CommitAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
+        RequirePassive(changes);
         var isNew = !ReferenceEquals(State, Stored);
         progress.Await("the target to commit");
         await parts.Target.CommitAsync(changes, Position, isNew ? StoredJson.Write(State) : null, cancellation);
@@ -88,8 +90,16 @@ internal sealed class TargetCursor(
         progress.Update(report => report with
         {
             Position = durable ?? report.Position,
+            CutoverId = parts.Cutover?.Id,
             CurrentAtMs = isWhole && durable is { CurrentAtMs: > 0 } ? durable.CurrentAtMs : report.CurrentAtMs,
             EvidenceAtMs = Math.Max(report.EvidenceAtMs, Position.CurrentAtMs >= _beganAtMs ? Position.CurrentAtMs : 0),
         });
+    }
+
+    /// <summary>Each copy commits its order before it changes a table.</summary>
+    private void RequirePassive(IReadOnlyList<ChangeEntry> changes)
+    {
+        if (parts.Cutover is { } mark && (State.NeedsCopy || changes.Any(change => change.Table is not null)))
+            throw mark.RefusalOf(policy.Pipeline);
     }
 }

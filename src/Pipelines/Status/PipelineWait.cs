@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Status;
@@ -34,6 +35,25 @@ internal sealed class PipelineWait(IConnectors connectors, string name)
 
         bool HasReached(RunReport run) =>
             run.Position is { } at && parse(Encoding.UTF8.GetBytes(at.Source)).Covers(end);
+    }
+
+    /// <summary>Waits until the journal has what the source has now, and returns its end.</summary>
+    public async Task<JournalPosition> AwaitJournalAsync(IJournal journal, CancellationToken cancellation)
+    {
+        var (end, parse) = await EndAsync(cancellation);
+        var capture = new PipelineStates(connectors).Of(name).Capture;
+        var (standing, last) = (Stopwatch.StartNew(), default(string));
+        for (var attempt = 0; ; await Task.Delay(Pauses.Delay(attempt++), cancellation))
+        {
+            var at = await journal.EndAsync(cancellation);
+            if (at is not null && parse(Encoding.UTF8.GetBytes(at.Source)).Covers(end))
+                return at;
+            if (at?.Source != last)
+                (standing, last) = (Stopwatch.StartNew(), at?.Source);
+            var report = connectors.States.FirstOrDefault(it => it.Name == capture);
+            if (report?.State == "FAILED" || standing.Elapsed > RetryTimeout)
+                throw new IOException($"connector {capture} does not reach the end of its log. {report?.Trace}");
+        }
     }
 
     private async Task<(LogPosition End, Func<byte[], LogPosition> Parse)> EndAsync(CancellationToken cancellation)

@@ -54,6 +54,9 @@ internal sealed record RunReport
     /// <inheritdoc cref="Core.TargetState.RepairId"/>
     public long RepairId { get; init; }
 
+    /// <summary>The id of the mark with which the last commit's session has begun.</summary>
+    public Guid? CutoverId { get; init; }
+
     public long Written { get; init; }
 
     public long Retries { get; init; }

@@ -41,6 +41,13 @@ internal sealed class StateTopic : ITableState, IDisposable
             ? StoredJson.Read<RunReport>(json)
             : null;
 
+    public async Task<CutoverMark?> MarkOfAsync(string connector, CancellationToken cancellation) =>
+        await NotesOf(connector).ReadAsync(CutoverMark.Note, cancellation) is { Length: > 0 } json
+            ? StoredJson.Read<CutoverMark>(json) : null;
+
+    public Task MarkAsync(string connector, CutoverMark? mark, CancellationToken cancellation) =>
+        NotesOf(connector).WriteAsync(CutoverMark.Note, mark is null ? "" : StoredJson.Write(mark), cancellation);
+
     /// <summary>Removes the notes of a deleted pipeline, so that another of its name starts anew.</summary>
     public async Task ForgetAsync(string connector, CancellationToken cancellation)
     {

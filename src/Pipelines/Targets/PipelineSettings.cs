@@ -10,6 +10,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string JobsProperty = "pipeline.jobs";
     public const string OnErrorProperty = "pipeline.on.error";
     public const string AdoptProperty = "pipeline.adopt";
+    public const string DropsProperty = "pipeline.drops";
     public const string VerifyEveryProperty = "pipeline.verify.every.ms";
 
     /// <summary>The URLs of the two databases, without their logins.</summary>
@@ -27,6 +28,11 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 
     /// <summary>Whether the pipeline replaces rows that it has not written.</summary>
     public bool Adopts => IsChosen(AdoptProperty, standard: "false", other: "true");
+
+    /// <summary>Whether a target follows a collection's drop. Null, in an earlier pipeline, empties it instead.
+    /// </summary>
+    public bool? DropsCollections =>
+        sink.ContainsKey(DropsProperty) ? IsChosen(DropsProperty, standard: "false", other: "true") : null;
 
     public TimeSpan? VerifyEvery =>
         Number(VerifyEveryProperty, 0, 1L << 40) is > 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;

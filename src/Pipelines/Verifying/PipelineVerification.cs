@@ -30,12 +30,15 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
     /// <summary>The share of the time in which the databases are read, above 0 and up to 1.</summary>
     public double TimeShare { get; init; } = 1;
 
+    /// <summary>The full names of the tables to compare; null for all.</summary>
+    public HashSet<string>? Only { get; init; }
+
     private PipelineStatus Status => new PipelineStates(connectors).Of(name);
 
     /// <param name="repairs">Has the tables that differ copied again. The verdict is then about the result.</param>
     public async Task<PipelineVerdict> RunAsync(bool repairs, CancellationToken cancellation)
     {
-        var first = await CompareAsync(null, cancellation);
+        var first = await CompareAsync(Only, cancellation);
         List<string> wrong = [.. first.Tables.Where(it => it.Value.Wrong > 0).Select(it => it.Key)];
         var hasFailed = Status.State == PipelineStatus.Failed;
         if (!repairs || Status.State == PipelineStatus.Paused || (wrong.Count == 0 && !hasFailed))

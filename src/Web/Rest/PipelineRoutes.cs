@@ -9,6 +9,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using static Millrace.Web.Rest.RestBodies;
@@ -16,7 +17,7 @@ using static Millrace.Web.Rest.RestBodies;
 namespace Millrace.Web.Rest;
 
 /// <summary>The routes of pipelines, each of which is a source and a sink that keep a copy of a database.</summary>
-internal static class PipelineRoutes
+internal static partial class PipelineRoutes
 {
     private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
         + "may also have name, source_password, target_password, source_password_file, target_password_file, on_gap, "
@@ -45,8 +46,7 @@ internal static class PipelineRoutes
         routes.MapPost("/pipelines/{name}/verify", (string name, HttpRequest request, CancellationToken aborted) =>
             GuardAsync(async () => Json(await (Flag(request, "repair") ? control.RepairAsync(name, aborted)
                 : control.VerifyAsync(name, aborted)))));
-        routes.MapPost("/pipelines/{name}/cutover", (string name, CancellationToken aborted) =>
-            GuardAsync(async () => Json(await control.CutoverAsync(name, aborted))));
+        MapCutover(routes, new CutoverControl(connectors));
         routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
             ChangeAsync(() => control.DeleteAsync(name, Flag(request, "keep_capture"), aborted)));
     }

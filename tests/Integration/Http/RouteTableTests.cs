@@ -49,7 +49,8 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "GET /connectors/{name}/dead-letters", "POST /connectors/{name}/verify", "POST /connectors/{name}/replay",
             "POST /topics/{name}/records", "DELETE /pipelines/{name}", "PUT /pipelines/{name}/pause",
             "PUT /pipelines/{name}/resume", "POST /pipelines/{name}/resync", "POST /pipelines/{name}/verify",
-            "POST /pipelines/{name}/cutover", "PATCH /pipelines/{name}",
+            "POST /pipelines/{name}/cutover", "PATCH /pipelines/{name}", "GET /pipelines/{name}/diff",
+            "DELETE /pipelines/{name}/cutover",
         ],
         ["-+-+-"] = ["* /metrics", "GET /ui/access"],
         ["---+-"] =

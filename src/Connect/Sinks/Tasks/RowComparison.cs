@@ -43,6 +43,9 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
 
     public void Add(ExpectedRow row) => _waiting.Add(row);
 
+    /// <summary>Whether a compared row has differed, before it is judged.</summary>
+    public bool IsSuspect(ExpectedRow row) => _comparison.Find(Of(row.Record.Topic), row.Key) is not null;
+
     /// <param name="shown">The key's readable form, if the reader has one.</param>
     public void Differs(ComparedTopic topic, string key, string difference, string? shown = null) =>
         _comparison.Add(new Suspect(topic, key, $"{topic.Name}: key {shown ?? key}") { Difference = difference });

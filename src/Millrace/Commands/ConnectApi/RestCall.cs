@@ -51,6 +51,28 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         using var request = new HttpRequestMessage(method, path);
         request.Content = body is null ? null : JsonContent.Create(body);
         using var response = await client.SendAsync(request, cancelled);
+        return await BodyOfAsync(response);
+    }
+
+    /// <summary>Returns each line of a response as it arrives.</summary>
+    /// <exception cref="RefusedException">The response or one of its lines is an error.</exception>
+    public async IAsyncEnumerable<JsonObject> PostForLinesAsync(string path, object body)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = JsonContent.Create(body) };
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancelled);
+        if (!response.IsSuccessStatusCode)
+            await BodyOfAsync(response);
+        using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(cancelled));
+        while (await lines.ReadLineAsync(cancelled) is { } line)
+        {
+            var json = Parse(line) as JsonObject ?? throw new HttpRequestException("It responded with no JSON.");
+            yield return json["error_code"] is not { } status ? json
+                : throw new RefusedException((HttpStatusCode)(int)status, $"{json["message"]}");
+        }
+    }
+
+    private async Task<JsonNode> BodyOfAsync(HttpResponseMessage response)
+    {
         var text = await response.Content.ReadAsStringAsync(cancelled);
         var json = Parse(text);
         if (response.IsSuccessStatusCode && json is not null)

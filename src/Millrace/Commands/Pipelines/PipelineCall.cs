@@ -5,6 +5,7 @@ using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Server;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Commands.Pipelines;
 
@@ -32,6 +33,14 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     }
 
     public string Runnable(string text) => Runnable(text, Data);
+
+    /// <summary>Prints a verdict, and returns its exit code.</summary>
+    public int Show(PipelineVerdict verdict)
+    {
+        var report = verdict.Report.Select(Runnable).ToList();
+        Answer.Show(verdict with { Report = report }, text => report.ForEach(text.WriteLine));
+        return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
+    }
 
     public async Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null) =>
         (await Rest.SendJsonAsync(method, path, body)).Deserialize<T>(Answer.Json)!;

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Millrace.Commands.Answers;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Verifying;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
@@ -12,8 +14,8 @@ internal static class PipelineCommand
         "Manage the copies that 'millrace replicate' has started.", "millrace pipeline list",
         "millrace pipeline status shop --data ./data")
     {
-        ListAll(), Status(), Pause(), Resume(), AlterCommand.Create(), Verify(), Resync(), Cutover(), Delete(),
-        GrantCommand.Create(),
+        ListAll(), Status(), Pause(), Resume(), AlterCommand.Create(), Verify(), Diff(), Resync(), Cutover(),
+        Delete(), GrantCommand.Create(),
     };
 
     private static DocumentedCommand ListAll() => With(
@@ -52,12 +54,30 @@ internal static class PipelineCommand
         var repair = Flag("--repair", "Copy the rows that differ again, and delete those that only the target has.");
         return Named(
             "verify", "Compare the target with the source while both change. The exit code is 1 if they differ.",
-            (call, name) => CompareAsync(call, name, $"/verify?repair={call.Rest.Value(repair)}"), repair);
+            async (call, name) => call.Show(await call.SendAsync<PipelineVerdict>(
+                HttpMethod.Post, $"{PipelineCall.PathOf(name)}/verify?repair={call.Rest.Value(repair)}")), repair);
     }
 
-    private static DocumentedCommand Cutover() => Named("cutover", "After the source's writers have stopped: wait for "
-        + "the target, verify it and advance its sequences. The exit code is 0 if it is safe to switch.",
-        (call, name) => CompareAsync(call, name, "/cutover"));
+    private static DocumentedCommand Diff()
+    {
+        var json = Flag("--json", "The same as --output json.");
+        return Named("diff", "Name each object that differs in the target, without reading rows. The exit code is 1 "
+            + "if there is one.",
+            async (call, name) =>
+            {
+                var diff = await call.SendAsync<PipelineDiff>(HttpMethod.Get, $"{PipelineCall.PathOf(name)}/diff");
+                var answer = call.Rest.Value(json) ? new Answer(AnswerForm.Json, Console.Out) : call.Answer;
+                answer.Show(diff, text => PipelineText.Write(diff, text));
+                return diff.IsEqual ? ExitCode.Success : ExitCode.Failure;
+            }, json);
+    }
+
+    private static DocumentedCommand Cutover()
+    {
+        var command = new CutoverCommand();
+        return Named("cutover", "Create what the target lacks, verify it and activate it. Stop the source's writers "
+            + "first, or give --wait. The exit code is 0 if it is safe to switch.", command.RunAsync, command.Options);
+    }
 
     private static DocumentedCommand Resync()
     {
@@ -82,14 +102,6 @@ internal static class PipelineCommand
             (call, name) =>
                 DidAsync(call, HttpMethod.Delete, name, $"?keep_capture={call.Rest.Value(keep)}", "deleted"),
             keep);
-    }
-
-    private static async Task<int> CompareAsync(PipelineCall call, string name, string action)
-    {
-        var verdict = await call.SendAsync<PipelineVerdict>(HttpMethod.Post, PipelineCall.PathOf(name) + action);
-        var report = verdict.Report.Select(call.Runnable).ToList();
-        call.Answer.Show(verdict with { Report = report }, text => report.ForEach(text.WriteLine));
-        return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
     }
 
     private static async Task<int> DidAsync(

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Commands.Answers;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Commands.Pipelines;
@@ -52,6 +53,31 @@ internal static class PipelineText
             text.WriteLine($"and {status.Tables.Count - MaxTables} more tables, which -o json lists");
         WriteTable(text, status.History.TakeLast(MaxEvents)
             .Select(it => new { Time = $"{it.Time:u}", Event = it.Kind, Text = it.Text.Split('\n')[0] }));
+    }
+
+    public static void Write(PipelineDiff diff, TextWriter text)
+    {
+        foreach (var same in diff.Differences.GroupBy(TitleOf))
+        {
+            text.WriteLine(same.Key);
+            foreach (var difference in same)
+            {
+                text.WriteLine($"  {difference}");
+                var statement = difference.Repair == CutoverRepair.None ? difference.Statement : null;
+                Array.ForEach(statement?.Split('\n') ?? [], line => text.WriteLine($"    {line}"));
+            }
+        }
+        foreach (var note in diff.Notes)
+            text.WriteLine(note);
+        if (diff.IsEqual)
+            text.WriteLine("No object differs. The command pipeline verify compares the rows.");
+
+        static string TitleOf(Difference difference) => difference switch
+        {
+            { Repair: not CutoverRepair.None } => "The cutover takes care of these:",
+            { ChangesBehavior: true } => "Remove these differences, or give their names to cutover --accept:",
+            _ => "These do not change what the application does:",
+        };
     }
 
     private static void WriteTable<T>(TextWriter text, IEnumerable<T> rows)

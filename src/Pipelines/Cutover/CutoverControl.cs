@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Verifying;
+
+namespace Millrace.Pipelines.Cutover;
+
+/// <param name="IsEqual">Whether no object is known to differ.</param>
+/// <param name="Notes">What the comparison does not cover.</param>
+public sealed record PipelineDiff(bool IsEqual, IReadOnlyList<Difference> Differences, IReadOnlyList<string> Notes);
+
+/// <summary>What a running cutover reports. One of the members is set, and the verdict comes once.</summary>
+public sealed record CutoverEvent(string? Progress = null, PipelineVerdict? Verdict = null);
+
+/// <summary>
+/// Compares and switches a pipeline's databases, with the rights that the given connectors have. A refusal is a
+/// <see cref="PipelineException"/>, and bad input or a database's error a ConnectorException.
+/// </summary>
+public sealed class CutoverControl(IConnectors connectors)
+{
+    /// <summary>A cutover whose client has gone needs a moment to undo its changes.</summary>
+    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>The cutovers of this process.</summary>
+    private static readonly ConcurrentDictionary<(string Cluster, string Pipeline), bool> Running = new();
+
+    /// <summary>Names each object that differs. It compares no rows, and changes nothing.</summary>
+    public async Task<PipelineDiff> DiffAsync(string name, CancellationToken cancellation)
+    {
+        using var pipeline = await OpenPipeline.OpenAsync(connectors, name, cancellation);
+        var report = new CutoverReport(name, new CutoverRequest());
+        await using var phase = await CutoverPhase.OpenAsync(pipeline, report, cancellation);
+        if (await new PipelineWait(connectors, name).CatchUpAsync(cancellation) is { } reason)
+            report.Add($"the target lags, so a difference may be a change on its way: {reason}");
+        var differences = await phase.DifferencesAsync(cancellation);
+        report.Add(new PipelineScope(pipeline).Uncompared());
+        return new(differences.TrueForAll(it => it.Repair == CutoverRepair.Always), differences, report.Lines);
+    }
+
+    /// <summary>Makes the target ready to take the source's place. Work may continue after the verdict.</summary>
+    public Task RunAsync(
+        string name, CutoverRequest request, Func<CutoverEvent, Task> notify, CancellationToken cancellation)
+    {
+        request.Check();
+        return AloneAsync(name, it => new PipelineCutover(it, request, notify).RunAsync(cancellation), cancellation);
+    }
+
+    /// <summary>Makes an activated target passive again, so that the pipeline follows its source.</summary>
+    public Task UndoAsync(string name, CancellationToken cancellation) => AloneAsync(name, pipeline =>
+        new Activation(pipeline, new CutoverReport(name, new CutoverRequest())).UndoAsync(cancellation), cancellation);
+
+    private async Task AloneAsync(string name, Func<OpenPipeline, Task> run, CancellationToken cancellation)
+    {
+        using var pipeline = await OpenPipeline.OpenAsync(connectors, name, cancellation);
+        var waiting = Stopwatch.StartNew();
+        while (!Running.TryAdd((connectors.BootstrapServers, name), true))
+        {
+            if (waiting.Elapsed > TurnTimeout)
+                throw new PipelineException(RefusalKind.Conflict,
+                    $"another cutover of pipeline {name} is running", "wait for it, or interrupt its command");
+            await Task.Delay(OpenPipeline.Poll, cancellation);
+        }
+        try
+        {
+            await run(pipeline);
+        }
+        finally
+        {
+            Running.TryRemove((connectors.BootstrapServers, name), out _);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using Millrace.Connect.Copying;
+
+namespace Millrace.Pipelines.Cutover;
+
+/// <summary>A target's steps with one view of the source. A target that holds only rows has none.</summary>
+internal sealed class CutoverPhase : IAsyncDisposable
+{
+    private const int MaxViews = 10;
+    private static readonly TimeSpan ViewInterval = TimeSpan.FromMilliseconds(500);
+
+    private ICopyView? _view;
+    private ICutoverSession? _session;
+
+    public IReadOnlyList<ViewTable> Tables => _view?.Tables ?? [];
+
+    private IEnumerable<ICutoverStep> Steps => _session?.Steps ?? [];
+
+    public static async Task<CutoverPhase> OpenAsync(
+        OpenPipeline pipeline, CutoverReport report, CancellationToken cancellation)
+    {
+        var phase = new CutoverPhase();
+        try
+        {
+            await phase.ConnectAsync(pipeline, report, cancellation);
+            return phase;
+        }
+        catch
+        {
+            await phase.DisposeAsync();
+            throw;
+        }
+    }
+
+    public async Task<List<Difference>> DifferencesAsync(CancellationToken cancellation)
+    {
+        var found = new List<Difference>();
+        await RunAsync(async step => found.AddRange(await step.DifferencesAsync(cancellation)));
+
+        // Two steps may see one object. The one that can repair it speaks for both.
+        return [.. found.OrderBy(it => it.Repair == CutoverRepair.None).DistinctBy(it => (it.Kind, it.Name))];
+    }
+
+    public async Task RunAsync(Func<ICutoverStep, Task> call)
+    {
+        foreach (var step in Steps)
+            await call(step);
+    }
+
+    public async Task DeactivateAsync(CancellationToken cancellation)
+    {
+        foreach (var step in Steps.Reverse())
+            await step.DeactivateAsync(cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await using (_view)
+            await (_session?.DisposeAsync() ?? default);
+    }
+
+    private async Task ConnectAsync(OpenPipeline pipeline, CutoverReport report, CancellationToken cancellation)
+    {
+        var captured = (await pipeline.Journal.EndAsync(cancellation))?.Source;
+        if (pipeline.Sink is not ICutoverTarget target)
+        {
+            _view = await pipeline.Source.OpenViewAsync(readers: 0, captured, cancellation);
+            return;
+        }
+
+        // A capture may find a migration only at its next check. The steps would make that migration before it.
+        for (var views = 1; ; views++, await Task.Delay(ViewInterval, cancellation))
+        {
+            _view = await pipeline.Source.OpenViewAsync(readers: 1, captured, cancellation);
+            if (views == MaxViews || await pipeline.Journal.EndAsync(cancellation) is not { } end
+                || await _view.AgreesAsync(await pipeline.Journal.StateAtAsync(end, cancellation), null, cancellation))
+                break;
+            await _view.DisposeAsync();
+            _view = null;
+        }
+        var reporting = pipeline.Context with
+        {
+            Altered = report.AddStatement,
+            Found = report.AddWarning,
+            IsActive = await pipeline.ReadMarkAsync(cancellation) is { IsSafe: true },
+        };
+        var tables = await _view.DescribeAsync(_view.Tables, cancellation);
+        _session = await target.OpenCutoverAsync(
+            new CutoverContext(reporting, _view, tables) { Report = line => report.Add(line) }, cancellation);
+    }
+}

@@ -1,0 +1,100 @@
+using System.Diagnostics;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Cutover;
+
+/// <summary>A pipeline's logins, journal and notes, for a command that works beside its run.</summary>
+internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig config, ConnectorConfig capture)
+    : IDisposable
+{
+    public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A cluster reports a restart a moment after it.</summary>
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly StateTopic _state = new(capture, connectors.BootstrapServers);
+
+    public IConnectors Connectors => connectors;
+
+    public string Name => config.Name;
+
+    public CaptureJournal Journal { get; } = new(capture, connectors.BootstrapServers);
+
+    public ISink Sink => ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
+
+    public ICopySource Source =>
+        field ??= ((ICapturePlugin)connectors.Plugins.Of(capture.Given)).CopySourceOf(capture, _ => { });
+
+    public TargetContext Context => new(config, capture, connectors.BootstrapServers) { Notes = _state.NotesOf(Name) };
+
+    public StoredPipeline Stored => new(connectors, Name);
+
+    public PipelineReports Reports => new PipelineStates(connectors).ReportsOf(Name);
+
+    public static async Task<OpenPipeline> OpenAsync(
+        IConnectors connectors, string name, CancellationToken cancellation)
+    {
+        var status = new PipelineStates(connectors).Of(name);
+
+        // A pipeline of an earlier release gets its journal when it first runs.
+        if (!JournalProperties.HasJournal((await connectors.ConfigAsync(status.Capture, cancellation)).Given))
+            await CatchUpAsync(connectors, name, cancellation);
+        var capture = await connectors.ConfigAsync(status.Capture, cancellation);
+        return new(connectors, await connectors.ConfigAsync(name, cancellation), capture);
+    }
+
+    public Task CatchUpAsync(CancellationToken cancellation) => CatchUpAsync(connectors, Name, cancellation);
+
+    /// <summary>The journal's end, once it has all that the source has now.</summary>
+    public Task<JournalPosition> CapturedAsync(CancellationToken cancellation) =>
+        new PipelineWait(connectors, Name).AwaitJournalAsync(Journal, cancellation);
+
+    public Task<CutoverMark?> ReadMarkAsync(CancellationToken cancellation) => _state.MarkOfAsync(Name, cancellation);
+
+    /// <summary>Only later sessions read it.</summary>
+    public Task WriteMarkAsync(CutoverMark? mark, CancellationToken cancellation) =>
+        _state.MarkAsync(Name, mark, cancellation);
+
+    /// <summary>Stores a mark, and waits until a session that has read it owns the target.</summary>
+    public async Task RestartAsync(CutoverMark? mark, CancellationToken cancellation)
+    {
+        await WriteMarkAsync(mark, cancellation);
+        var isPaused = connectors.States.Any(it => it.Name == Name && it.State is "PAUSED" or "STOPPED");
+        PipelineException.ThrowIf(
+            await (isPaused ? connectors.TargetAsync(Name, TargetState.Started) : connectors.RestartAsync(Name)));
+        for (var waiting = Stopwatch.StartNew(); ; await Task.Delay(Poll, cancellation))
+        {
+            var reports = Reports;
+            var standsStill = reports.Status.State is PipelineStatus.Failed or PipelineStatus.Paused;
+            if (reports.Run.CutoverId == mark?.Id && (mark is not null || !standsStill))
+                return;
+            if (waiting.Elapsed > (standsStill ? ReportDelay : StartTimeout))
+                throw new IOException($"pipeline {Name} does not start: {reports.Status.Problem}");
+        }
+    }
+
+    public async Task PauseAsync() => PipelineException.ThrowIf(await connectors.TargetAsync(Name, TargetState.Paused));
+
+    public void Dispose()
+    {
+        Journal.Dispose();
+        _state.Dispose();
+    }
+
+    private static async Task CatchUpAsync(IConnectors connectors, string name, CancellationToken cancellation)
+    {
+        if (await new PipelineWait(connectors, name).CatchUpAsync(cancellation) is { } reason)
+            throw new PipelineException(new ConnectorRefusal(
+                RefusalKind.Conflict, $"a cutover needs a pipeline that is following its source, but {reason}"));
+    }
+}

@@ -1,0 +1,70 @@
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Pipelines.Cutover;
+
+/// <summary>What a pipeline leaves out by its definition and its products, when this is created.</summary>
+internal sealed class PipelineScope(OpenPipeline pipeline)
+{
+    private readonly StoredPipeline _stored = pipeline.Stored;
+
+    /// <summary>The last line of a cutover that has found no obstacle.</summary>
+    public string Conclusion
+    {
+        get
+        {
+            var selectsAll = _stored.Definition is { Tables: [] or ["*"], Exclude: [] }
+                && Definitions.SourceProperties.TablesIn(_stored.Capture) is not null;
+            var rows = "every row of the " + (selectsAll ? "source" : "selected tables; no other is compared");
+            return _stored.Pair is { HasDefinitions: false, Source.HasDocuments: false, Target.IsRelational: true }
+                ? $"The target has {rows}. Before you switch, "
+                    + "give it the source's identities and sequences, and advance them past the copied values."
+                : $"It is safe to switch: the target has {rows}.";
+        }
+    }
+
+    /// <summary>Why the target cannot have all of the source's values; null if it can.</summary>
+    public async Task<string?> ObstacleAsync(CutoverReport report, CancellationToken cancellation)
+    {
+        if (_stored.Status.Tables.Where(table => table.State == PipelineTable.SetAside).ToList() is [_, ..] aside)
+        {
+            report.Add((aside[0].Reason ?? "").Split('\n'));
+            return $"these tables are set aside: {NameList.Of(aside.Select(table => table.Name))}";
+        }
+        var filtered = _stored.Status.Tables.Select(table => table.Name)
+            .Where(table => _stored.Definition.Rules.GetValueOrDefault(table)?.Where is not null).ToList();
+        if (filtered.Count > 0)
+            return $"--where leaves out rows of {NameList.Of(filtered)}";
+
+        // The capture's properties count, since a user may have set more there than the definition has.
+        return (await pipeline.Connectors.ConfigAsync(_stored.Status.Capture, cancellation)).Given
+            .Where(property => property.Value is not ("" or "none"))
+            .Select(property => property.Key.Split('.') switch
+            {
+                ["column", "mask" or "truncate", ..] => "the target has masked columns",
+                ["column" or "field", "include" or "exclude", "list"] => "the target lacks the excluded columns",
+                ["skipped", "operations"] or ["snapshot", "select", ..] => $"{property.Key} leaves rows out",
+                _ => null,
+            })
+            .FirstOrDefault(obstacle => obstacle is not null);
+    }
+
+    public IEnumerable<string> Uncompared() => _stored.Pair.CopiesSchema ? [] :
+        ["between these products only rows are copied and compared, and no indexes, sequences, views or triggers"];
+
+    public async Task<List<string>> WarningsAsync(CancellationToken cancellation)
+    {
+        var target = new TargetChecks(pipeline.Connectors, _stored.Pair, pipeline.Context.Config);
+        var outdated = await target.CheckpointAsync(cancellation) is not { } checkpoint ? []
+            : Core.TargetState.Parse(checkpoint.State)
+                .NamesOf(table => table is { Phase: Core.TablePhase.Deselected, IsOwned: true });
+        return
+        [
+            .. _stored.Status.Warnings.Select(warning => $"warning: {warning}"),
+            .. outdated.Select(table => table.FullName).Order(StringComparer.Ordinal).Select(
+                table => $"warning: {table} is no longer followed, so its copy in the target may be outdated"),
+            .. Uncompared(),
+        ];
+    }
+}
