@@ -68,7 +68,10 @@ internal sealed class StepRunner(
                 || await database.TryAsync(other, cancellation) is not null)
                 return refusal;
             if (step.IsFallbackReported)
-                Warn(step, refusal);
+                found?.Invoke(new Finding("migration_incomplete", $"{Refusal(step, refusal)}. It is now NOT VALID, "
+                    + "so it holds for new rows", "correct the rows in the source, and run ALTER TABLE ... VALIDATE "
+                    + "CONSTRAINT in the target after the cutover")
+                { Severity = Severity.Hint });
             sql = other;
         }
         log.Info($"Changed the target's schema: {sql.As("sql")}");

@@ -40,7 +40,8 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         if (migration.ReplacesKeys)
             return "it gives the rows other keys";
         if (migration.Product != database.Dialect.Product)
-            return MySqlStatements.AddsCascade(migration) ? "it adds a cascading foreign key" : null;
+            return MySqlStatements.AddsCascade(migration) ? "it adds a cascading foreign key"
+                : TranslationObstacleOf(migration);
         if (!HasParts(migration) || migration is not { Before: { } before, After: { } after })
             return null;
         if (!migration.ChangesKey && after.Key.Count > 0 && !before.KeyIds.SequenceEqual(after.KeyIds))
@@ -103,6 +104,16 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
             IsUsers = known?.IsUsers == true,
             AwaitsCopy = known?.AwaitsCopy == true || NeedsCopy(migration),
         }, cancellation);
+    }
+
+    /// <summary>A bare statement would replace the user's types, or lose what MySQL and MariaDB share.</summary>
+    private string? TranslationObstacleOf(Migration migration)
+    {
+        if (migration.Kept.FirstOrDefault(it => it.Old.Cast != it.New.Cast).New is { } column)
+            return $"column {column.Name} gains or loses a cast rule";
+        var isWithinMySql = migration.Product != TypeMapping.Postgres && database.Settings.Url.Product == Product.MySql;
+        var setsTypes = migration.Before is null || migration.Kept.Any(it => it.Old.Type != it.New.Type);
+        return (isWithinMySql || setsTypes) && NeedsCopy(migration) ? "its definition must be translated" : null;
     }
 
     /// <summary>Only a copy translates defaults, NOT NULL, indexes and constraints for another product.</summary>

@@ -32,5 +32,8 @@ internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
     /// <summary>False for views and tables with rules or row security, which COPY refuses or bypasses.</summary>
     public bool TakesCopy { get; init; }
 
+    /// <summary>In a table that the user has made: the names of the constraints that the source has too.</summary>
+    public IReadOnlyList<string>? SourceParts { get; init; }
+
     public bool IsUniqueKey(IEnumerable<string> columns) => UniqueKeys.Any(key => key.ToHashSet().SetEquals(columns));
 }

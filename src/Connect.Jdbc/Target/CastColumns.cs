@@ -53,7 +53,7 @@ internal sealed class CastColumns(Database database)
             Origin = conversions.OriginOf(source, it.Logical),
             KeepsType = it.KeepsType || known.IsUsers || source.Cast?.Type is not null,
         });
-        return table with { Columns = [.. columns] };
+        return table with { Columns = [.. columns], SourceParts = known.IsUsers ? known.Parts : null };
     }
 
     /// <inheritdoc cref="Pipelines.Targets.ITarget.RecastAsync"/>

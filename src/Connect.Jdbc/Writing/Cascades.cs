@@ -34,7 +34,12 @@ internal sealed class Cascades(Database database, bool inEffect)
             .GroupBy(row =>
                 (Table: new TableName(row[0], row[1]!), Name: row[2], OnDelete: row[5]!, OnUpdate: row[6]!)))
         {
-            if (await database.DescribeAsync(key.Key.Table, cancellation) is { } child)
+            if (await database.DescribeAsync(key.Key.Table, cancellation) is not { } child)
+                continue;
+
+            // A foreign key that only the application's own table has changes no row in the source.
+            var shared = inEffect ? null : (await database.WithOriginsAsync(child, cancellation)).SourceParts;
+            if (shared is null || shared.Contains(key.Key.Name))
                 keys.Add(new ForeignKey(child, [.. key.Select(row => (Named(child, row[3]!), row[4]!))],
                     key.Key.OnDelete, key.Key.OnUpdate));
         }

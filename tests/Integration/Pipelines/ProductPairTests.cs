@@ -93,7 +93,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
             await server.RunAsync(0, "pipeline", "verify", _name, "--repair"));
 
         await Postgres.SqlAsync(_name, "SELECT setval('people_id_seq', 40)");
-        await server.RunAsync(0, "pipeline", "cutover", _name);
+        await server.RunAsync(0, "pipeline", "cutover", _name, "--accept", "public.people.twice");
         await server.RunAsync(0, "pipeline", "delete", _name);
         Assert.Equal("570\t54435\n41\tok\t1\t4.99\tit's\t1\n0\n3\n", await mysql.ScriptAsync("""
             SELECT COUNT(*), SUM(n) FROM visits; INSERT INTO people (email) VALUES ('new');
@@ -116,7 +116,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         const string Variable = $"MILLRACE_SOURCE_PASSWORD={Password}";
         await Postgres.SqlAsync(_name, $"GRANT SET ON PARAMETER session_replication_role TO {_name}");
 
-        Assert.Contains($"0000-00-00: {_name}.people (day, at, seen)", await RunWithAsync(Variable, 0, replicate));
+        Assert.Contains("give --cast defaults", await RunWithAsync(Variable, 0, replicate));
         Assert.Equal("1|é😀|ok|a,b|1984|1|t|011|4000000000|4.99|0.1|1e+20|\\x00ff|2024-02-29|2024-01-01 10:00:00.5|"
             + "1000-01-01 00:00:00|-838:00:00.5|[1.5]|SRID=0;0101000000000000000000F03F0000000000000040|ü|2",
             await Postgres.ScalarAsync<string>(_name, "SELECT concat_ws('|', id, email, mood, roles, born, is_new, "
@@ -131,7 +131,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         Assert.Contains("people: 2 rows of the source, 0 differ", await verifying);
         Assert.Contains("visits: 15625 rows of the source, 1 differ", await verifying);
         await server.RunAsync(0, "pipeline", "verify", _name, "--repair");
-        await server.RunAsync(0, "pipeline", "cutover", _name);
+        await server.RunAsync(0, "pipeline", "cutover", _name, "--accept", "case-sensitivity");
         await server.RunAsync(0, "pipeline", "delete", _name);
         Assert.Equal("3 ok 4.99 15625 1", await Postgres.ScalarAsync<string>(_name, "INSERT INTO people (email) "
             + "VALUES ('new') RETURNING concat_ws(' ', id, mood, total, (SELECT count(*) FROM visits), "

@@ -131,6 +131,17 @@ public sealed class PollingTests(Databases databases, Servers servers) : IClassF
         Assert.Equal([1, 2, 3, 4], await IdsAsync(delayed, "late", 4));
     }
 
+    [Fact]
+    public async Task AMySqlUrlNeedsNoDatabase()
+    {
+        var database = await databases.OfAsync("mysql");
+        await database.QueryAsync("CREATE TABLE anywhere (id int NOT NULL); INSERT INTO anywhere VALUES (1)");
+        var server = database.Url.Replace("/shop", "", StringComparison.Ordinal);
+        await using var rig = Rig(database, "table.whitelist=anywhere", "mode=incrementing", ById);
+        await rig.StartAsync($"connection.url={server}");
+        Assert.Equal([1], await IdsAsync(rig, "anywhere", 1));
+    }
+
     /// <summary>#242, #1354: the server's zone is not db.timezone. #165: unsigned columns.</summary>
     [Fact]
     public async Task MySqlsInstantsAndLargeValuesAreExactOrRefused()
