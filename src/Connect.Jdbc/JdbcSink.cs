@@ -15,6 +15,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
+using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Targets;
@@ -24,7 +25,8 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget, ICutoverTarget
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget,
+    ICastTarget, ICutoverTarget
 {
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
@@ -107,6 +109,13 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
         CutoverContext context, CancellationToken cancellation) =>
         new JdbcCutover(await ConnectAsync(context.Target.Config, cancellation), context);
 
+    async Task<List<Finding>> ICastTarget.CheckCastsAsync(
+        ConnectorConfig sink, CastSurvey survey, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(sink, cancellation);
+        return await new CastChecks(database, survey).RunAsync(cancellation);
+    }
+
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);
 
@@ -163,6 +172,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
             Product.SqlServer => () => new SqlServerDatabase(settings, NewSqlServerDriver()),
             _ => () => new RedshiftDatabase(settings),
         };
-        return create();
+        var database = create();
+        database.WithOriginsAsync = new CastColumns(database).WithOriginsAsync;
+        return database;
     }
 }

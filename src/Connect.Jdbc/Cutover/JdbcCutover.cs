@@ -12,6 +12,9 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         // The columns, indexes and constraints of the tables.
         new TableStep(database, context),
 
+        // What the tables lose in another product.
+        new TranslationStep(database, context),
+
         // The rows that no log carries.
 
         // All other objects.
