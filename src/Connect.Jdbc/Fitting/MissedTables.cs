@@ -85,7 +85,8 @@ internal sealed class MissedTables(
                 throw new TableRefusedException(after.FullName,
                     $"table {before.FullName} is renamed to {after.FullName}, but the target's {to} has rows already")
                 {
-                    Remedy = "rename or drop that table in the target, and resume",
+                    Remedy = "rename or drop that table in the target, and "
+                        + $"run 'millrace pipeline resume {database.Settings.Connector}'",
                 };
             return;
         }

@@ -180,8 +180,8 @@ internal sealed partial class PipelineChange(
             Tables = [.. request.Tables.Except(stored.Definition.Tables)],
             Exclude = [.. TableSelection.Unmatched(
                 request.Exclude.Except(stored.Definition.Exclude), known, TableSelection.TableParts)],
-            Mask = [.. request.Mask.Except(stored.Definition.Mask)],
-            ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns)],
+            Mask = [.. request.Mask.Except(stored.Definition.Mask).Where(MustExist)],
+            ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns).Where(MustExist)],
         };
         _found.AddRange(
             [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
@@ -201,6 +201,11 @@ internal sealed partial class PipelineChange(
             before.Masks(table.Listed, column.Name) != after.Masks(table.Listed, column.Name)
             || before.Omits(table.Listed, column.Name) != after.Omits(table.Listed, column.Name));
     }
+
+    /// <summary>A stop's command names a column of the log, which the source may have renamed or dropped since.
+    /// </summary>
+    private bool MustExist(string column) =>
+        stored.Status.Problem?.Contains($" {NameList.Argument(column)}'", StringComparison.Ordinal) != true;
 
     private async Task<SchemaPlan> PlanAddedAsync(
         ConnectorConfig capture, ConnectorConfig sink, List<SurveyedTable> added, List<SurveyedTable> all)

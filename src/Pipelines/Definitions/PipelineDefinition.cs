@@ -66,9 +66,11 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     public PipelineDefinition With(PipelineRequest request) => this with
     {
         Tables = request.Tables switch { [] => Tables, ["*"] => [], var given => given },
-        Exclude = Edited(Exclude, request.Exclude, [.. request.Tables.Except(Tables, Names), .. request.Include]),
-        Mask = Edited(Mask, request.Mask, request.Unmask),
-        ExcludeColumns = Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns),
+        Exclude = Edited(Exclude.Except(request.Tables.Except(Tables, Names), Names),
+            request.Exclude, request.Include, TableSelection.TableParts),
+        Mask = Edited(Mask, request.Mask, request.Unmask, TableSelection.ColumnParts),
+        ExcludeColumns =
+            Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns, TableSelection.ColumnParts),
         Cast = CastRules.Merge(Cast, request.Cast),
         SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
         IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
@@ -90,14 +92,16 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     {
         return
         [
-            .. Idle("--exclude", Exclude, request.Include),
-            .. Idle("--mask", Mask, request.Unmask),
-            .. Idle("--exclude-columns", ExcludeColumns, request.IncludeColumns),
+            .. Idle("--exclude", Exclude, request.Include, TableSelection.TableParts),
+            .. Idle("--mask", Mask, request.Unmask, TableSelection.ColumnParts),
+            .. Idle("--exclude-columns", ExcludeColumns, request.IncludeColumns, TableSelection.ColumnParts),
             .. CastRules.IdleRemovals(Cast, request.Cast),
         ];
 
-        static IEnumerable<Finding> Idle(string option, IReadOnlyList<string> names, IReadOnlyList<string> removed) =>
-            removed.Except(names, Names).Select(name => new Finding("option_without_effect",
+        static IEnumerable<Finding> Idle(
+            string option, IReadOnlyList<string> names, IReadOnlyList<string> removed, int parts) =>
+            removed.Except(names.SelectMany(name => SpellingsOf(name, parts)), Names).Select(name => new Finding(
+                "option_without_effect",
                 $"'{name}' is not in the pipeline's {option}, so nothing changes for it",
                 names.Count == 0 ? "none is needed: that list is empty" : $"give one of {NameList.Of(names)}")
             { Severity = Severity.Hint });
@@ -128,8 +132,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         .Replace("_key\"", "\\u005Fkey\"", StringComparison.Ordinal);
 
     private static List<string> Edited(
-        IReadOnlyList<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed) =>
-        [.. names.Except(removed, Names).Union(added, Names)];
+        IEnumerable<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed, int parts) =>
+        [.. names.Where(name => !SpellingsOf(name, parts).Intersect(removed, Names).Any()).Union(added, Names)];
+
+    /// <summary>A name without a schema stands for all schemas, also when it is taken out of a list.</summary>
+    private static string[] SpellingsOf(string name, int parts) =>
+        name.Split('.').Length == parts ? [name, name.Split('.', 2)[1]] : [name];
 
     private static PipelineDefinition Parse(string json)
     {

@@ -71,7 +71,11 @@ internal sealed class RuleOptions(PipelineRequest request)
         var rules = stored.ToBuilder();
         foreach (var move in _moves)
         {
-            var (from, to) = (RuleOf(move.Table), RuleOf(move.Value ?? ""));
+            // An interrupted command may have moved them already.
+            var to = RuleOf(move.Value ?? "");
+            if (rules.ContainsKey(to.Table.FullName) && !rules.Values.Any(rule => Matches(move.Table, rule.Table)))
+                continue;
+            var from = RuleOf(move.Table);
             if (!rules.Remove(from.Table.FullName))
                 throw new ConnectorException($"table {move.Table} has no rules to move", "remove --move-rules");
             rules[to.Table.FullName] = to with { Where = to.Where ?? from.Where, Name = to.Name ?? from.Name };
