@@ -101,8 +101,10 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     {
         _tables = state.Tables;
         var wasCopying = report.Phase is RunPhase.Copying or RunPhase.Indexing;
+        var isFoundEqual = state.RepairId > report.RepairId && !state.NeedsCopy;
         return report with
         {
+            Findings = [.. report.Findings.Where(it => !isFoundEqual || it.Name != PipelineReports.Differs)],
             RepairId = state.RepairId,
             HasCopied = state.HasCopied,
             Phase = report.Phase == RunPhase.Retrying || wasCopying == state.NeedsCopy ? report.Phase

@@ -41,6 +41,10 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         var first = await CompareAsync(Only, cancellation);
         List<string> wrong = [.. first.Tables.Where(it => it.Value.Wrong > 0).Select(it => it.Key)];
         var hasFailed = Status.State == PipelineStatus.Failed;
+
+        // A difference may be gone since it was reported. A request for no table only ends that report.
+        if (repairs && wrong.Count == 0 && !hasFailed && !first.IsStalled && IsReportedToDiffer())
+            await PipelineRepairs.RequestAsync(connectors, name, tables: []);
         if (!repairs || Status.State == PipelineStatus.Paused || (wrong.Count == 0 && !hasFailed))
             return VerdictOf(first, first.Lines, first.Tables.Values);
 
@@ -78,6 +82,9 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             IsStalled = last.IsStalled,
         };
     }
+
+    private bool IsReportedToDiffer() =>
+        new PipelineStates(connectors).ReportsOf(name).Run.Findings.Any(it => it.Name == PipelineReports.Differs);
 
     private bool HasTakenRequest(long earlier) => new PipelineStates(connectors).ReportsOf(name).Run.RepairId > earlier;
 
