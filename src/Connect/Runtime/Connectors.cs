@@ -337,6 +337,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         if (all.Values.FirstOrDefault(it => it.Unreadable is not null) is { Unreadable: { } missing }
             && YieldsForMissingKey?.Invoke() == true)
             return new(RefusalKind.Failed, missing.Message);
+        var read = new OrderedDictionary<string, HostedConnector>();
         foreach (var (name, stored) in all)
         {
             if (_all.ContainsKey(name) || IsInAnotherFile?.Invoke(name) == true)
@@ -346,13 +347,15 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
                 continue;
             }
 
-            var connector = HostedConnector.Of(name, stored, _host, _providers);
+            read[name] = HostedConnector.Of(name, stored, _host, _providers);
             if (stored.Unreadable is { } key)
                 _host.NodeLog.Report(ProblemOf(name, key));
-            _all = _all.Add(name, connector);
-            connector.Start();
         }
 
+        // All appear at once, because a pipeline without its capture counts as failed.
+        _all = _all.AddRange(read);
+        foreach (var connector in read.Values)
+            connector.Start();
         return null;
     }
 }
