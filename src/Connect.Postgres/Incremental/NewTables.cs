@@ -61,10 +61,12 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
     public static void Announce(IEnumerable<UnreadTable> unread, ConnectorConfig config, Action<Notice> log)
     {
         var isIncluded = SnapshotSelect.Included(config);
+        var how = JournalProperties.HasJournal(config.All) ? "copied to each target"
+            : "read in an incremental snapshot";
         foreach (var group in unread.GroupBy(u => !u.IsNew || isIncluded(u.Table)))
         {
             var names = TableChecks.Names(group.Select(u => (u.Partition ?? u.Table).FullName));
-            var reading = group.Key ? "read in an incremental snapshot" : "not read (snapshot.include.collection.list)";
+            var reading = group.Key ? how : "not read (snapshot.include.collection.list)";
             log.Info($"now capturing {names.As("tables")}; the existing rows are {reading}");
         }
     }

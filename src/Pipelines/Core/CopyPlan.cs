@@ -49,8 +49,9 @@ internal sealed record CopyPlan(TargetState Start)
     }
 
     /// <summary>The state to store at the target's position before the copy changes its tables.</summary>
-    public TargetState Ordered =>
-        Start.Order(Names.Union(Migrated), AtView.CopiesAll ?? "a migration has come before its copy");
+    public TargetState Ordered => Names.Union(Migrated)
+        .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
+        .Aggregate(Start, (state, same) => state.Order(same, same.Key));
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
     public TargetState Begun => Tables.Aggregate(Ordered,

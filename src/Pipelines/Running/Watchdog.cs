@@ -2,7 +2,8 @@ namespace Millrace.Pipelines.Running;
 
 /// <summary>
 /// Gives each wait of a session a reason and a deadline. A wait may last while a database says that it works or waits
-/// for the session. Otherwise the connection counts as frozen, and the session is ended.
+/// for the session. Otherwise the connection counts as frozen, and the session is ended. A wait for the source has a
+/// limit even then, because the copy's snapshot and slot burden the source meanwhile.
 /// </summary>
 internal sealed class Watchdog(RunProgress progress)
 {
@@ -10,6 +11,10 @@ internal sealed class Watchdog(RunProgress progress)
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+
+    /// <summary>Doubles each time that it is reached, so that a source with long transactions is still copied.
+    /// </summary>
+    private TimeSpan _sourceLimit = TimeSpan.FromMinutes(10);
 
     /// <summary>The session's parts, once it has connected.</summary>
     public RunParts? Watched { get; set; }
@@ -38,7 +43,7 @@ internal sealed class Watchdog(RunProgress progress)
             var activity = progress.Step.Silence < ReportAfter || Watched is not { } parts ? null
                 : progress.Step.What == JournalSearch.Capture && parts.IsCaptureBusy() ? "it reads a large transaction"
                 : await AskAsync(parts.Target.ActivityAsync, cancellation)
-                    ?? await AskAsync(parts.Source.ActivityAsync, cancellation);
+                    ?? Limited(await AskAsync(parts.Source.ActivityAsync, cancellation));
             var (what, silence) = progress.Step;
             var waiting = silence < ReportAfter ? null
                 : $"waiting for {what}" + (activity is null ? "" : $": {activity}");
@@ -48,6 +53,20 @@ internal sealed class Watchdog(RunProgress progress)
             if (silence > Deadline && progress.Time.GetElapsedTime(activeAt) > Deadline)
                 throw new TimeoutException($"the pipeline has waited {Deadline.TotalSeconds} seconds for {what}");
         }
+    }
+
+    /// <summary>Returns the source's activity with its limit.</summary>
+    /// <exception cref="TimeoutException">The limit is reached.</exception>
+    private string? Limited(string? activity)
+    {
+        if (activity is null)
+            return null;
+        var (what, silence) = progress.Step;
+        var limit = $"{_sourceLimit.TotalMinutes} minutes";
+        if (silence < _sourceLimit)
+            return $"{activity}; the copy begins again after {limit} without progress";
+        _sourceLimit *= 2;
+        throw new TimeoutException($"the pipeline has waited {limit} for {what}: {activity}");
     }
 
     private async Task<string?> AskAsync(Func<CancellationToken, Task<string?>> ask, CancellationToken cancellation)
