@@ -48,10 +48,12 @@ internal sealed class Pipeline(PrivatePostgres source, PrivatePostgres target, M
 {
     public string[] Options { get; init; } = [];
 
+    public string TargetUser { get; init; } = "postgres";
+
     public override Task CopyAsync(string database, string tables) => CommandAsync(
     [
         "replicate", $"postgresql://postgres@127.0.0.1:{Source.Port}/{database}",
-        $"postgresql://postgres@127.0.0.1:{Target.Port}/{database}", .. Options,
+        $"postgresql://{TargetUser}@127.0.0.1:{Target.Port}/{database}", .. Options,
     ]);
 
     public override async Task SetEnabledAsync(string database, bool isEnabled)

@@ -25,6 +25,8 @@ public sealed class TableTests
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
         if (Plan.Has("replicate"))
             Note("replicate", await Record.ExceptionAsync(() => ReplicatePart.RunAsync(report)));
+        if (Plan.Has("cutover"))
+            Note("cutover", await Record.ExceptionAsync(() => CutoverPart.RunAsync(report)));
         if (Plan.Has("journal"))
             Note("journal", await Record.ExceptionAsync(() => JournalPart.RunAsync(report)));
         foreach (var (name, load) in SinksPart.Loads().Where(it => Plan.Has("sinks") || Plan.Has($"sink-{it.Key}")))
