@@ -10,8 +10,12 @@ namespace Millrace.Pipelines.Cutover;
 /// <param name="Notes">What the comparison does not cover.</param>
 public sealed record PipelineDiff(bool IsEqual, IReadOnlyList<Difference> Differences, IReadOnlyList<string> Notes);
 
-/// <summary>What a running cutover reports. One of the members is set, and the verdict comes once.</summary>
-public sealed record CutoverEvent(string? Progress = null, PipelineVerdict? Verdict = null);
+/// <summary>What a running cutover reports. It is a line of progress or, once, the verdict.</summary>
+public sealed record CutoverEvent(string? Progress = null, PipelineVerdict? Verdict = null)
+{
+    /// <summary>Whether the user is to stop the writers now.</summary>
+    public bool BeginsPause { get; init; }
+}
 
 /// <summary>
 /// Compares and switches a pipeline's databases, with the rights that the given connectors have. A refusal is a
@@ -44,6 +48,13 @@ public sealed class CutoverControl(IConnectors connectors)
     {
         request.Check();
         return AloneAsync(name, it => new PipelineCutover(it, request, notify).RunAsync(cancellation), cancellation);
+    }
+
+    /// <summary>Reports to a cutover on any node that the writers have stopped, if it has asked for that.</summary>
+    public async Task ConfirmAsync(string name, CancellationToken cancellation)
+    {
+        using var pipeline = await OpenPipeline.OpenAsync(connectors, name, cancellation);
+        await pipeline.Context.Notes.WriteAsync(PipelineCutover.Confirmation, $"{Guid.NewGuid()}", cancellation);
     }
 
     /// <summary>Makes an activated target passive again, so that the pipeline follows its source.</summary>

@@ -12,6 +12,9 @@ public sealed record CutoverRequest
     /// <summary>How long the writers may take to stop after the comparison; null if they have stopped.</summary>
     public long? WaitMs { get; init; }
 
+    /// <summary>Whether the user also confirms that they have. Silence says little about a rare writer.</summary>
+    public bool AwaitsConfirmation { get; init; }
+
     /// <summary>Whether the old database follows the new one afterwards.</summary>
     public bool Reverse { get; init; }
 
@@ -29,6 +32,8 @@ public sealed record CutoverRequest
         PipelineOptions.CheckList("accepted differences", Accept, "remove some of the differences");
         if (WaitMs is <= 0 or > TimeSpan.MillisecondsPerDay)
             throw new ConnectorException("the value of --wait is not possible", "give up to a day, such as 10m");
+        if (AwaitsConfirmation && WaitMs is null)
+            throw new ConnectorException("awaits_confirmation has no effect without wait_ms", "give both");
         if (!Reverse && (ReverseSource ?? ReverseTarget) is not null)
             throw new ConnectorException(
                 "--reverse-source and --reverse-target have no effect without --reverse", "add --reverse");

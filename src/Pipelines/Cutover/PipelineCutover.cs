@@ -11,6 +11,9 @@ namespace Millrace.Pipelines.Cutover;
 /// </summary>
 internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest request, Func<CutoverEvent, Task> notify)
 {
+    /// <summary>The note that changes with each confirmation of a user.</summary>
+    public const string Confirmation = "writers stopped";
+
     private const string Written = "the source is still being written. Stop its writers, and run the cutover again";
     private const string Differs = "the target differs";
 
@@ -87,14 +90,27 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
 
     private async Task<string?> AwaitPauseAsync(RowEvidence rows, long waitMs, CancellationToken cancellation)
     {
-        await NotifyAsync("The rows are equal. Stop the writers of the source now, and keep them stopped.");
+        const string Request = "The rows are equal. Stop the writers of the source now, and keep them stopped.";
+        var notes = pipeline.Context.Notes;
+        var earlier = await notes.ReadAsync(Confirmation, cancellation);
+        await notify(new CutoverEvent(Request) { BeginsPause = true });
         var waiting = Stopwatch.StartNew();
-        while (await rows.Writes.AwaitQuietAsync(IsOver, cancellation) is { } quiet)
+        while (request.AwaitsConfirmation && await notes.ReadAsync(Confirmation, cancellation) == earlier)
+        {
+            if (IsOver())
+                return "the time of --wait has passed without your confirmation";
+            await Task.Delay(OpenPipeline.Poll, cancellation);
+        }
+        if (request.AwaitsConfirmation)
+            await rows.Writes.CountAsync(cancellation);
+        while (await rows.Writes.AwaitQuietAsync(request.AwaitsConfirmation, IsOver, cancellation) is { } quiet)
         {
             await NotifyAsync($"The source has had no write for {quiet.QuietMs / 1000} s. Completing the target.");
             await pipeline.CatchUpAsync(cancellation);
             var obstacle = !await rows.ConfirmAsync(NotifyAsync, cancellation) ? Differs
                 : await CompleteAsync(rows.Writes, quiet, cancellation);
+            if (obstacle is null && !request.AwaitsConfirmation)
+                _report.Add("note: only silence shows that the writers have stopped. If they had not, run this again");
             if (obstacle != Written || IsOver())
                 return obstacle;
             await NotifyAsync("The source was written again. Waiting for its writers to stop.");

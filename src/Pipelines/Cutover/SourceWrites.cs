@@ -32,9 +32,10 @@ internal sealed class SourceWrites : IAsyncDisposable
     }
 
     /// <summary>Waits for a silence that is long for this application. Returns null if the time ends first.</summary>
-    public async Task<Tally?> AwaitQuietAsync(Func<bool> isOver, CancellationToken cancellation)
+    /// <param name="isConfirmed">Whether the user has said that the writers have stopped.</param>
+    public async Task<Tally?> AwaitQuietAsync(bool isConfirmed, Func<bool> isOver, CancellationToken cancellation)
     {
-        var neededMs = Math.Clamp(2 * _tally.LongestGapMs, MinQuietMs, MaxQuietMs);
+        var neededMs = isConfirmed ? MinQuietMs : Math.Clamp(2 * _tally.LongestGapMs, MinQuietMs, MaxQuietMs);
         for (long? entriesAtEnd = null; ; await PollAsync(cancellation))
         {
             var tally = _tally;

@@ -76,6 +76,7 @@ public static class RouteTable
         ("POST", "/pipelines/{name}/verify", OnConnector(Read)),
         ("GET", "/pipelines/{name}/diff", OnConnector(Read)),
         ("POST", "/pipelines/{name}/cutover", OnConnector(Alter)),
+        ("PUT", "/pipelines/{name}/cutover/confirm", OnConnector(Alter)),
         ("DELETE", "/pipelines/{name}/cutover", OnConnector(Alter)),
         ("GET", "/connector-plugins", LoggedIn),
         ("GET", "/connector-plugins/{plugin}/config", LoggedIn),

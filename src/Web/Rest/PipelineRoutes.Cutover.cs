@@ -20,6 +20,8 @@ internal static partial class PipelineRoutes
             request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true
                 ? WithObjectAsync(request, body => CutOverAsync(control, name, body, request.HttpContext))
                 : CutOverAsync(control, name, [], request.HttpContext));
+        routes.MapPut("/pipelines/{name}/cutover/confirm", (string name, CancellationToken aborted) =>
+            ChangeAsync(() => control.ConfirmAsync(name, aborted)));
         routes.MapDelete("/pipelines/{name}/cutover", (string name, CancellationToken aborted) =>
             ChangeAsync(() => control.UndoAsync(name, aborted)));
     }
@@ -29,8 +31,8 @@ internal static partial class PipelineRoutes
         CutoverControl control, string name, JsonObject body, HttpContext context)
     {
         if (CutoverOf(body) is not { } request || context.Request.Query.Keys.Any(key => key != "progress"))
-            return Refused((400, "The only parameter is progress. The body may have the list accept, wait_ms, the flag "
-                + "reverse, and the URLs reverse_source and reverse_target"));
+            return Refused((400, "The only parameter is progress. The body may have the list accept, wait_ms, the "
+                + "flags awaits_confirmation and reverse, and the URLs reverse_source and reverse_target"));
         var streams = Flag(context.Request, "progress");
         if (request.WaitMs is not null && !streams)
             return Refused((400, "wait_ms needs ?progress=true, which says when to stop the writers"));

@@ -50,7 +50,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "POST /topics/{name}/records", "DELETE /pipelines/{name}", "PUT /pipelines/{name}/pause",
             "PUT /pipelines/{name}/resume", "POST /pipelines/{name}/resync", "POST /pipelines/{name}/verify",
             "POST /pipelines/{name}/cutover", "PATCH /pipelines/{name}", "GET /pipelines/{name}/diff",
-            "DELETE /pipelines/{name}/cutover",
+            "DELETE /pipelines/{name}/cutover", "PUT /pipelines/{name}/cutover/confirm",
         ],
         ["-+-+-"] = ["* /metrics", "GET /ui/access"],
         ["---+-"] =

@@ -57,8 +57,9 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
     public async Task DamageAfterTheComparisonIsFoundInThePause(string damage, string expected)
     {
         await using var pipeline = await LargeAsync();
-        await using var command = await StartAsync("5m");
+        await using var command = await StartAsync("--ask");
         await WhileWritingAsync(pipeline, command, () => pipeline.Target.RunAsync(damage));
+        await command.Input.WriteLineAsync();
 
         Assert.Contains(expected, await EndAsync(command, 1));
         Assert.Empty(await pipeline.Target.LinesAsync(Watches));
@@ -69,12 +70,12 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
     {
         await using var pipeline = await LargeAsync();
         var server = await servers.MillraceAsync();
-        await using (var killed = await StartAsync("5m", "--reverse"))
+        await using (var killed = await StartAsync("--reverse", "--ask"))
             await WhileWritingAsync(pipeline, killed, server.Kill);
         await server.StartAgain();
 
-        await using var command = await StartAsync("5m", "--reverse");
-        await WhileWritingAsync(pipeline, command, () => Task.CompletedTask);
+        await using var command = await StartAsync("--reverse");
+        await WhileWritingAsync(pipeline, command, action: null);
         var report = await EndAsync(command, 0);
         Assert.DoesNotContain("public.players again", report);
         Assert.DoesNotContain("cannot show", report);
@@ -97,7 +98,8 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         await pipeline.Target.RunAsync(to == "postgresql" ? $"CREATE ROLE {_name}_plain LOGIN"
             : $"CREATE USER {_name}_plain; GRANT SELECT ON {_name}_copy.* TO {_name}_plain");
         var weak = $"{to}://{_name}_plain@{pipeline.TargetUrl.Split('@')[1]}";
-        Assert.Contains("REPLICATION", await pipeline.CommandAsync(2, "cutover", "--reverse", "--reverse-source", weak));
+        Assert.Contains(
+            "REPLICATION", await pipeline.CommandAsync(2, "cutover", "--reverse", "--reverse-source", weak));
         Assert.DoesNotContain($"{_name}-back", await pipeline.SendAsync(HttpMethod.Get, "connectors"));
 
         await pipeline.CommandAsync(0, "cutover", "--reverse");
@@ -116,7 +118,7 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
     }
 
     /// <summary>Writes until the command asks for the pause, and once more after an action.</summary>
-    private static async Task WhileWritingAsync(TestPipeline pipeline, ChildProcess command, Func<Task> action)
+    private static async Task WhileWritingAsync(TestPipeline pipeline, ChildProcess command, Func<Task>? action)
     {
         const string Write = "UPDATE players SET n = n + 1 WHERE id = 1";
         var exit = command.Exit(TestContext.Current.CancellationToken);
@@ -127,6 +129,8 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         }, () => command.Errors);
         if (exit.IsCompleted)
             Assert.Fail(await EndAsync(command, 0));
+        if (action is null)
+            return;
         await action();
         await pipeline.Source.RunAsync(Write);
     }
@@ -139,8 +143,8 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         return output + command.Errors;
     }
 
-    private async Task<ChildProcess> StartAsync(string wait, params string[] options) => MillraceServer.Run(
-        ["pipeline", "cutover", _name, "--wait", wait, .. options, "--http", (await servers.MillraceAsync()).Http]);
+    private async Task<ChildProcess> StartAsync(params string[] options) => MillraceServer.Run(
+        ["pipeline", "cutover", _name, "--wait", "5m", .. options, "--http", (await servers.MillraceAsync()).Http]);
 
     private async Task<TestPipeline> BackOfAsync(TestPipeline pipeline) =>
         new(await servers.MillraceAsync(), $"{_name}-back", pipeline.Target, pipeline.Source);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Shared;
 
@@ -43,7 +44,7 @@ public sealed partial class SampleProof : IDisposable
         {
             await RunAsync(source, target, workload, MigrationsOf(customers, id, source.IsPostgres));
             await workload.StopAsync();
-            await PipelineCommands.RunAsync(0, "pipeline", "cutover", "shop", "--data", _data.FullName);
+            await CutOverAsync();
         }
         finally
         {
@@ -87,6 +88,16 @@ public sealed partial class SampleProof : IDisposable
 
     /// <summary>The first kill meets the initial copy. Each later one meets a pipeline that has just made progress.
     /// </summary>
+    /// <summary>This proof is about rows, so it accepts the objects that the target cannot get.</summary>
+    private async Task CutOverAsync()
+    {
+        var (_, diff, _) = await PipelineCommands.RunProcessAsync(
+            MillraceServer.Run("pipeline", "diff", "shop", "--json", "--data", _data.FullName));
+        var accepted = JsonElement.Parse(diff).GetProperty("differences").EnumerateArray()
+            .Select(difference => $"--accept={difference.GetProperty("name")}".Replace(",", @"\,"));
+        await PipelineCommands.RunAsync(0, ["pipeline", "cutover", "shop", .. accepted, "--data", _data.FullName]);
+    }
+
     private async Task RunAsync(
         ProofDatabase source, ProofDatabase target, ProofWorkload workload, Queue<string> migrations)
     {

@@ -14,6 +14,8 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
 {
     public Answer Answer => answer;
 
+    public CancellationToken Cancelled => cancelled;
+
     public T? Value<T>(Option<T> option) => parsed.GetValue(option);
 
     public T? Value<T>(Argument<T> argument) => parsed.GetValue(argument);

@@ -18,6 +18,9 @@ internal sealed class CutoverCommand
     private readonly Option<TimeSpan?> _wait = PositionText.Duration(
         "--wait", "Compare while the application writes, and then wait this long for you to stop its writers.");
 
+    private readonly Option<bool> _ask = Flag("--ask",
+        "With --wait: continue only after Enter, and not after silence alone. That is the default on a terminal.");
+
     private readonly Option<bool> _reverse =
         Flag("--reverse", "Afterwards, write each change of the new database to the old one.");
 
@@ -30,7 +33,9 @@ internal sealed class CutoverCommand
     private readonly Option<bool> _undo =
         Flag("--undo", "After a rehearsal: turn the target's triggers and the like off again, and follow the source.");
 
-    public Option[] Options => [_accept, _wait, _reverse, _source, _target, _undo];
+    public Option[] Options => [_accept, _wait, _ask, _reverse, _source, _target, _undo];
+
+    private static bool IsOnTerminal => !Console.IsInputRedirected && !Terminal.IsErrorRedirected;
 
     public async Task<int> RunAsync(PipelineCall call, string name)
     {
@@ -39,11 +44,14 @@ internal sealed class CutoverCommand
         {
             Accept = Items(rest.Value(_accept)),
             WaitMs = (long?)rest.Value(_wait)?.TotalMilliseconds,
+            AwaitsConfirmation = rest.Value(_wait) is not null && (rest.Value(_ask) || IsOnTerminal),
             Reverse = rest.Value(_reverse),
             ReverseSource = rest.Value(_source),
             ReverseTarget = rest.Value(_target),
         };
         var isPlain = request is { Accept: [], WaitMs: null, Reverse: false, ReverseSource: null, ReverseTarget: null };
+        if (rest.Value(_ask) && request.WaitMs is null)
+            return Failure.Usage("--ask has no effect without --wait.");
         if (rest.Value(_undo))
             return isPlain ? await UndoAsync(call, name, path) : Failure.Usage("--undo takes no other option.");
 
@@ -57,11 +65,23 @@ internal sealed class CutoverCommand
                 Console.Error.WriteLine($"{progress}");
             else if ((line["verdict"] ?? line).Deserialize<PipelineVerdict>(Answer.Json) is { } verdict)
                 code = call.Show(verdict);
+            if (request.AwaitsConfirmation && (bool?)line["begins_pause"] == true)
+                await ConfirmAsync(rest, path, rest.Value(_wait) ?? default);
         }
         if (code == ExitCode.Success && request.Reverse && call.Data is not null)
             Console.Error.WriteLine("Changes are written back only while a command runs in this directory. "
                 + "To start one, run millrace replicate with the two URLs swapped.");
         return code ?? Failure.Lines("The server has ended the cutover. Run it again.", ExitCode.Failure);
+    }
+
+    /// <summary>Without an answer in time, the server refuses the cutover.</summary>
+    private static async Task ConfirmAsync(RestCall rest, string path, TimeSpan wait)
+    {
+        Console.Error.WriteLine("Press Enter when they have stopped.");
+        var answer = Task.Run(Console.ReadLine);
+        await ((Task)answer.WaitAsync(wait, rest.Cancelled)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (answer.IsCompleted && await answer is not null)
+            await rest.SendAsync(HttpMethod.Put, $"{path}/confirm");
     }
 
     private static async Task<int> UndoAsync(PipelineCall call, string name, string path)
