@@ -48,7 +48,8 @@ internal sealed class CutoverPart(PrivatePostgres source, PrivatePostgres target
         await pipeline.CopyAsync(name, "");
 
         var clock = Stopwatch.StartNew();
-        await using var command = MillraceServer.Run("pipeline", "cutover", name, "--wait", "5m", "--http", server.Http);
+        await using var command =
+            MillraceServer.Run("pipeline", "cutover", name, "--wait", "5m", "--http", server.Http);
         var verdict = command.Output.ReadLineAsync();
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
         var random = new Random(1);

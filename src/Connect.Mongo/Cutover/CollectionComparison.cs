@@ -127,8 +127,8 @@ internal sealed class CollectionComparison(CollectionPair pair)
             }
         }
         foreach (var index in others)
-            yield return new(
-                Of(index, "only the target has it", None) with { ChangesBehavior = Acts(index) }, pair.DropIndex(index));
+            yield return new(Of(index, "only the target has it", None) with { ChangesBehavior = Acts(index) },
+                pair.DropIndex(index));
     }
 
     private CollectionChange Activation(BsonDocument index, BsonDocument twin)

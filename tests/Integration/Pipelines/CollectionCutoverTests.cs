@@ -49,7 +49,7 @@ public sealed class CollectionCutoverTests
     private static async Task RunAsync(IMongoDatabase database, params string[] commands)
     {
         foreach (var command in commands)
-            Assert.DoesNotContain("writeErrors", $"{await database.RunCommandAsync<BsonDocument>(command, null, Token)}");
+            Assert.False((await database.RunCommandAsync<BsonDocument>(command, null, Token)).Contains("writeErrors"));
     }
 
     private static async Task<string> ContentsAsync(IMongoDatabase database)

@@ -86,8 +86,6 @@ public sealed partial class SampleProof : IDisposable
         "TRUNCATE vouchers; INSERT INTO vouchers VALUES (3, 'third')",
     ]);
 
-    /// <summary>The first kill meets the initial copy. Each later one meets a pipeline that has just made progress.
-    /// </summary>
     /// <summary>This proof is about rows, so it accepts the objects that the target cannot get.</summary>
     private async Task CutOverAsync()
     {
@@ -98,6 +96,8 @@ public sealed partial class SampleProof : IDisposable
         await PipelineCommands.RunAsync(0, ["pipeline", "cutover", "shop", .. accepted, "--data", _data.FullName]);
     }
 
+    /// <summary>The first kill meets the initial copy. Each later one meets a pipeline that has just made progress.
+    /// </summary>
     private async Task RunAsync(
         ProofDatabase source, ProofDatabase target, ProofWorkload workload, Queue<string> migrations)
     {

@@ -35,7 +35,7 @@ internal sealed class CutoverCommand
 
     public Option[] Options => [_accept, _wait, _ask, _reverse, _source, _target, _undo];
 
-    private static bool IsOnTerminal => !Console.IsInputRedirected && !Terminal.IsErrorRedirected;
+    private static bool IsOnTerminal => !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected;
 
     public async Task<int> RunAsync(PipelineCall call, string name)
     {
