@@ -1,3 +1,5 @@
+using Millrace.Connect.Addresses;
+using Millrace.Connect.Jdbc.Config;
 using Millrace.Pipelines.Products;
 
 namespace Millrace.Connect.Jdbc;
@@ -27,7 +29,7 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
 
     private bool IsMySql => Name is "mysql" or "mariadb";
 
-    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(url.TokenLogin)
     {
         ["connection.url"] = Name switch
         {
@@ -64,10 +66,19 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
                 "for whole documents, copy to PostgreSQL, MySQL, MariaDB or MongoDB");
     }
 
+    /// <summary>The URL up to its further parameters.</summary>
+    private static string StartOf(DatabaseUrl url) => url.Socket is not { } socket ? $"jdbc:{url}?"
+        : $"jdbc:{url.Scheme.Name}://localhost:{url.Server.Port}/{Uri.EscapeDataString(url.Database)}?"
+            + $"{DriverSettings.SocketParameter}={Uri.EscapeDataString(socket)}&";
+
+    /// <summary>PostgreSQL has no TLS on a socket, where libpq ignores sslmode too.</summary>
     private static string PostgresUrl(DatabaseUrl url) =>
-        $"jdbc:{url}?sslmode={url.TlsMode}" + FileParameter(TlsFiles.AuthorityName, url.Files.Authority)
-        + FileParameter(TlsFiles.CertificateName, url.Files.Certificate)
-        + FileParameter(TlsFiles.KeyName, url.Files.Key);
+        $"{StartOf(url)}sslmode={(url.Socket is null ? url.TlsMode : "disable")}"
+        + Parameter("channelBinding", url[ParameterNames.ChannelBinding])
+        + Parameter("requireAuth", url[ParameterNames.RequireAuth])
+        + Parameter("options", url[ParameterNames.Options]) + Parameter(TlsFiles.AuthorityName, url.Files.Authority)
+        + Parameter(TlsFiles.CertificateName, url.Files.Certificate)
+        + Parameter(TlsFiles.KeyName, url.Files.Key);
 
     /// <summary>The source has applied its foreign keys, and the target gets their effects as rows.</summary>
     private static string MySqlUrl(DatabaseUrl url)
@@ -80,14 +91,16 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
             "verify-ca" => "verify_ca",
             _ => "verify_identity",
         };
-        return $"jdbc:{url}?sslMode={mode}&allowPublicKeyRetrieval=true"
-            + FileParameter("serverSslCert", url.Files.Authority) + FileParameter("keyStore", url.Files.Certificate)
+        return $"{StartOf(url)}sslMode={mode}&allowPublicKeyRetrieval=true"
+            + Parameter("serverSslCert", url.Files.Authority) + Parameter("keyStore", url.Files.Certificate)
             + "&sessionVariables=foreign_key_checks=0";
     }
 
     private static string SqlServerUrl(DatabaseUrl url)
     {
-        return $"jdbc:sqlserver://{url.Server};databaseName={Braced(url.Database)}"
+        var server = url[ParameterNames.Instance] is { Length: > 0 } instance
+            ? $"{url.Server.Host};instanceName={Braced(instance)}" : $"{url.Server}";
+        return $"jdbc:sqlserver://{server};databaseName={Braced(url.Database)}"
             + $";encrypt={(url.TlsMode == "disable" ? "false" : "true")}"
             + $";trustServerCertificate={(url.VerifiesServer ? "false" : "true")}"
             + (url.Files.Authority.Length == 0 ? "" : $";serverCertificate={Braced(url.Files.Authority)}");
@@ -95,6 +108,6 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
         static string Braced(string text) => "{" + text.Replace("}", "}}", StringComparison.Ordinal) + "}";
     }
 
-    private static string FileParameter(string parameter, string path) =>
-        path.Length == 0 ? "" : $"&{parameter}={Uri.EscapeDataString(path)}";
+    private static string Parameter(string name, string value) =>
+        value.Length == 0 ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 }

@@ -24,7 +24,8 @@ internal sealed class MySqlKind(string product, string connectorClass) : Standar
     public override SourceProperties Properties { get; } =
         MySqlProperties.Of(product.ToLowerInvariant(), connectorClass);
 
-    public override IEnumerable<string> Hosts(ConnectorConfig config) => ServerList.Of(config).Select(it => it.Host);
+    public override IEnumerable<string> Hosts(ConnectorConfig config) =>
+        ServerList.Of(config).Select(it => it.IsSocket ? "localhost" : it.Host);
 
     public override LogPosition ParsePosition(JsonObject offset) => BinlogPosition.Parse(offset);
 

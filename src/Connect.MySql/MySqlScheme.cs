@@ -13,6 +13,8 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
 {
     private const string Databases = "database.include.list";
 
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(4);
+
     internal override UrlForm Form => new(UrlForm.LoginToAny, 3306) { Files = TlsFiles.StoreNames };
 
     internal override bool HasDefinitions => true;
@@ -56,9 +58,30 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
         if (DatabaseOf(one) != DatabaseOf(other))
             return false;
         var mark = $"'millrace {Guid.NewGuid():N}'";
-        await using var holder = await ServerConnection.OpenAsync(ServerList.Of(one)[0], cancellation);
-        await using var observer = await ServerConnection.OpenAsync(ServerList.Of(other)[0], cancellation);
-        await holder.QueryAsync($"SELECT GET_LOCK({mark}, 0)", cancellation);
-        return await observer.QueryAsync($"SELECT IS_USED_LOCK({mark})", cancellation) is [[not null]];
+        var holders = await ReachableAsync(one, cancellation);
+        List<ServerConnection> observers = [];
+        try
+        {
+            observers = await ReachableAsync(other, cancellation);
+            await Task.WhenAll(holders.Select(it => it.QueryAsync($"SELECT GET_LOCK({mark}, 0)", cancellation)));
+            var users = observers.Select(it => it.QueryAsync($"SELECT IS_USED_LOCK({mark})", cancellation));
+            return (await Task.WhenAll(users)).Any(user => user is [[not null]]);
+        }
+        finally
+        {
+            foreach (var connection in holders.Concat(observers))
+                await connection.DisposeAsync();
+        }
+    }
+
+    /// <summary>Any server of a list may become the primary. A silent one must not use up the caller's time.</summary>
+    private static async Task<List<ServerConnection>> ReachableAsync(
+        ConnectorConfig config, CancellationToken cancellation)
+    {
+        var servers = ServerList.Of(config);
+        var attempts = servers.Select(server => servers is [_] ? server : server with { ConnectTimeout = ListTimeout })
+            .Select(server => ServerConnection.OpenAsync(server, cancellation)).ToList();
+        await Task.WhenAll(attempts.Cast<Task>()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return [.. await Task.WhenAll(attempts.Where(attempt => attempt.IsCompletedSuccessfully))];
     }
 }

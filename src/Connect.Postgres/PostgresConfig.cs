@@ -15,7 +15,8 @@ namespace Millrace.Connect.Postgres;
 public static class PostgresConfig
 {
     internal static SourceProperties Properties { get; } =
-        new("postgres", "io.debezium.connector.postgresql.PostgresConnector", PostgresProperties.Own)
+        new("postgres", "io.debezium.connector.postgresql.PostgresConnector",
+            [.. PostgresProperties.Own, .. TokenProperties.All])
         {
             Original = PostgresLeftovers.Original,
             HasMigrations = true,

@@ -8,6 +8,7 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Copying;
 using Millrace.Connect.Postgres.Events;
@@ -74,6 +75,8 @@ internal sealed class PostgresKind : SourceKind
 
     public override async Task ConnectAsync(ConnectorConfig config, CancellationToken cancellation)
     {
+        if (PostgresEndpoint.Of(config) is { HasJournal: true } endpoint)
+            await PoolerCheck.RunAsync(endpoint, cancellation);
         await using var sql =
             await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace", CheckTimeoutSeconds, cancellation);
     }

@@ -39,6 +39,8 @@ internal sealed class PostgresPreflight(ConnectorConfig config)
         var (checks, selected) = await new Preflight(sql, config, filter) { Position = stored?.Offset }
             .RunAsync(tables, stored?.Offset is null ? null : stored.Publication, cancellation);
         found.InsertRange(0, checks);
+        if (_endpoint.HasJournal)
+            found.AddRange(await SequenceChecks.RunAsync(sql, selected.Tables, cancellation));
         if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
             found.AddRange(await kafka.TopicsAsync(filter.Captured(tables), cancellation));
         var isNew = stored is null ? slot is null : stored.Offset?.Wal is not { SnapshotCompleted: true };

@@ -1,3 +1,4 @@
+using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Migrations.Io;
@@ -44,6 +45,8 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
         ["database.sslcert"] = url.Files.Certificate,
         ["database.sslkey"] = url.Files.Key,
         ["database.sslpassword"] = url.Files.Password,
+        [PostgresProperties.ChannelBinding.Name] = url[ParameterNames.ChannelBinding],
+        [PostgresProperties.RequireAuth.Name] = url[ParameterNames.RequireAuth],
     };
 
     internal override Dictionary<string, string> PropertiesOf(string prefix)
@@ -99,10 +102,21 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
     {
         if (!capture.Given.TryGetValue(Publication, out var name))
             return;
-        var drop = $"DROP PUBLICATION IF EXISTS {PostgresEndpoint.Quoted(name)}";
+        var isOwner = await LeftoverAsync(capture, cancellation) is null;
+        var drop = !isOwner ? "SELECT" : $"DROP PUBLICATION IF EXISTS {PostgresEndpoint.Quoted(name)}";
         await using (var session = await OpenAsync(capture, cancellation))
             drop += $"; {await new EventTrigger(session, capture).RemovalAsync(cancellation)}";
         await QueryAsync(capture, $"BEGIN READ WRITE; {drop}; {(isRehearsal ? "ROLLBACK" : "COMMIT")}", cancellation);
+    }
+
+    internal override async Task<string?> LeftoverAsync(ConnectorConfig capture, CancellationToken cancellation)
+    {
+        var name = PostgresEndpoint.Literal(capture.Given.GetValueOrDefault(Publication, ""));
+        return await QueryAsync(capture, $"""
+            SELECT format('publication %1$I stays in the source. To remove it, run as %2$s: DROP PUBLICATION %1$I;',
+              pubname, pubowner::regrole)
+            FROM pg_publication WHERE pubname = {name} AND NOT pg_has_role(pubowner, 'USAGE')
+            """, cancellation) as string;
     }
 
     /// <summary>A probe changes no settings, which would stay in the session of a target's pooler.</summary>

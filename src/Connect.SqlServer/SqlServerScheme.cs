@@ -1,3 +1,4 @@
+using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Products;
 
@@ -15,6 +16,8 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
     {
         [Databases] = url.Database,
+        ["database.instance"] = url[ParameterNames.Instance],
+        ["database.port"] = url[ParameterNames.Instance].Length > 0 ? "" : $"{url.Server.Port}",
         ["database.encrypt"] = url.TlsMode == "disable" ? "false" : "true",
         ["database.trustServerCertificate"] = url.VerifiesServer ? "false" : "true",
         ["database.serverCertificate"] = url.Files.Authority,

@@ -95,6 +95,8 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
             var element = ElementOf(field.Schema);
             var mapped = field.Name.Split('.').Aggregate(mapping, (at, name) => Member(Member(at, "properties"), name));
             var type = Member(mapped, "type").ToString();
+            if (field.Schema.Logical.Kind == LogicalKind.Vector && (type == "double" || (type == "" && mayAdd)))
+                context.Found?.Invoke(UnsearchableVector(field.Name));
             if (element.Fields is not null && !element.Logical.IsNumeric)
             {
                 if (Missing(element, mapped, [.. path, field.Name], mayAdd, fields) is not { } members)
@@ -110,6 +112,12 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         }
         return missing.Count == 0 ? null : new JsonObject { ["properties"] = missing };
     }
+
+    /// <summary>A vector's mapping has a dimension and a measure of distance, which no record states.</summary>
+    private Finding UnsearchableVector(string field) => new("vector_as_numbers",
+        $"index {index} maps the vector {field} as plain numbers, which no vector search can use",
+        "write to a new index that maps it as dense_vector in Elasticsearch, or as knn_vector in OpenSearch")
+    { Severity = Severity.Hint };
 
     /// <summary>A mapping cannot be widened, so numbers get the widest. Text is mapped as the server would map it.
     /// </summary>

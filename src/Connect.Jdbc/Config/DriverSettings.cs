@@ -8,6 +8,9 @@ namespace Millrace.Connect.Jdbc.Config;
 /// <summary>Translates the parameters of a JDBC URL to the connection string of the .NET driver.</summary>
 internal sealed partial class DriverSettings
 {
+    /// <summary>Its name ends in "path", so its author needs the permission for that file.</summary>
+    public const string SocketParameter = "unixSocketPath";
+
     private readonly DbConnectionStringBuilder _settings = [];
     private readonly JdbcUrl _url;
 
@@ -17,8 +20,10 @@ internal sealed partial class DriverSettings
     public DriverSettings(JdbcUrl url, string user, string password, bool triesEachServer = false)
     {
         _url = url;
-        Set("User ID", _url.Take("user") ?? _url.Take("UID") ?? user);
-        Set("Password", _url.Take("password") ?? _url.Take("PWD") ?? password);
+        User = _url.Take("user") ?? _url.Take("UID") ?? user;
+        Password = _url.Take("password") ?? _url.Take("PWD") ?? password;
+        Set("User ID", User);
+        Set("Password", Password);
         Set("Database", url.Database);
         Set("Pooling", "false");
         if (url.Product == Product.MySql)
@@ -35,6 +40,16 @@ internal sealed partial class DriverSettings
 
     public string ConnectionString => _settings.ConnectionString;
 
+    public string User { get; }
+
+    public string Password { get; }
+
+    /// <summary>In the driver's spelling; empty for SQL Server.</summary>
+    public string TlsMode { get; private set; } = "";
+
+    /// <summary>PostgreSQL's socket directory or MySQL's socket; null for a server on the network.</summary>
+    public string? Socket { get; private set; }
+
     public DriverStores Stores { get; private set; } = new();
 
     /// <summary>The schema of tables whose name has none; null for the session's own.</summary>
@@ -45,7 +60,9 @@ internal sealed partial class DriverSettings
 
     private void Postgres()
     {
-        Set("Host", _url.ToString());
+        Set("Host", TakeSocket() ?? _url.ToString());
+        Set("Port", Socket is null ? null : $"{_url.Servers[0].Port}");
+        Set("Require Auth", AuthenticationMethods());
         if (_url.Servers.Count > 1)
             Set("Target Session Attributes", "primary");
         _url.Take("targetServerType");
@@ -56,6 +73,7 @@ internal sealed partial class DriverSettings
             ("require", "Require"), ("verify-ca", "VerifyCA"), ("verify-full", "VerifyFull"));
         mode ??= ssl ?? (isRedshift ? "VerifyCA" : "Prefer");
         Set("SSL Mode", mode);
+        TlsMode = mode;
         PostgresStores(mode);
         Set("Channel Binding",
             Choice("channelBinding", ("disable", "Disable"), ("prefer", "Prefer"), ("require", "Require")));
@@ -70,6 +88,24 @@ internal sealed partial class DriverSettings
         DefaultSchema = _url.Take("currentSchema")?.Split(',')[0].Trim() is { Length: > 0 } schema
             ? schema is ['"', .. var exact, '"'] ? exact : schema.ToLowerInvariant() : null;
     }
+
+    /// <summary>A driver would read what follows a comma as another host.</summary>
+    private string? TakeSocket()
+    {
+        Socket = _url.Take(SocketParameter);
+        var isPlain = Socket is ['/', ..] && !Socket.Contains(',', StringComparison.Ordinal);
+        return Socket is null || (isPlain && _url.Servers is [("localhost", _)]) ? Socket
+            : throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                $"must give {SocketParameter} one absolute path, and have the host localhost");
+    }
+
+    private string? AuthenticationMethods() => _url.Take("requireAuth") is not { } methods ? null
+        : MethodList().IsMatch(methods)
+            ? methods.ToUpperInvariant().Replace("SCRAM-SHA-256", "ScramSHA256", StringComparison.Ordinal)
+                .Replace("PASSWORD", "Password", StringComparison.Ordinal)
+                .Replace("NONE", "None", StringComparison.Ordinal)
+            : throw new ConfigException(JdbcProperties.ConnectionUrl, null, "must give requireAuth either allowed "
+                + "methods (none, password, md5, scram-sha-256) or refused ones, each after a '!'");
 
     private void PostgresStores(string mode)
     {
@@ -123,7 +159,8 @@ internal sealed partial class DriverSettings
     {
         if (!triesEachServer && _url.Servers.DistinctBy(server => server.Port).Count() > 1)
             throw new ConfigException(JdbcProperties.ConnectionUrl, null, "must give all MySQL servers the same port");
-        Set("Server", string.Join(',', _url.Servers.Select(server => server.Host)));
+        Set("Server", TakeSocket() ?? string.Join(',', _url.Servers.Select(server => server.Host)));
+        Set("Protocol", Socket is null ? null : "Unix");
         Set("Port", $"{_url.Servers[0].Port}");
         var (uses, requires, verifies, trusts) =
             (Flag("useSSL"), Flag("requireSSL"), Flag("verifyServerCertificate"), Flag("trustServerCertificate"));
@@ -133,6 +170,7 @@ internal sealed partial class DriverSettings
                 ("verify_identity", "VerifyFull"), ("verify-full", "VerifyFull"))
             ?? (uses == "false" ? "None" : verifies == "true" || trusts == "false" || authority.IsSet ? "VerifyCA"
                 : uses == "true" || requires == "true" ? "Required" : "Preferred");
+        TlsMode = mode;
         MySqlStores(mode, authority);
 
         // The driver leaves the verification to a callback only in a mode that has none of its own.
@@ -195,6 +233,9 @@ internal sealed partial class DriverSettings
 
     [GeneratedRegex(@"\A(\w+=([\w.+-]+|'[^'\\]*')(,(?!\z)|\z))+\z")]
     private static partial Regex Assignments();
+
+    [GeneratedRegex(@"\A(?=(!?))(\1(none|password|md5|scram-sha-256|gss|sspi)(,(?!\z)|\z))+\z")]
+    private static partial Regex MethodList();
 
     [GeneratedRegex("ssl|tls|trust|auth|cert|crypt|keystore|factory|gss|kerberos|token|iam|plugin",
         RegexOptions.IgnoreCase)]

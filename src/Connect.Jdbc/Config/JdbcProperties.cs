@@ -162,9 +162,9 @@ internal static class JdbcProperties
 
     public static IEnumerable<ConfigDefinition> Of(JdbcFlavor flavor) => flavor switch
     {
-        JdbcFlavor.Debezium => [.. ByUrl, .. Debezium, .. Shared, .. S3Properties.All],
+        JdbcFlavor.Debezium => [.. ByUrl, .. Debezium, .. Shared, .. S3Properties.All, .. TokenProperties.All],
         JdbcFlavor.Confluent =>
-            [.. ByUrl, .. ConfluentUser, .. Confluent, .. Shared, .. S3Properties.All],
+            [.. ByUrl, .. ConfluentUser, .. Confluent, .. Shared, .. S3Properties.All, .. TokenProperties.All],
         _ => [.. Redshift, .. Confluent, .. Shared, .. S3Properties.All],
     };
 

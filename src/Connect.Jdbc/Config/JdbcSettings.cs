@@ -66,6 +66,7 @@ internal sealed class JdbcSettings
         Staging = config[S3Properties.BucketName].Length > 0
             ? S3Settings.Of(config, new SinkStoreContext(config.Context)) : null;
         Context = config.Context;
+        Login = new DriverLogin(Url, Driver, byUrl ? config : null);
     }
 
     public string Connector => _config.Name;
@@ -124,6 +125,8 @@ internal sealed class JdbcSettings
     public JdbcUrl Url { get; }
 
     public DriverSettings Driver { get; }
+
+    public DriverLogin Login { get; }
 
     public InsertMode Mode { get; }
 

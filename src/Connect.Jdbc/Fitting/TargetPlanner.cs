@@ -55,6 +55,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         _plan.HasAllCascades = cascades > 0 && !hidesOne && cascades == defined.Sum(it => Cascades(it.Definition));
         if (found.Count < defined.Count)
             await Checks.OfPrivilegesAsync(cancellation);
+        _plan.Findings.AddRange(
+            await RequiredKeys.CheckAsync(database, defined.Where(it => !found.ContainsKey(it.Name)), cancellation));
         if (await new SourceCode(database).FindAsync([.. _plan.Before, .. _plan.After], cancellation) is { } code)
             Checks.Refuse("source_code", StepRunner.CodeProblem(code), "give the target a user who is no superuser. "
                 + "Or, if you trust all who own tables in the source, give --allow-source-code");

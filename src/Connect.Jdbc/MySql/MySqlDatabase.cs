@@ -217,11 +217,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     /// <summary>Connects to the first server that is not read-only, or else to the last.</summary>
     private async Task OpenPrimaryAsync(CancellationToken cancellation)
     {
-        var options = new MySqlConnectionStringBuilder(Settings.Driver.ConnectionString);
+        var options = new MySqlConnectionStringBuilder(Settings.Driver.ConnectionString)
+        {
+            Password = await Settings.Login.PasswordAsync(cancellation),
+        };
         foreach (var (index, (host, port)) in Settings.Url.Servers.Index())
         {
             var isLast = index == Settings.Url.Servers.Count - 1;
-            (options.Server, options.Port) = (host, (uint)port);
+            (options.Server, options.Port) = (Settings.Driver.Socket ?? host, (uint)port);
             _connection.ConnectionString = options.ConnectionString;
             try
             {

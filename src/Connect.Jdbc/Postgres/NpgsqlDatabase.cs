@@ -18,7 +18,9 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
 
     /// <summary>All values travel as text, so the driver need not read the catalog of types.</summary>
     /// <exception cref="ConnectorException">A keystore or truststore cannot be used.</exception>
-    public static NpgsqlDataSource SourceOf(DriverSettings driver)
+    public static NpgsqlDataSource SourceOf(DriverSettings driver) => BuilderOf(driver).Build();
+
+    private static NpgsqlSlimDataSourceBuilder BuilderOf(DriverSettings driver)
     {
         var builder = new NpgsqlSlimDataSourceBuilder(driver.ConnectionString).EnableTransportSecurity().EnableArrays()
             .ConfigureTypeLoading(types => types.EnableTypeLoading(false));
@@ -26,7 +28,7 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
             builder.UseRootCertificates(roots);
         if (Keystore.ContextOf(driver.Stores.Own()) is { } own)
             builder.UseSslClientAuthenticationOptionsCallback(tls => tls.ClientCertificateContext = own);
-        return builder.Build();
+        return builder;
     }
 
     public override async ValueTask DisposeAsync()
@@ -39,7 +41,20 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
-        _source = SourceOf(Settings.Driver);
+        var builder = BuilderOf(Settings.Driver);
+
+        // Npgsql would take a missing password or certificate from the server's own variables and home directory.
+        if (Settings.IsPipeline && Settings.Driver.Stores.Keystore?.Location.IsSet != true)
+            builder.UseSslClientAuthenticationOptionsCallback(
+                tls => (tls.ClientCertificates, tls.ClientCertificateContext) = (null, null));
+        if (Settings.Login.HasToken || (Settings.IsPipeline && Settings.Driver.Password.Length == 0))
+        {
+            builder.ConnectionStringBuilder.Password = null;
+            builder.UsePasswordProvider(_ => throw new NotSupportedException(), async (_, token) =>
+                await Settings.Login.PasswordAsync(token) is { Length: > 0 } password ? password
+                    : throw new AuthenticationException("the server requests a password, and none is given"));
+        }
+        _source = builder.Build();
         _connection = await _source.OpenConnectionAsync(cancellation);
     }
 

@@ -75,10 +75,13 @@ internal sealed class TargetWriter
             return;
         await store.ClaimAsync(cancellation);
         await Stage.DropAllAsync(database, cancellation);
-        await store.RemoveAllAsync("", cancellation);
-        var suspended = new SuspensionStep(database, [], _ => { });
+        var refused = new List<Finding>();
+        var suspended = new SuspensionStep(database, [], refused.Add);
         await suspended.ActivateAsync(cancellation);
+        await store.RemoveAllAsync("", cancellation);
         await suspended.FinishAsync(cancellation);
+        if (refused.Count > 0)
+            throw new ConnectorException(refused);
     }
 
     public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);

@@ -16,6 +16,7 @@ namespace Millrace.Connect.MySql.Checks;
 internal sealed partial class Preflight(Server server)
 {
     private readonly List<Finding> _found = [];
+    private readonly MySqlProvider _provider = new(server);
     private string _account = "";
 
     public async Task<IReadOnlyList<Finding>> RunAsync(
@@ -24,6 +25,7 @@ internal sealed partial class Preflight(Server server)
         var user = await server.ScalarAsync("SELECT CURRENT_USER()", cancellation);
         var at = user.LastIndexOf('@');
         _account = at < 0 ? user : $"{TableName.Quote(user[..at])}@{TableName.Quote(user[(at + 1)..])}";
+        await _provider.RecognizeAsync(cancellation);
         CheckSettings();
         await CheckReplicationAsync(cancellation);
         if (await Replication.CheckAsync(server, cancellation) is { } stopped)
@@ -44,14 +46,12 @@ internal sealed partial class Preflight(Server server)
     private void Hint(string name, string problem, string cure) =>
         _found.Add(new Finding(name, problem, cure) { Severity = Severity.Hint });
 
-    private string Set(string name, string value) => server.IsMariaDb
-        ? $"SET GLOBAL {name} = {value}; -- and put it into the server's configuration file"
-        : $"SET PERSIST {name} = {value};";
+    private string Set(string name, string value) => _provider.Set(name, value);
 
     private void CheckSettings()
     {
         if (server.Setting("log_bin") != "ON")
-            Error("log_bin", "the server writes no binlog", "add log_bin to its configuration file and restart it");
+            Error("log_bin", "the server writes no binlog", _provider.EnableBinlog);
         foreach (var (name, value) in new[] { ("binlog_format", "ROW"), ("binlog_row_image", "FULL") })
         {
             if (server.Setting(name) is var actual && actual != value)
@@ -64,10 +64,8 @@ internal sealed partial class Preflight(Server server)
         if (server.Setting("sync_binlog") != "1")
             Hint("sync_binlog", "after a power failure the binlog and the tables may disagree, because sync_binlog is "
                 + server.Setting("sync_binlog"), Set("sync_binlog", "1"));
-        if (server.Setting("binlog_expire_logs_seconds") is { Length: > 0 } kept
-            && Server.Number(kept) is > 0 and < 86400)
-            Hint("binlog_retention", $"the binlog is kept for {kept} s, so a longer stop or snapshot causes a gap",
-                Set("binlog_expire_logs_seconds", "604800"));
+        if (_provider.CheckRetention() is { } retention)
+            _found.Add(retention);
         if (config[MySqlProperties.IncludeQuery] && server.Setting("binlog_rows_query_log_events") == "OFF")
             Hint("include_query", "include.query has no effect, because the binlog has no statements",
                 Set("binlog_rows_query_log_events", "ON"));

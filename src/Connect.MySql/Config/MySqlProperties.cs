@@ -32,7 +32,7 @@ internal static class MySqlProperties
 
     // The connection
     public static readonly StringSetting Hostname = new(Own, "database.hostname", null,
-        "Host of the server; from a list (a,b:3307) the first writable one is used")
+        "Host or socket of the server; from a list (a,b:3307) the first writable one is used")
     { Required = true };
     public static readonly IntSetting Port = new(Own, "database.port", 3306, "Port of the server", Between(1, 65535));
     public static readonly StringSetting User = new(Own, "database.user", null,
@@ -106,8 +106,10 @@ internal static class MySqlProperties
     public static readonly ListSetting Converters = new(Own, "converters", "",
         "Names of custom converters; TinyIntOneToBooleanConverter is built in");
 
+    private static IEnumerable<ConfigDefinition> All => [.. Own, .. TokenProperties.All];
+
     public static SourceProperties Of(string name, string connectorClass) =>
-        new(name, connectorClass, Own)
+        new(name, connectorClass, All)
         {
             Original = Original,
             HasMigrations = true,

@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Sessions;
@@ -7,6 +8,8 @@ namespace Millrace.Connect.MySql.Config;
 /// <summary>The servers of database.hostname, which may list a primary and its replicas.</summary>
 internal static class ServerList
 {
+    private const int MaxSocketBytes = 107;
+
     /// <exception cref="ConfigException">An entry is no host or host:port.</exception>
     public static IReadOnlyList<MySqlEndpoint> Of(ConnectorConfig config) =>
         [.. config[MySqlProperties.Hostname].Split(',', StringSplitOptions.TrimEntries).Select(it => Of(config, it))];
@@ -24,7 +27,12 @@ internal static class ServerList
     private static MySqlEndpoint Of(ConnectorConfig config, string entry)
     {
         var (host, port) = (entry.Trim('[', ']'), config[MySqlProperties.Port]);
-        if (entry.Length == 0 || entry.Count(c => c == ':') == 1 || entry.Contains("]:", StringComparison.Ordinal))
+        var isSocket = entry.StartsWith('/');
+        if (host.StartsWith('/') && (!isSocket || Encoding.UTF8.GetByteCount(entry) > MaxSocketBytes))
+            throw new ConfigException(
+                MySqlProperties.Hostname, null, $"must give a socket as a path of at most {MaxSocketBytes} bytes");
+        var hasPort = entry.Count(c => c == ':') == 1 || entry.Contains("]:", StringComparison.Ordinal);
+        if (entry.Length == 0 || (hasPort && !isSocket))
         {
             var address = HostPort.ParseList(entry) is [var one] ? one : throw new ConfigException(
                 MySqlProperties.Hostname, config[MySqlProperties.Hostname],
@@ -40,7 +48,9 @@ internal static class ServerList
             Keystore = config[MySqlProperties.SslKeystore],
             KeystorePassword = config[MySqlProperties.SslKeystorePassword],
             ConnectTimeout = TimeSpan.FromMilliseconds(config[MySqlProperties.ConnectTimeoutMs]),
-            ForLogin = config.Reread is null ? null : () => Of(config.Fresh(), entry),
+            Token = TokenProperties.Of(config, new TokenRecipient(
+                host, SslModeOf(config[MySqlProperties.SslMode]), config[MySqlProperties.Password].Length > 0)),
+            Reread = config.Reread is null ? null : () => Of(config.Fresh(), entry),
         };
     }
 }

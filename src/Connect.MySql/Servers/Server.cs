@@ -18,7 +18,7 @@ internal sealed class Server : IAsyncDisposable
     private const string Names = "'log_bin','binlog_format','binlog_row_image','gtid_mode','server_id','server_uuid',"
         + "'lower_case_table_names','read_only','character_set_server','collation_server','sync_binlog','wsrep_on',"
         + "'log_slave_updates','log_replica_updates','binlog_expire_logs_seconds','binlog_rows_query_log_events',"
-        + "'explicit_defaults_for_timestamp'";
+        + "'explicit_defaults_for_timestamp','version','basedir','aurora_version','aad_auth_only'";
 
     private readonly SemaphoreSlim _turn = new(1);
     private readonly ServerConnection _sql;

@@ -1,3 +1,6 @@
+using Millrace.Credentials.Http;
+using Millrace.ObjectStores;
+
 namespace Millrace.Connect.MySql.Sessions;
 
 /// <summary>A server's address and the credentials for it.</summary>
@@ -22,8 +25,23 @@ internal sealed record MySqlEndpoint(string Host, int Port, string User, string 
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the endpoint with the present values of its secrets; null if they cannot change.</summary>
-    public Func<MySqlEndpoint>? ForLogin { get; init; }
+    public Func<MySqlEndpoint>? Reread { get; init; }
+
+    /// <summary>Set if the password is the secret for a token.</summary>
+    public TokenLogin? Token { get; init; }
+
+    public bool IsSocket => Host.StartsWith('/');
+
+    /// <summary>The endpoint with the present values of its secrets, and with a new token.</summary>
+    public async Task<MySqlEndpoint> ForLoginAsync(CancellationToken cancellation)
+    {
+        var now = Reread?.Invoke() ?? this;
+        return now.Token is not { } token ? now : now with
+        {
+            Password = await DatabaseTokens.GetAsync(token, new(Host, Port), now.User, now.Password, cancellation),
+        };
+    }
 
     /// <summary>The address only, so that the passwords never reach a log.</summary>
-    public override string ToString() => $"{Host}:{Port}";
+    public override string ToString() => IsSocket ? Host : $"{Host}:{Port}";
 }

@@ -1,5 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Credentials.Http;
+using Millrace.ObjectStores;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Sessions;
@@ -44,6 +46,9 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     /// <summary>The properties, if their references are yet to be read for a login.</summary>
     private ConnectorConfig? Referring { get; init; }
 
+    /// <summary>Set while the password is the secret for a token, and not yet the token.</summary>
+    private TokenLogin? Token { get; init; }
+
     public bool IsList => Host.Contains(',', StringComparison.Ordinal);
 
     public bool IsUnixSocket => !IsList && HostList.IsSocketDirectory(Host);
@@ -78,17 +83,27 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
             HasJournal = JournalProperties.HasJournal(config.All),
             Referring = config.Reread is null ? null : config,
         };
-        return endpoint.Servers() is [var only] ? only : endpoint;
+        endpoint = endpoint.Servers() is [var only] ? only : endpoint;
+        var recipient = new TokenRecipient(endpoint.Host, endpoint.SslMode, HasSecret: endpoint.Password.Length > 0);
+        return endpoint with { Token = TokenProperties.Of(config, recipient) };
     }
 
-    /// <summary>The endpoint with the present values of its secrets.</summary>
-    public PostgresEndpoint ForLogin() => Referring?.Fresh() is not { } now ? this : this with
+    /// <summary>The endpoint with the present values of its secrets, and with a new token.</summary>
+    public async Task<PostgresEndpoint> ForLoginAsync(CancellationToken cancellation)
     {
-        User = now[PostgresProperties.User],
-        Password = now[PostgresProperties.Password],
-        SslPassword = now[PostgresProperties.SslPassword],
-        Referring = null,
-    };
+        var login = Referring?.Fresh() is not { } now ? this : this with
+        {
+            User = now[PostgresProperties.User],
+            Password = now[PostgresProperties.Password],
+            SslPassword = now[PostgresProperties.SslPassword],
+            Referring = null,
+        };
+        return Token is null ? login : login with
+        {
+            Password = await DatabaseTokens.GetAsync(Token, new(Host, Port), login.User, login.Password, cancellation),
+            Token = null,
+        };
+    }
 
     /// <summary>One endpoint for each entry of the host list.</summary>
     public List<PostgresEndpoint> Servers() =>
@@ -99,12 +114,15 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     public string NpgsqlSettings(string applicationName, int timeoutSeconds)
     {
         var probes = TcpKeepAlive && !IsUnixSocket;
+
+        // Npgsql would take a missing password from the server's own variables and home directory.
+        var lacksPassword = Password.Length == 0;
         return new NpgsqlConnectionStringBuilder
         {
             Host = Host,
             Port = Port,
             Username = User,
-            Password = Password.Length == 0 ? null : Password,
+            Password = lacksPassword ? "none" : Password,
             Database = Database,
             ApplicationName = applicationName,
             Pooling = false,
@@ -114,7 +132,7 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
             GssEncryptionMode = GssEncryptionMode.Disable,
             ChannelBinding = Authentication.ChannelBinding == "disable"
                 ? ChannelBinding.Disable : ChannelBinding.Prefer,
-            RequireAuth = Authentication.ForNpgsql,
+            RequireAuth = lacksPassword && Authentication.Methods.Contains("none") ? "None" : Authentication.ForNpgsql,
             TcpKeepAlive = probes,
             TcpKeepAliveTime = probes ? KeepAliveIdleSeconds : 0,
             TcpKeepAliveInterval = probes ? KeepAliveIntervalSeconds : 0,

@@ -11,6 +11,13 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
 {
     private readonly string _use = $"USE {TSql.Name(catalog.Name)};";
 
+    /// <summary>No user of RDS or Cloud SQL may call the system's procedure. Cloud SQL has no telling host name.
+    /// </summary>
+    private string Enabling =>
+        context.Config[SqlServerProperties.Hostname].EndsWith(".rds.amazonaws.com", StringComparison.OrdinalIgnoreCase)
+            ? $"EXEC msdb.dbo.rds_cdc_enable_db {TSql.Text(catalog.Name)};"
+            : $"{_use} EXEC sys.sp_cdc_enable_db; /* Cloud SQL has msdb.dbo.gcloudsql_cdc_enable_db 'DATABASE' */";
+
     public async Task<List<Finding>> RunAsync(IReadOnlyList<SourceTable> captured, CancellationToken cancellation)
     {
         var state = await catalog.StateAsync(cancellation);
@@ -22,7 +29,7 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
                 + "part of each topic's", $"write {state.Name} in database.names")];
         if (!state.IsEnabled)
             return [new("cdc_disabled", $"CDC is not enabled in database {catalog.Name}",
-                $"{_use} EXEC sys.sp_cdc_enable_db;"), .. chosen.Select(listed => Unlogged(listed.Table))];
+                Enabling), .. chosen.Select(listed => Unlogged(listed.Table))];
         if (!state.MayReadChanges)
             return [new("select_privilege", $"user {state.User} may not read the change tables of {catalog.Name}",
                 $"{_use} GRANT SELECT ON SCHEMA::cdc TO {user};")];

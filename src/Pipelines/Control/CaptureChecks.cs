@@ -45,14 +45,16 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
         catch (ConnectorException refused)
         {
             throw new ConnectorException($"cannot use the source: {refused.Problem}",
-                remedy ?? "check the host, port, database, user and password of the source. The database must exist",
+                refused.InnerException is NotSupportedException ? refused.Remedy
+                : remedy ?? "check the host, port, database, user and password of the source. The database must exist",
                 refused);
         }
     }
 
     public async Task<List<Finding>> OfNewAsync(CancellationToken cancellation)
     {
-        var found = await PreflightAsync(cancellation);
+        var found = (await PreflightAsync(cancellation))
+            .ConvertAll(it => it.Name == SourceScheme.LogNotKept ? it with { Severity = Severity.Error } : it);
         using var topics = new PipelineTopics(capture, connectors.BootstrapServers);
         if (await topics.NamesAsync(cancellation) is [_, ..] names)
             found.Add(new Finding("topics_exist", $"{Reader.Copy} would also get the records that these topics "

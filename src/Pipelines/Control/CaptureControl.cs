@@ -73,6 +73,7 @@ public sealed class CaptureControl(IConnectors connectors)
             .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
             throw new ConnectorException(cascades);
         var leftOut = scheme.OmitsGeneratedColumns ? await GeneratedColumnsAsync(config, cancellation) : [];
+        leftOut.AddRange(url.Warnings);
         if (shared is not null)
             return new CapturePlan(
                 shared.Name, url, Exists: true, tables, leftOut, () => PatchAsync(shared.Name, marks));

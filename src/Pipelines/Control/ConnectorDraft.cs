@@ -1,3 +1,4 @@
+using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
@@ -54,12 +55,13 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
         var given = KnownDatabase.Of(url);
         var isSame = known.User is null ? known.Address == given.Address : known.HasUrlOf(given);
         var hasLess = known.Parameters.Keys.Except(given.Parameters.Keys).Any() || (!isSame && url.User.Length == 0);
+        var hasOtherKind = known.Parameters.GetValueOrDefault(ParameterNames.Auth, "") != url[ParameterNames.Auth];
         return Set(login.Where(property => IsWanted(property.Key, property.Value)));
 
         bool IsWanted(string key, string value)
         {
             if (url.Scheme.PasswordProperties.Contains(key))
-                return url.Password.Length > 0 || (!isSame && value.Length > 0);
+                return url.Password.Length > 0 || hasOtherKind || (!isSame && value.Length > 0);
             if (value.Length == 0)
                 return hasLess;
             return !(isRepeated && known.HasUrlOf(given)) || Secrets.IsSecret(key);

@@ -16,6 +16,18 @@ internal sealed class DatabaseIdentities(IConnectors connectors, CancellationTok
 
     public static ConnectorException AreOne => new("the source and the target are one database", "give another target");
 
+    /// <summary>
+    /// Whether the URLs alone show one database. A provider's proxy may choose the server by the user, so products that
+    /// have <see cref="SourceScheme.AreOneAsync"/> are asked if the users differ.
+    /// </summary>
+    public static bool HaveOneLogin(KnownDatabase known, DatabaseUrl url) =>
+        known.Address == $"{url}" && (!url.Scheme.HasDefinitions || (known.User ?? url.User) == url.User);
+
+    /// <summary>Whether a URL has a database's address, and its user is not known to lead to another.</summary>
+    public async Task<bool> IsAtAsync(string connector, KnownDatabase known, DatabaseUrl url) =>
+        known.Address == $"{url}" && (HaveOneLogin(known, url) || known.Identity is null
+            || (await OfAsync(connector, url) ?? known.Identity) == known.Identity);
+
     public Task<string?> OfAsync(ConnectorConfig capture) =>
         AskAsync<string?>(async timeout => await SourceOf(capture).IdentityAsync(timeout));
 

@@ -23,6 +23,7 @@ internal sealed partial class PipelineChange
             return false;
         var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source, request.SourcePassword);
         RequireProduct(url, _pair.Source);
+        _found.AddRange(url.Warnings);
         var known = stored.Definition.Source;
         var changes = capture.SetLogin(url, url.Scheme.LoginOf(url), known, IsRepeated);
         var file = new PasswordFile(url, request.SourcePasswordFile);
@@ -31,12 +32,13 @@ internal sealed partial class PipelineChange
             var config = capture.Resolve();
             await new CaptureChecks(connectors, config).ConnectAsync(LoginRemedy, cancellation);
             var identity = await Identities.OfAsync(config);
-            if ($"{url}" == stored.Status.Target && request.Target is null)
+            if (DatabaseIdentities.HaveOneLogin(stored.Definition.Target, url) && request.Target is null)
                 throw DatabaseIdentities.AreOne;
 
             // With another identity or none, the database must have the target's position.
             var mayBeSame = known.Address.Split('/')[^1] == $"{url}".Split('/')[^1];
-            var isSame = known.Address == $"{url}" || (identity is not null && identity == known.Identity)
+            var isSame = await Identities.IsAtAsync(stored.Name, known, url)
+                || (identity is not null && identity == known.Identity)
                 || (mayBeSame && await Identities.ContinuesAsync(stored.Name, config));
             if (!isSame)
                 AcceptOtherSource(url, identity);
@@ -71,8 +73,9 @@ internal sealed partial class PipelineChange
             return;
         var url = DatabaseUrl.OfTarget(connectors.Plugins, request.Target, request.TargetPassword);
         RequireProduct(url, _pair.Target);
+        _found.AddRange(url.Warnings);
         var known = stored.Definition.Target;
-        var hasMoved = known.Address != $"{url}";
+        var hasMoved = !await Identities.IsAtAsync(stored.Name, known, url);
         if (sink.SetLogin(url, LoginOf(url, known), known, IsRepeated) || hasMoved)
         {
             var target = new TargetChecks(connectors, _pair, sink.Resolve());
@@ -85,9 +88,9 @@ internal sealed partial class PipelineChange
                     $"pipeline {stored.Name} has its position in {known.Address}, and none in {url}",
                     "give another --name for a second copy. To move the pipeline, run "
                     + $"'millrace pipeline alter {stored.Name} --target {url.WithoutSecrets}'");
-            if ($"{url}" == _wanted.Source.Address)
+            if (DatabaseIdentities.HaveOneLogin(_wanted.Source, url))
                 throw DatabaseIdentities.AreOne;
-            if (hasMoved)
+            if (hasMoved || $"{url}" == _wanted.Source.Address)
                 await Identities.RequireTwoAsync(capture.Resolve(), url);
             if (_hasOtherTarget)
                 EndStoredAdoption(sink);
@@ -155,6 +158,6 @@ internal sealed partial class PipelineChange
     }
 
     private static string ChangeOf(string role, KnownDatabase known, DatabaseUrl url, bool isSame) =>
-        known.Address == $"{url}" ? $"{role}: another login or other parameters"
+        isSame && known.Address == $"{url}" ? $"{role}: another login or other parameters"
         : $"{role}: {known.Address} -> {url}, which is {(isSame ? "the same" : "another")} database";
 }

@@ -16,6 +16,9 @@ internal sealed class PipelineRemoval(IConnectors connectors)
 {
     private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>What stays in the databases.</summary>
+    public List<string> Warnings { get; } = [];
+
     /// <summary>Deletes a pipeline whose capture stays.</summary>
     public async Task DeleteReaderAsync(string pipeline, string capture)
     {
@@ -58,6 +61,8 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         try
         {
             await scheme.RemoveAsync(capture, isRehearsal: true, CancellationToken.None);
+            if (await scheme.LeftoverAsync(capture, CancellationToken.None) is { } leftover)
+                Warnings.Add(leftover);
             if (!scheme.KeepsSchemas)
                 return [scheme.DatabaseOf(capture)];
             var tables = await connectors.Plugins.Of(capture.Given).TablesAsync(capture, CancellationToken.None);
@@ -79,8 +84,16 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         var sink = await ConfigOrNullAsync(pipeline);
         PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false));
         using var timeout = new CancellationTokenSource(TargetTimeout);
-        if (sink is not null)
-            await ForgetAsync(sink, capture, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            if (sink is not null)
+                await ForgetAsync(sink, capture, timeout.Token);
+        }
+        catch (Exception failure) // Each driver has its own exceptions.
+        {
+            Warnings.Add("the target may keep the pipeline's position, and foreign keys or triggers that are suspended "
+                + $"or not validated: {(timeout.IsCancellationRequested ? "it took too long" : failure.Message)}");
+        }
     }
 
     private async Task<ConnectorConfig?> ConfigOrNullAsync(string connector)

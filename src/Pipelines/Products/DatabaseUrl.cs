@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Base.Config;
 using Millrace.Connect;
+using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Pipelines.Products.TlsFiles;
@@ -40,6 +41,16 @@ public sealed partial class DatabaseUrl
 
     internal string Servers => Server.Port == 0 ? Server.Host : string.Join(',', OtherServers.Prepend(Server));
 
+    /// <summary>The path that stands in the host's place; null for a server on the network.</summary>
+    internal string? Socket => Uri.UnescapeDataString(Server.Host) is ['/', ..] path ? path : null;
+
+    /// <summary>The warning about the parameters that have no effect, if there are any.</summary>
+    internal IReadOnlyList<Finding> Warnings { get; private init; } = [];
+
+    /// <summary>The properties of a token login.</summary>
+    internal Dictionary<string, string> TokenLogin =>
+        TokenProperties.All.ToDictionary(it => it.Name, it => this[it.Name.Replace('.', '_')]);
+
     internal bool VerifiesServer => TlsMode is "verify-ca" or "verify-full";
 
     /// <summary>The URL as a word of a command in a message.</summary>
@@ -55,14 +66,17 @@ public sealed partial class DatabaseUrl
         }
     }
 
+    /// <summary>Empty for a parameter that is not given.</summary>
+    internal string this[string name] => Query.LastOrDefault(it => it.Key == name).Value ?? "";
+
     /// <param name="password">The password if the URL has none.</param>
     /// <exception cref="ConnectorException">The URL is malformed, or is for another kind of database.</exception>
     public static DatabaseUrl OfSource(ConnectorPlugins plugins, string text, string? password = null) =>
-        Parse("source", plugins.SourceOf(text), text, password);
+        Parse(ConnectionString.Source, plugins.SourceOf, text, password);
 
     /// <inheritdoc cref="OfSource"/>
     public static DatabaseUrl OfTarget(ConnectorPlugins plugins, string text, string? password = null) =>
-        Parse("target", plugins.TargetOf(text), text, password);
+        Parse(ConnectionString.Target, plugins.TargetOf, text, password);
 
     /// <summary>The URL without its login and parameters.</summary>
     public override string ToString()
@@ -73,9 +87,11 @@ public sealed partial class DatabaseUrl
     }
 
     /// <param name="role">source or target. Errors name it, because they must not quote the URL.</param>
-    private static DatabaseUrl Parse(string role, UrlScheme scheme, string text, string? password)
+    private static DatabaseUrl Parse(string role, Func<string, UrlScheme> schemeOf, string text, string? password)
     {
-        var parts = Parts().Match(text).Groups;
+        var relational = ConnectionString.Read(role, text);
+        var url = relational?.Url ?? text;
+        var (scheme, parts) = (schemeOf(url), Parts().Match(url).Groups);
         var form = scheme.Form;
         var fix = $"write it as {scheme.Name}://{form.Text}. Write a /, ? or % in the password as %2F, %3F or %25";
         if (!parts[0].Success || (form.NeedsUser && parts["user"].Length == 0)
@@ -103,12 +119,18 @@ public sealed partial class DatabaseUrl
             TlsMode = tlsMode,
             Files = files,
             Query = parameters,
+            Warnings = relational?.Ignored is [_, ..] ignored ? [WithoutEffect(role, ignored)] : [],
         };
 
         string Parameter(string name) => parameters.FindLast(it => it.Key == name).Value ?? "";
 
         string Decoded(string part) => Uri.UnescapeDataString(parts[part].Value);
     }
+
+    private static Finding WithoutEffect(string role, IEnumerable<string> names) => new("parameter_ignored",
+        $"these parameters of the {role}'s URL have no effect: {string.Join(", ", names.Distinct())}",
+        "none is needed: a pipeline sets up its own sessions. To choose schemas and names, give --tables and --rename")
+    { Severity = Severity.Hint };
 
     private static HostPort? ServerOf(string text, int defaultPort) =>
         HostPort.Parse(text, defaultPort) is { Host.Length: > 0 } server && server.Port > 0 == defaultPort > 0
@@ -129,7 +151,6 @@ public sealed partial class DatabaseUrl
     private static List<KeyValuePair<string, string>> ParametersOf(string role, UrlScheme scheme, string query)
     {
         var (hasTls, files) = (scheme.Form.Tls is not null, scheme.Form.Files);
-        var hasOthers = scheme.Form.Others != OtherParameters.Refused;
         var parameters = new List<KeyValuePair<string, string>>();
         foreach (var pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(it => it.Split('=', 2)))
         {
@@ -137,13 +158,14 @@ public sealed partial class DatabaseUrl
             {
                 ["sslmode", var mode] => hasTls && TlsModes.Contains(mode),
                 [var name, _] when IsAboutTls(name) => hasTls && files.Contains(name),
-                [var name, _] => hasOthers && ParameterName().IsMatch(name),
+                [var name, _] => ParameterName().IsMatch(name),
                 _ => false,
             };
             if (!isKnown)
-                throw new ConnectorException($"the {role}'s URL has a parameter that is not supported",
+                throw new ConnectorException($"the {role}'s URL has a parameter that is not supported"
+                    + (IsAboutTls(pair[0]) ? $": {pair[0]}" : ""),
                     !hasTls ? $"give each as NAME=VALUE. {scheme.Name}:// takes neither sslmode nor sslrootcert"
-                    : $"give {(hasOthers ? "properties of the sink as NAME=VALUE," : "only")} sslmode "
+                    : "give each as NAME=VALUE, and for TLS only sslmode "
                         + $"({string.Join(", ", TlsModes)}) and {string.Join(", ", files)}");
             parameters.Add(new(pair[0], Uri.UnescapeDataString(pair[1])));
         }

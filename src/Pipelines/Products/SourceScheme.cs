@@ -8,6 +8,9 @@ namespace Millrace.Pipelines.Products;
 /// <summary>What a pipeline needs to know about a product as its source.</summary>
 public abstract class SourceScheme(string name) : UrlScheme(name)
 {
+    /// <summary>The finding of a source that deletes its log at once. It prevents only a new capture.</summary>
+    internal const string LogNotKept = "log_not_kept";
+
     /// <summary>Whether the database keeps its log for a capture that does not run.</summary>
     public virtual bool RetainsLog => false;
 
@@ -70,10 +73,14 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     internal virtual Task RemoveAsync(ConnectorConfig capture, bool isRehearsal, CancellationToken cancellation) =>
         Task.CompletedTask;
 
+    /// <summary>Names what <see cref="RemoveAsync"/> may not remove, and how to; null if nothing is left.</summary>
+    internal virtual Task<string?> LeftoverAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        Task.FromResult<string?>(null);
+
     /// <summary>The login as Debezium's relational connectors name it.</summary>
-    private protected static Dictionary<string, string> RelationalLoginOf(DatabaseUrl url) => new()
+    private protected static Dictionary<string, string> RelationalLoginOf(DatabaseUrl url) => new(url.TokenLogin)
     {
-        ["database.hostname"] = url.OtherServers.Count == 0 ? url.Server.Host : url.Servers,
+        ["database.hostname"] = url.OtherServers.Count == 0 ? url.Socket ?? url.Server.Host : url.Servers,
         ["database.port"] = $"{url.Server.Port}",
         ["database.user"] = url.User,
         ["database.password"] = url.Password,

@@ -54,7 +54,8 @@ internal sealed record UrlForm(string Text, int Port)
 /// <summary>What a URL's parameters mean, apart from those about TLS.</summary>
 internal enum OtherParameters
 {
-    Refused,
+    /// <summary>The reader of connection strings has checked them, and has given them its own names.</summary>
+    Translated,
     OfDriver,
     OfSink,
 }

@@ -29,7 +29,7 @@ internal sealed class MySqlLogin(PacketChannel channel, MySqlEndpoint endpoint)
 
     public uint ConnectionId { get; private set; }
 
-    private bool IsEncrypted => channel.Stream is SslStream;
+    private bool IsPrivate => channel.Stream is SslStream || endpoint.IsSocket;
 
     private ReadOnlySpan<byte> Scramble => new ByteReader(_challenge).Take(ScrambleSize);
 
@@ -39,7 +39,8 @@ internal sealed class MySqlLogin(PacketChannel channel, MySqlEndpoint endpoint)
         if (!offersTls && endpoint.SslMode is not ("disabled" or "preferred"))
             throw new ConnectorException($"{endpoint} does not offer TLS, and database.ssl.mode is {endpoint.SslMode}",
                 "set ssl_cert and ssl_key on the server, or database.ssl.mode=preferred");
-        var usesTls = offersTls && endpoint.SslMode != "disabled";
+        var usesTls = offersTls
+            && endpoint is not ({ SslMode: "disabled" } or { SslMode: "preferred", IsSocket: true });
         var head = new byte[32];
         BinaryPrimitives.WriteUInt32LittleEndian(head, Capabilities | (usesTls ? Ssl : 0));
         BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(4), 1 << 30);
@@ -113,7 +114,7 @@ internal sealed class MySqlLogin(PacketChannel channel, MySqlEndpoint endpoint)
             case [1, 3] when _method == CachingSha2: // the cached hash matched, and OK follows
                 return null;
             case [1, 4] when _method == CachingSha2: // the server needs the password; 2 requests its public key
-                return IsEncrypted ? [.. _password, 0] : [2];
+                return IsPrivate ? [.. _password, 0] : [2];
             case [1, .. var key] when _method is CachingSha2 or Sha256:
                 return Encrypted(key);
             default:
@@ -129,9 +130,9 @@ internal sealed class MySqlLogin(PacketChannel channel, MySqlEndpoint endpoint)
             SHA1.HashData([.. Scramble, .. SHA1.HashData(SHA1.HashData(_password))])),
         CachingSha2 => Xor(SHA256.HashData(_password),
             SHA256.HashData([.. SHA256.HashData(SHA256.HashData(_password)), .. Scramble])),
-        Sha256 => IsEncrypted || _password.Length == 0 ? [.. _password, 0] : [1], // 1 requests the public key
+        Sha256 => IsPrivate || _password.Length == 0 ? [.. _password, 0] : [1], // 1 requests the public key
         "client_ed25519" => Ed25519Login.Sign(_password, _challenge),
-        "mysql_clear_password" => IsEncrypted ? [.. _password, 0]
+        "mysql_clear_password" => IsPrivate ? [.. _password, 0]
             : throw new ConnectorException($"{endpoint} requests the password of {endpoint.User} in clear text",
                 "enable TLS on the server and set database.ssl.mode=verify_identity"),
         _ => throw new ConnectorException(

@@ -51,14 +51,13 @@ internal sealed class ServerConnection : IAsyncDisposable
         PacketChannel? channel = null;
         try
         {
-            socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
-            await socket.ConnectAsync(endpoint.Host, endpoint.Port, deadline.Token);
+            var credentials = await endpoint.ForLoginAsync(cancellation);
+            socket = endpoint.IsSocket ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+                : new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await ConnectAsync(socket, endpoint, deadline.Token);
             channel = new PacketChannel(new NetworkStream(socket));
             (var usual, channel.MaxMessage) = (channel.MaxMessage, MaxLoginMessage);
-            var login = new MySqlLogin(channel, endpoint.ForLogin?.Invoke() ?? endpoint);
+            var login = new MySqlLogin(channel, credentials);
             await login.RunAsync(deadline.Token);
             channel.MaxMessage = usual;
             var connection = new ServerConnection(socket, channel, login);
@@ -175,6 +174,17 @@ internal sealed class ServerConnection : IAsyncDisposable
         }
         await Channel.DisposeAsync();
         _socket.Dispose();
+    }
+
+    private static ValueTask ConnectAsync(Socket socket, MySqlEndpoint endpoint, CancellationToken cancellation)
+    {
+        if (endpoint.IsSocket)
+            return socket.ConnectAsync(new UnixDomainSocketEndPoint(endpoint.Host), cancellation);
+        socket.NoDelay = true;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
+        return socket.ConnectAsync(endpoint.Host, endpoint.Port, cancellation);
     }
 
     private string?[] Strings(ReadOnlySpan<byte> row)

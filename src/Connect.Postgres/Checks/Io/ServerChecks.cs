@@ -15,7 +15,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
     /// </summary>
     private const int FirstWithoutWalLevel = 19;
 
-    private const string FactsSql = """
+    private const string FactsSql = $"""
         SELECT current_setting('wal_level'),
                r.rolsuper OR r.rolreplication OR EXISTS (
                    SELECT FROM pg_roles m WHERE m.rolname = 'rds_replication' AND pg_has_role(m.oid, 'MEMBER')),
@@ -24,7 +24,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                (SELECT count(*) FROM pg_stat_replication)::int, current_setting('max_wal_senders')::int,
                current_setting('max_slot_wal_keep_size') = '-1',
                (SELECT string_agg(format('SELECT pg_drop_replication_slot(%L);', slot_name), ' or ')
-                FROM pg_replication_slots WHERE NOT active)
+                FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql})
         FROM pg_roles r WHERE r.rolname = current_user
         """;
 
@@ -54,13 +54,14 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
     private IEnumerable<Finding> OfSettings(NpgsqlDataReader facts, ReplicationSlot? slot)
     {
         var user = PostgresEndpoint.Quoted(_user);
+        var provider = new PostgresProvider(facts.IsDBNull(9) ? null : facts.GetString(9));
         var isLogical = facts.GetString(0) == "logical"
             || (facts.GetString(0) == "replica" && sql.PostgreSqlVersion.Major >= FirstWithoutWalLevel);
         if (!isLogical && PostgresErrors.WalLevel() is var level)
-            yield return new Finding("wal_level", level.Problem, level.Remedy);
+            yield return new Finding("wal_level", level.Problem, provider.EnableDecoding ?? level.Remedy);
         if (!facts.GetBoolean(1))
             yield return new Finding("replication_privilege", $"user {_user} lacks the REPLICATION attribute",
-                $"ALTER ROLE {user} REPLICATION;");
+                provider.GrantReplication(user));
         if (!facts.GetBoolean(2))
             yield return Hint("stats_privilege", $"user {_user} cannot see other users' transactions, so those that "
                 + "retain WAL cannot be identified", $"GRANT pg_read_all_stats TO {user};");
@@ -68,19 +69,20 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
             (facts.GetInt32(3), facts.GetInt32(4), facts.GetInt32(5), facts.GetInt32(6));
         if (slot is null && slots >= maxSlots)
             yield return new Finding("slots_exhausted", $"all {maxSlots} replication slots are in use",
-                $"ALTER SYSTEM SET max_replication_slots = {slots + 10}; and restart PostgreSQL"
+                provider.Raise("max_replication_slots", slots + 10)
                 + (facts.IsDBNull(8) ? "" : $", or drop an unused slot: {facts.GetString(8)}"));
         if (slot is not { Active: true } && senders >= maxSenders)
             yield return new Finding("senders_exhausted", $"all {maxSenders} WAL senders are in use",
-                $"ALTER SYSTEM SET max_wal_senders = {senders + 10}; and restart PostgreSQL")
+                provider.Raise("max_wal_senders", senders + 10))
             {
                 Severity = Severity.Wait,
             };
         if (facts.GetBoolean(7))
             yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is down its slot "
                 + "retains WAL without limit, until the disk is full",
-                "ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf(); "
-                + "(a slot that exceeds the limit is invalidated)");
+                (provider.Set("max_slot_wal_keep_size", "51200")
+                    ?? "ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();")
+                + " (a slot that exceeds the limit is invalidated)");
     }
 
     private async Task<List<Finding>> OfSlotAsync(ReplicationSlot slot, CancellationToken cancellation)

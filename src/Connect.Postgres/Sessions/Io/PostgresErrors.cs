@@ -19,6 +19,7 @@ internal static class PostgresErrors
         {
             _ when IsSnapshotLost(error) => null,
             "55000" when IsRetriable(error) => null,
+            "08P01" => OfPooler(error, endpoint),
             "28P01" => ($"PostgreSQL at {where} refused the password of user {endpoint.User}: {text}",
                 $"correct database.password, or: ALTER ROLE {user} PASSWORD '...';"),
             "28000" when text.Contains("client certificate", StringComparison.Ordinal) => (
@@ -74,6 +75,12 @@ internal static class PostgresErrors
             "remove the cause and restart the connector; the server's log has the statement that failed", error)
         : new($"unexpected {error.GetType().Name} in {error.TargetSite?.Name}: {Quote(error)}",
             "restart the connector; if the error returns, report it as a bug", error);
+
+    /// <summary>Returns null unless the error is a pooler's refusal of a replication connection.</summary>
+    public static (string Problem, string Remedy)? OfPooler(Exception error, PostgresEndpoint endpoint) =>
+        !Quote(error).Contains("unsupported startup parameter", StringComparison.Ordinal) ? null : (
+            $"{endpoint} is a connection pooler, which carries no replication: {Quote(error)}",
+            "give the database's direct host and port. Only a target may be behind a pooler");
 
     public static ConnectorException WalLevel() => new(
         "PostgreSQL's wal_level is not 'logical', so logical decoding is not available",

@@ -17,6 +17,7 @@ internal static class PostgresTls
     public static void Configure(SslClientAuthenticationOptions options, PostgresEndpoint endpoint, byte[]? pinned)
     {
         options.TargetHost = endpoint.Host;
+        options.ClientCertificates = null; // Npgsql adds one from the server's own variables and home directory.
         try
         {
             options.ClientCertificateContext = KeystoreOf(endpoint).Context();

@@ -73,7 +73,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     public static async Task<ReplicationConnection> OpenAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
-        endpoint = await PrimaryServer.FindAsync(endpoint.ForLogin(), cancellation);
+        endpoint = await PrimaryServer.FindAsync(await endpoint.ForLoginAsync(cancellation), cancellation);
         var prepared = endpoint with { Password = SaslPrep.Of(endpoint.Password) };
         try
         {

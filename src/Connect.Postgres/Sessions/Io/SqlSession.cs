@@ -30,7 +30,7 @@ internal static class SqlSession
     {
         try
         {
-            var server = await PrimaryServer.FindAsync(endpoint.ForLogin(), cancellation);
+            var server = await PrimaryServer.FindAsync(await endpoint.ForLoginAsync(cancellation), cancellation);
 
             // Npgsql cannot bind to every kind of certificate, and would then log in without binding. So a bound login
             // of our own proves that the certificate is the server's, and Npgsql accepts only that certificate.

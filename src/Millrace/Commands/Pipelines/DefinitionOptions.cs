@@ -7,6 +7,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Records;
 using Millrace.Configuration;
 using Millrace.Connect;
+using Millrace.Connect.Addresses;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 
@@ -138,6 +139,11 @@ internal sealed partial class DefinitionOptions
         try
         {
             request.Check();
+            request = request with
+            {
+                Source = Completed(ConnectionString.Source, request.Source, request.SourcePassword),
+                Target = Completed(ConnectionString.Target, request.Target, request.TargetPassword),
+            };
             _ = request.Source is null ? null : DatabaseUrl.OfSource(Plugins.All, request.Source);
             _ = request.Target is null ? null : DatabaseUrl.OfTarget(Plugins.All, request.Target);
             return request;
@@ -148,6 +154,16 @@ internal sealed partial class DefinitionOptions
         }
 
         bool? Given(Option<bool> flag) => result.GetResult(flag) is { Implicit: false } ? result.GetValue(flag) : null;
+    }
+
+    /// <summary>Adds what the user's variables and files say, because a server reads none of its own.</summary>
+    private static string? Completed(string role, string? url, string? password)
+    {
+        var defaults = new LibpqDefaults(Terminal.Variable, line => Console.Error.WriteLine($"warning: {line}"))
+        {
+            HasPassword = password is not null,
+        };
+        return url is null ? null : ConnectionString.Read(role, url, defaults)?.Url ?? url;
     }
 
     private static long BytesOf(string size) => ByteSize.TryParse(size, out var bytes) ? bytes

@@ -76,13 +76,13 @@ internal sealed class ReplicateCommand
         if (plan.Exists)
             await call.Rest.SendAsync(HttpMethod.Put, $"{PipelineCall.PathOf(plan.Name)}/resume");
         if (call.Embedded is { } embedded)
-            return await FollowAsync(call, embedded, plan.Name);
+            return await FollowAsync(call, embedded, plan.Name, Plugins.All.SourceOf(request.Source ?? ""));
         Console.Error.WriteLine("The server runs the pipeline, also if you interrupt this command.");
         return await new PipelineProgress(call, plan.Name)
             .UntilCurrentAsync(mayLag: plan.Exists || plan.ContinuesTarget);
     }
 
-    private async Task<int> FollowAsync(PipelineCall call, EmbeddedServer embedded, string name)
+    private async Task<int> FollowAsync(PipelineCall call, EmbeddedServer embedded, string name, SourceScheme source)
     {
         Console.Error.WriteLine($"topics at {embedded.Kafka}, console at http://{embedded.Http}");
         var outlivesTarget = call.Rest.Value(_keepRunning) || !Terminal.IsErrorRedirected;
@@ -90,7 +90,7 @@ internal sealed class ReplicateCommand
         Console.Error.WriteLine(call.Runnable(
             $"Stopped. {(code == ExitCode.Success ? "Run" : "After the fix, run")} this command again to continue, or "
             + $"end the pipeline with 'millrace pipeline delete {name}'."));
-        Console.Error.WriteLine(Plugins.All.SourceOf(call.Rest.Value(_source)!).RetainsLog
+        Console.Error.WriteLine(source.RetainsLog
             ? "Until then the source retains its WAL, which takes disk space."
             : "It can continue only while the source keeps its log from this moment on.");
         return code;

@@ -6,13 +6,13 @@ namespace Millrace.Integration.Sinks.Jdbc;
 internal static class PgBouncer
 {
     /// <param name="resets">Whether the session forgets everything after each transaction.</param>
-    public static async Task<ChildProcess> StartAsync(Uri database, int port, bool resets)
+    public static async Task<ChildProcess> StartAsync(Uri database, int port, bool resets, string user = "postgres")
     {
         var program = TestServers.Require("pgbouncer", "usr/sbin/pgbouncer");
         var file = Path.GetTempFileName();
         await File.WriteAllTextAsync(file, $"""
             [databases]
-            pooled = host=127.0.0.1 port={database.Port} dbname={database.Segments[1]} user=postgres
+            pooled = host=127.0.0.1 port={database.Port} dbname={database.Segments[1]} user={user}
             [pgbouncer]
             listen_addr = 127.0.0.1
             listen_port = {port}

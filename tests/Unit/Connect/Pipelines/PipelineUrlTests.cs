@@ -20,6 +20,10 @@ public sealed class PipelineUrlTests
         $"sqlserver://{Server}/shop?sslmode=require", $"mongodb://{Server},127.0.0.1:27018/shop?replicaSet=rs0",
         $"postgres://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslkey=/key&sslpassword=hunter2",
         $"postgres://{Server},[::1]:5433/shop",
+        "host=/own user=app password=hunter2 dbname=shop require_auth=!md5,!none",
+        "mysql+pymysql://app:hunter2@/shop?unix_socket=/own",
+        $"postgres://{Server}/shop?auth=rds&auth_id=key&auth_region=eu-west-1",
+        @"Server=127.0.0.1\sales;Initial Catalog=shop;User ID=app;Password=hunter2",
         $"mysql://{Server}/shop?sslmode=verify-ca&sslrootcert=/ca&sslcert=/own&sslpassword=hunter2",
     ];
 
@@ -80,7 +84,7 @@ public sealed class PipelineUrlTests
     [InlineData("postgresql://127.0.0.1/shop", "lacks its user")]
     [InlineData("postgresql://app:hunter2/x@127.0.0.1/shop", "%2F")]
     [InlineData("sqlserver://app:hunter2@127.0.0.1,127.0.0.2/shop", "must name one server")]
-    [InlineData("mysql://app@127.0.0.1/shop?password=hunter2", "give only sslmode")]
+    [InlineData("mysql://app@127.0.0.1/shop?password2=hunter2", "has password2")]
     [InlineData("mysql://app@127.0.0.1/shop?sslcert=/own&sslkey=/key", "sslrootcert, sslcert, sslpassword")]
     [InlineData("postgresql://app@127.0.0.1/shop?sslpassword=hunter2", "no file that it opens")]
     [InlineData("postgresql://app@127.0.0.1/shop?sslmode=disable&sslcert=/own", "no effect with sslmode=disable")]
