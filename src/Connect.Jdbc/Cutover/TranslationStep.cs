@@ -58,6 +58,9 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
 
     private static string NameOf(TranslatedTable table, string member) => $"{table.Creation.Table.FullName}.{member}";
 
+    private static bool HasLabels(ColumnDefinition column) =>
+        (column.BaseType ?? column.Type).Split('(')[0] is "enum" or "set";
+
     /// <summary>A gap is closed once the user has given the column a default, or has added a part of that name.
     /// </summary>
     private static IEnumerable<Difference> OfParts(TranslatedTable table, TableDefinition present)
@@ -83,8 +86,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             from table in tables
             from column in table.Creation.Table.Columns
             let stored = table.Present?.Find(column.Name)
-            where stored is not null && ColumnTypes.IsText(stored.Type)
-                && column.Type.Split('(')[0] is not ("enum" or "set")
+            where stored is not null && ColumnTypes.IsText(stored.Type) && !HasLabels(column)
             select (Name: NameOf(table, column.Name), Own: CollationOf(table.Creation.Table, column),
                 Other: CollationOf(table.Present, stored))).Where(it => it.Own is not null && it.Own != it.Other)
             .ToLookup(it => Collations.IgnoresCase(it.Own) && !Collations.IgnoresCase(it.Other));
@@ -115,6 +117,9 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
                 yield return new("column", NameOf(table, column.Name), $"only the source computes {expression}");
             else if (clause.IsSetOnUpdate && !new MySqlClause(stored?.Clause).IsSetOnUpdate)
                 yield return new("column", NameOf(table, column.Name), "only the source sets it ON UPDATE");
+            else if (HasLabels(column) && ColumnTypes.IsText(stored?.Type ?? ""))
+                yield return new("column", NameOf(table, column.Name), "it takes any text, and is sorted as text")
+                { ChangesBehavior = false };
         }
     }
 

@@ -66,10 +66,10 @@ internal static partial class PortableExpression
     [GeneratedRegex(@"\A(#((=|<>|[<>]=?)-?#|is(not)?null)(and|or|\z))+\z")]
     private static partial Regex Comparisons();
 
-    [GeneratedRegex(@"(`\w+`) in \(([-0-9.,]+)\)")]
+    [GeneratedRegex(@"(`\w+`) in \(((?:[-0-9.,]|\([0-9.]+\))+)\)")]
     private static partial Regex List();
 
-    [GeneratedRegex(@"(`\w+`) between ([-0-9.]+) and ([-0-9.]+)")]
+    [GeneratedRegex(@"(`\w+`) between (-\([0-9.]+\)|[-0-9.]+) and (-\([0-9.]+\)|[-0-9.]+)")]
     private static partial Regex Range();
 
     [GeneratedRegex(@"\A-?#([-+*]#)*\z")]

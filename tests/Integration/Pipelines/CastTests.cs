@@ -27,12 +27,13 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             """);
         Assert.Contains("at character 17, but found zero", await RefusedAsync(pipeline, "type date using zero"));
         var found = await RefusedAsync(
-            pipeline, "type int to nope", "column t.day using right-trim", "column t.p to date", "type blob to text");
+            pipeline, "type int to nope", "column t.day using right-trim", "column t.p to date");
         foreach (var expected in (string[])["has no type nope", "t.day is date, to which right-trim does not apply",
-            "t.p is point, which cannot be converted", "\"type blob to text\" has no effect", $"2 in {_name}.t.at"])
+            "t.p is point, which cannot be converted", $"2 in {_name}.t.at"])
             Assert.Contains(expected, found);
 
-        await pipeline.ReplicateAsync(RulesIn(found));
+        Assert.Contains("\"type blob to text\" has no effect",
+            await pipeline.ReplicateAsync([.. RulesIn(found), "--cast", "type blob to text"]));
         await pipeline.Source.RunAsync(Lax + "UPDATE t SET day = 0, note = 'c\\0' WHERE id = 2");
         await HealAsync(pipeline, $"column {_name}.t.day using zero-dates-to-null");
         await pipeline.CommandAsync(0, "alter", "--cast", "defaults");
@@ -74,6 +75,7 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
         await pipeline.Target.RunAsync("UPDATE topic SET raw = gen_random_uuid(), body = 'e'");
         Assert.Contains("differs in raw, body\n", await pipeline.CommandAsync(0, "verify", "--repair"));
         await pipeline.CommandAsync(0, "cutover");
+        await pipeline.CommandAsync(0, "cutover", "--undo");
         Assert.Equal(columns, await pipeline.Target.LinesAsync(Columns));
         Assert.Equal(["t|t|2020-01-01 10:00:00.5|é|1|2020-01-02 00:00:00|x |0.1|0.1"], await pipeline.Target.LinesAsync(
             "SELECT token = raw, public, at AT TIME ZONE 'UTC', body, doc -> 'a', day, code, r, d FROM topic"));
@@ -107,6 +109,8 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             await pipeline.Target.LinesAsync("UPDATE person SET n = id + 3 RETURNING twice, at > '2001-01-01'"));
         Assert.Equal(["c|t", "f|f", "opening", "p|t"], await pipeline.Target.LinesAsync("SELECT contype, convalidated "
             + "FROM pg_constraint WHERE conrelid = 'person'::regclass AND contype <> 'n'; SELECT 'opening'::regclass"));
+        await pipeline.CommandAsync(0, "cutover", "--undo");
+        Assert.Empty(await pipeline.Target.LinesAsync("SELECT 1 FROM pg_trigger WHERE tgname = 'millrace_fill'"));
     }
 
     [Theory]
