@@ -88,6 +88,20 @@ internal sealed class MongoConnection : IDisposable
     public Task<BsonDocument> AdminAsync(BsonDocument command, CancellationToken cancellation) =>
         Client.GetDatabase("admin").RunCommandAsync<BsonDocument>(command, cancellationToken: cancellation);
 
+    /// <summary>Ends the open transactions of earlier writers, which would block the next until they expire.</summary>
+    public async Task EndSessionsAsync(BsonArray sessions, CancellationToken cancellation)
+    {
+        try
+        {
+            if (sessions.Count > 0) // An empty list means all of the user's sessions.
+                await AdminAsync(new BsonDocument("killSessions", sessions), cancellation);
+        }
+        catch (MongoCommandException e) when (!TransientErrors.OfMongo(e.Code))
+        {
+            // Atlas Free and Flex lack the command. The claim that follows still fences those writers.
+        }
+    }
+
     /// <summary>Counts the documents of a topic; null if other topics share its collection.</summary>
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation) => !Settings.OwnsCollection(topic)
         ? null : await Collection(Settings.CollectionOf(topic)).CountDocumentsAsync(new BsonDocument(), null,

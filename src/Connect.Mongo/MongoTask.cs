@@ -57,8 +57,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         var earlier = await _offsets.Find(MongoConnection.Among(context.Partitions.Select(IdOf)))
             .ToListAsync(cancellation);
         var owners = new BsonArray(earlier.Where(offset => offset.Contains("owner")).Select(offset => offset["owner"]));
-        if (owners.Count > 0) // an empty list means all of the user's sessions
-            await mongo.AdminAsync(new BsonDocument("killSessions", owners), cancellation);
+        await mongo.EndSessionsAsync(owners, cancellation);
         foreach (var partition in context.Partitions)
         {
             var offset = await _offsets.FindOneAndUpdateAsync<BsonDocument>(new BsonDocument("_id", IdOf(partition)),

@@ -49,10 +49,7 @@ internal sealed class PipelineStore(MongoConnection mongo)
     public async Task ClaimAsync(IClientSessionHandle session, CancellationToken cancellation)
     {
         using var named = await _documents.DistinctAsync<BsonDocument>("session", All, null, cancellation);
-
-        // An empty list means all of the user's sessions.
-        if (await named.ToListAsync(cancellation) is [_, ..] sessions)
-            await mongo.AdminAsync(new BsonDocument("killSessions", new BsonArray(sessions)), cancellation);
+        await mongo.EndSessionsAsync(new BsonArray(await named.ToListAsync(cancellation)), cancellation);
         await UpsertAsync(
             session, CheckpointPart, new() { ["session"] = session.ServerSession.Id, ["commits"] = 0L }, cancellation);
         await _documents.UpdateManyAsync(All, Set(new("owner", _owner)), null, cancellation);

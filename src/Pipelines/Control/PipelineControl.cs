@@ -110,7 +110,8 @@ public sealed class PipelineControl(IConnectors connectors)
     /// connector, its topics and what the source keeps for it. The target keeps its tables.
     /// </summary>
     /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
-    public async Task DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
+    /// <returns>A warning for each thing that stays in a database.</returns>
+    public async Task<IReadOnlyList<string>> DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
     {
         var stored = new StoredPipeline(connectors, name);
         var capture = stored.Status.Capture;
@@ -118,7 +119,7 @@ public sealed class PipelineControl(IConnectors connectors)
         if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
             await removal.DeleteReaderAsync(name, capture);
-            return;
+            return removal.Warnings;
         }
         if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
             throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
@@ -127,6 +128,7 @@ public sealed class PipelineControl(IConnectors connectors)
             throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
                 "drop it first, or give --keep-capture");
         await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name);
+        return removal.Warnings;
     }
 
     /// <summary>The source may have dropped a table of the pipeline, and a pipeline that starts lists none.</summary>

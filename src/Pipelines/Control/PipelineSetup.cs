@@ -45,7 +45,7 @@ internal sealed partial class PipelineSetup(
 
     public async Task<PipelinePlan> RunAsync(bool isDryRun)
     {
-        if ($"{_source}" == $"{_target}")
+        if (DatabaseIdentities.HaveOneLogin(KnownDatabase.Of(_source), _target))
             throw DatabaseIdentities.AreOne;
         if (await ExistingAsync() is not { } existing)
             return await CreateAsync(isDryRun);
@@ -87,7 +87,7 @@ internal sealed partial class PipelineSetup(
         if (checkpoint is not null && Given == request && WithListsOf(checkpoint) is { } kept)
             return await new PipelineSetup(connectors, kept with { Name = name }, cancellation) { Given = request }
                 .CreateAsync(isDryRun);
-        _found.AddRange(request.KeptBeside(Given));
+        _found.AddRange([.. _source.Warnings, .. _target.Warnings, .. request.KeptBeside(Given)]);
         if (checkpoint is null)
             _found.AddRange(definition.IdleRemovalsOf(request));
         sink = WithRules(sink, definition, tables, checkpoint);
@@ -251,7 +251,7 @@ internal sealed partial class PipelineSetup(
         async Task<bool> IsSameAsync(StoredPipeline stored, KnownDatabase known, DatabaseUrl url)
         {
             if (known.Address == $"{url}" || known.Identity is null)
-                return known.Address == $"{url}";
+                return await Identities.IsAtAsync(stored.Name, known, url);
             if (!identities.TryGetValue(url, out var identity))
                 identities[url] = identity = await Identities.OfAsync(stored.Name, url);
 

@@ -48,7 +48,9 @@ internal static partial class PipelineRoutes
                 : control.VerifyAsync(name, aborted)))));
         MapCutover(routes, new CutoverControl(connectors));
         routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
-            ChangeAsync(() => control.DeleteAsync(name, Flag(request, "keep_capture"), aborted)));
+            GuardAsync(async () =>
+                await control.DeleteAsync(name, Flag(request, "keep_capture"), aborted) is [_, ..] warnings
+                    ? Json(new { Warnings = warnings }) : Results.NoContent()));
     }
 
     /// <param name="name">The pipeline to change; null for a request that may create one.</param>

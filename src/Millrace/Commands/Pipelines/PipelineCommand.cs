@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Status;
@@ -107,7 +108,9 @@ internal static class PipelineCommand
     private static async Task<int> DidAsync(
         PipelineCall call, HttpMethod method, string name, string action, string done)
     {
-        await call.Rest.SendAsync(method, PipelineCall.PathOf(name) + action);
+        var response = await call.Rest.SendAsync(method, PipelineCall.PathOf(name) + action);
+        foreach (var warning in (response as JsonObject)?["warnings"]?.AsArray() ?? [])
+            Console.Error.WriteLine($"warning: {warning}");
         call.Answer.Did(done, name);
         return ExitCode.Success;
     }
