@@ -68,6 +68,8 @@ internal static class PostgresProperties
         Among("filtered", "disabled", "all_tables", "no_tables"));
     public static readonly StringSetting ReplicaIdentityAutosetValues = new(Own, "replica.identity.autoset.values", "",
         "Replica identities to set: schema.table:FULL,...");
+    public static readonly BoolSetting ReplicaIdentityAutosetMissing = new(Own, "replica.identity.autoset.missing",
+        false, "Give a replica identity to each captured table that has none");
     public static readonly BoolSetting PublishViaPartitionRoot = new(Own, "publish.via.partition.root", false,
         "Publish partitions' changes under the root table's name");
     public static readonly StringSetting SnapshotMode = new(Own, "snapshot.mode", "initial",

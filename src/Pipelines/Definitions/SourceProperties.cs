@@ -11,6 +11,8 @@ internal static class SourceProperties
     /// <summary>A copy is to continue soon after its database is back.</summary>
     public const string MaxRetryDelayMs = "2000";
 
+    public const string SetsIdentities = "replica.identity.autoset.missing";
+
     public static string NameOf(string prefix) => $"{prefix}-source";
 
     public static string OffsetsTopicOf(string prefix) => $"{prefix}-offsets";
@@ -61,10 +63,14 @@ internal static class SourceProperties
             throw new ConnectorException(
                 "--max-source-wal has no effect: this source does not keep its log for a pipeline",
                 "remove the option");
+        if (options.SetReplicaIdentity == true && !scheme.OmitsUnchangedValues)
+            throw new ConnectorException(
+                "--set-replica-identity has no effect: this source has no replica identities", "remove the option");
         return new()
         {
             [MigrationProperties.EventTrigger] = PropertyLists.Unless(options.EventTrigger, standard: false),
             [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
+            [SetsIdentities] = PropertyLists.Unless(options.SetReplicaIdentity, standard: false),
             [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
             [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),
         };

@@ -14,10 +14,12 @@ namespace Millrace.Connect.Postgres.Tables.Io;
 internal sealed partial class ReplicaIdentities
 {
     private readonly List<(UserPattern Table, string Identity)> _rules = [];
+    private readonly bool _setsMissing;
 
     /// <exception cref="ConfigException">A rule is not of that form.</exception>
     public ReplicaIdentities(ConnectorConfig config)
     {
+        _setsMissing = config[PostgresProperties.ReplicaIdentityAutosetMissing];
         var text = config[PostgresProperties.ReplicaIdentityAutosetValues];
         foreach (var rule in ConnectorConfig.Split(text))
         {
@@ -34,7 +36,7 @@ internal sealed partial class ReplicaIdentities
     /// <summary>The table and its partitions as they will be when their identities are set.</summary>
     public TableDescription Planned(TableDescription table)
     {
-        if (_rules.Count == 0)
+        if (_rules.Count == 0 && !_setsMissing)
             return table;
         table = table with { Partitions = [.. PartitionsOf(table).Select(Planned)] };
         if (ChangeOf(table) is not { } identity)
@@ -71,8 +73,17 @@ internal sealed partial class ReplicaIdentities
     {
         var identity = RuleOf(table.FullName) ?? table.Parents.Select(RuleOf)
             .FirstOrDefault(rule => "FULL".Equals(rule, StringComparison.OrdinalIgnoreCase));
+        if (identity is null && _setsMissing && !table.HasUsableIdentity)
+            return PossibleFor(table);
         return identity is null || char.ToLowerInvariant(identity[0]) == table.ReplicaIdentity ? null : identity;
     }
+
+    /// <summary>
+    /// FULL comes first, because an identity ends with its index, and the application's writes fail then. Only a
+    /// virtual column rules it out.
+    /// </summary>
+    private static string? PossibleFor(TableDescription table) => !table.Columns.Any(c => c.IsVirtual) ? "FULL"
+        : table.IdentityCandidates.Select(index => $"INDEX {index.Name}").FirstOrDefault();
 
     private string? RuleOf(string table) => _rules.Find(rule => rule.Table.IsMatch(table)).Identity;
 
