@@ -1,5 +1,7 @@
+using System.Text.Json;
 using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Sessions;
@@ -34,8 +36,12 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
 
     internal override FilterDialect Filters => new PostgresFilters();
 
-    /// <summary>A new table has no rows in the target until this check.</summary>
-    internal override Dictionary<string, string> PipelineProperties => new() { ["gap.check.interval.ms"] = "2000" };
+    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme target) => new()
+    {
+        ["gap.check.interval.ms"] = "2000", // A new table has no rows in the target until this check.
+        [PostgresProperties.OmitsSystemTables.Name] = "true",
+        [PostgresProperties.DescribesUnlogged.Name] = target.HasDefinitions ? "true" : "",
+    };
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
     {
@@ -75,13 +81,15 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
                 + $"SELECT pg_drop_replication_slot('{capture[PostgresProperties.SlotName]}'); in the database"
             : null;
 
-    internal override async Task<string[]> UnloggedAsync(ConnectorConfig capture, CancellationToken cancellation)
+    internal override async Task<Dictionary<string, string?>> SpecialTablesAsync(
+        ConnectorConfig capture, CancellationToken cancellation)
     {
-        const string Names = """
-            SELECT array_agg(nspname || '.' || relname) FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
-            WHERE relkind IN ('r', 'p') AND relpersistence = 'u' AND NOT relispartition
+        const string Keepers = $"""
+            SELECT json_object_agg(name, keeper ORDER BY name)::text FROM ({SystemTables.All}) tables
+            WHERE is_unlogged OR keeper IS NOT NULL
             """;
-        return await QueryAsync(capture, Names, cancellation) as string[] ?? [];
+        var json = await QueryAsync(capture, Keepers, cancellation) as string;
+        return JsonSerializer.Deserialize<Dictionary<string, string?>>(json ?? "{}") ?? [];
     }
 
     internal override async Task<bool> AreOneAsync(

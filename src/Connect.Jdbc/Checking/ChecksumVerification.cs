@@ -39,8 +39,11 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             var result = pass.ResultOf(table.Table.Names.FullName);
             try
             {
-                if (await PairAsync(table, result, cancellation) is { } pair)
-                    await ranges.CompareAsync(pair, cancellation);
+                if (table.Creation?.Table.IsUnlogged == true)
+                    result.Lines.Add($"note: {result.Name} is unlogged, so its rows are not compared");
+                else if (await PairAsync(table, result, cancellation) is { } pair)
+                    await (table.Key.Count > 0 ? ranges.CompareAsync(pair, cancellation)
+                        : new KeylessComparison(pair, pass).RunAsync(cancellation));
             }
             catch (ConnectorException refused)
             {
@@ -68,15 +71,22 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             .Join(copy.Columns, own => own.Name, stored => stored.Name,
                 (own, stored) => PairedTable.Pair(creation, own, stored, target))
             .ToDictionary(column => column.Target.Name);
-        if (key.Count == 0 || !key.All(shared.ContainsKey))
+        if (!key.All(shared.ContainsKey))
         {
             result.AddProblem($"{names.FullName}: not compared: it has no key that the target has too");
             return null;
         }
         var incomparable = shared.Keys.Where(name => shared[name].Mapped?.IsComparable == false).ToList();
-        _incomparable.AddRange(incomparable.Select(column => $"{names.FullName}.{column}"));
-        if (incomparable.Count > 0)
+        if (incomparable.Count > 0 && key.Count == 0)
+        {
+            result.Lines.Add($"warning: {names.FullName} has no key, so these columns are not compared: "
+                + string.Join(", ", incomparable));
+        }
+        else if (incomparable.Count > 0)
+        {
+            _incomparable.AddRange(incomparable.Select(column => $"{names.FullName}.{column}"));
             _unread.Add(names);
+        }
         if (incomparable.Exists(key.Contains))
             return null;
         var columns = key.Union(shared.Keys.Except(incomparable)).Select(name => shared[name]).ToList();
@@ -88,7 +98,11 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             columns.Take(key.Count).All(SortsAlike));
 
         CheckedTable Side(CheckedDatabase database, TableName name, Func<PairedColumn, Column> side, string? rows) =>
-            new(database, name, [.. columns.Select(side).Zip(forms)], key.Count) { Filter = rows };
+            new(database, name, [.. columns.Select(side).Zip(forms)], key.Count)
+            {
+                Filter = rows,
+                HasChildren = creation.Table.HasChildren && database.Dialect.Product == creation.Product,
+            };
     }
 
     private static bool SortsAlike(PairedColumn key) => key.Mapped is null || key.Source.Logical

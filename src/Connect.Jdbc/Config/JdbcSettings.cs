@@ -74,6 +74,9 @@ internal sealed class JdbcSettings
     /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
     public bool IsPipeline => _config.Given.ContainsKey(PipelineSettings.CaptureProperty);
 
+    /// <summary>Whether rows without a key are found by their values, which needs each change exactly once.</summary>
+    public bool TakesKeyless => IsPipeline && FollowsMigrations && Url.Product is Product.Postgres or Product.MySql;
+
     /// <summary>A pipeline's row filters and target names, by the tables' full names.</summary>
     public IReadOnlyDictionary<string, TableRule> Rules => field ??= PipelineDefinition.RulesOf(_config.Given);
 

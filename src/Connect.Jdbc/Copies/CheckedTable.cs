@@ -31,7 +31,7 @@ internal readonly record struct KeyRange(string[]? After, string[]? UpTo);
 internal sealed record CheckedRow(string Id, string[] Key, string?[] Values, string Checksum);
 
 /// <summary>Reads checksums and rows of one table in one of the two databases.</summary>
-internal sealed class CheckedTable
+internal sealed partial class CheckedTable
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
 
@@ -62,7 +62,12 @@ internal sealed class CheckedTable
     /// <summary>The condition for the rows that count. Bounds ignore it, so that they read only the key.</summary>
     public string? Filter { get; init; }
 
-    private string Filtered => Filter is null ? $"{_table} WHERE" : $"{_table} WHERE {Filter} AND";
+    /// <summary>Whether the rows of the tables that inherit from it must be left out.</summary>
+    public bool HasChildren { get; init; }
+
+    private string OwnRows => HasChildren ? $"ONLY {_table}" : _table;
+
+    private string Filtered => Filter is null ? $"{OwnRows} WHERE" : $"{OwnRows} WHERE {Filter} AND";
 
     /// <param name="isMapped">Whether the target is of another product.</param>
     public static ValueForm FormOf(Column source, bool isMapped, bool isKey) => source.Kind switch
@@ -79,7 +84,7 @@ internal sealed class CheckedTable
     public async Task<string[]?> BoundAsync(string[]? after, int rows, CancellationToken cancellation)
     {
         var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} "
-            + $"FROM {_table} WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}",
+            + $"FROM {OwnRows} WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}",
             cancellation);
         return found is [var row] ? Array.ConvertAll(row, text => text!) : null;
     }

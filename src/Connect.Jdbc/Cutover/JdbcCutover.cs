@@ -16,6 +16,9 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         new TranslationStep(database, context),
 
         // The rows that no log carries.
+        new UnloggedRows(database, context),
+        new LargeObjects(database, context),
+        new OmittedTables(database, context),
 
         // All other objects.
 

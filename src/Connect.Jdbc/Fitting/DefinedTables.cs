@@ -28,7 +28,7 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             return;
         }
         var isAsStored = FollowedTables.Encode(known) == FollowedTables.Encode(table.Followed(present));
-        if (isAsStored && table.Steps(table.Shape(present)).Count == 0)
+        if (isAsStored && table.Wanted.Ancestors is null && table.Steps(table.Shape(present)).Count == 0)
             return;
         try
         {
@@ -37,7 +37,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
         catch (TableRefusedException e) when (e.InnerException is DbException cause && IsAboutRows(cause))
         {
             var isUndone = await database.AbortAsync(cancellation);
-            var delete = new MigrationStep($"DELETE FROM {database.Dialect.Quote(table.Name)}")
+            var only = present.HasChildren ? "ONLY " : "";
+            var delete = new MigrationStep($"DELETE FROM {only}{database.Dialect.Quote(table.Name)}")
             {
                 Drops = "the old rows, which do not fit the new definition and are copied again",
             };

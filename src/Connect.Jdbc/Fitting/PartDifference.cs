@@ -103,7 +103,8 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
         PortableExpression.Outline(new MySqlClause(check.Sql).Check);
 
     private static bool HasName(PartDefinition part, PartDefinition goal) =>
-        (part.Kind, Plain(part.Partition), part.BareName) == (goal.Kind, Plain(goal.Partition), goal.BareName);
+        (part.Kind, Plain(part.Partition), part.BareName) == (goal.Kind, Plain(goal.Partition), goal.BareName)
+        && (part.Kind != PartDefinition.Inherit || Plain(part.Name) == Plain(goal.Name));
 
     /// <summary>The products print RESTRICT and NO ACTION differently.</summary>
     private static string Reference(ReferencedKey? key) => key is null ? "" : string.Join('\0',
@@ -118,16 +119,22 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
     /// <summary>Whether a primary key would refuse the duplicates that the source's allows for a moment.</summary>
     private bool IsCheckedEarlier(PartDefinition part)
     {
-        return wanted.Key.Count > 0 && !IsDeferrable(part) && wanted.AllParts.Where(IsPrimary).Any(IsDeferrable);
+        return !IsDeferrable(part) && wanted.AllParts.Where(IsPrimary).Any(IsDeferrable);
 
         static bool IsDeferrable(PartDefinition key) => key.Sql.Contains(") DEFERRABLE", StringComparison.Ordinal);
     }
 
     /// <summary>A user may give the table another primary key, if the source's key is unique in it.</summary>
-    private bool KeepsPrimary(TableDefinition present, PartDefinition part) => wanted.Key.Count == 0
-        || wanted.AllParts.Any(goal => IsPrimary(goal) && HasColumns(present, part, goal))
-        || (former.Source.KeyIds.SequenceEqual(wanted.KeyIds)
-            && (present with { Key = wanted.Key }).KeyPart is not null);
+    private bool KeepsPrimary(TableDefinition present, PartDefinition part)
+    {
+        if (wanted.AllParts.Any(goal => IsPrimary(goal) && HasColumns(present, part, goal)))
+            return true;
+        if (wanted.Key.Count == 0)
+            return present.NamesOf(part.Columns).Exists(column => wanted.Find(column) is null);
+        var isDropped = former.Parts.Contains(part.BareName) && !wanted.AllParts.Any(IsPrimary);
+        return !isDropped && former.Source.KeyIds.SequenceEqual(wanted.KeyIds)
+            && (present with { Key = wanted.Key }).KeyPart is not null;
+    }
 
     /// <summary>A part that the user has made stands in for a wanted one that does the same.</summary>
     private bool Matches(TableDefinition present, PartDefinition part, PartDefinition goal)

@@ -45,7 +45,8 @@ internal sealed class RuledTables(Database database, SchemaEditor editor, Follow
         {
             if (table is not { Definition: not null, Described.Creation.Table: var source })
                 continue;
-            var keys = source.AllParts.Where(part => filtered.ContainsKey(part.Parent?.FullName ?? "")).ToList();
+            var keys = source.AllParts
+                .Where(part => !part.IsTrait && filtered.ContainsKey(part.Parent?.FullName ?? "")).ToList();
             if (keys is []
                 || await new TargetDefinitions(database).FindAsync(table.Name, cancellation) is not { } found)
                 continue;

@@ -62,7 +62,8 @@ internal sealed class TableDifference
 
     public Migration Creation() => new(_dialect.Product, null, Wanted with
     {
-        Parts = [.. Wanted.AllParts.Where(part => Parts.IsEarly(part) || part.Role == PartRole.Identity)
+        Parts = [.. Wanted.AllParts.Where(part => Parts.IsEarly(part) || part.Role == PartRole.Identity
+                || (part.Kind == PartDefinition.Inherit && Wanted.Columns.Any(column => column.IsInherited)))
             .Select(PartDifference.AsNew)],
         Partitions = [.. (Wanted.Partitions ?? []).Select(PartDifference.AsNew)],
     });

@@ -29,8 +29,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     public async Task<SchemaPlan> PlanAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
     {
         // The checks of the source name the tables that cannot be copied.
-        var possible = tables.Where(it => it.Creation?.Problem is null && (it.Row is null || it.Key.Count > 0))
-            .ToList();
+        var possible = tables.Where(it => it.Creation?.Problem is null
+            && (it.Row is null || it.Key.Count > 0 || database.Settings.TakesKeyless)).ToList();
         var wanted = await WantedTables.OfAsync(
             database, possible, new Tables(database, _ => { }).NameOf, cancellation);
         Checks.OfDefinitions(wanted);
@@ -87,7 +87,7 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     private async Task PlanAsync(TableDifference table, TableDefinition? present, CancellationToken cancellation)
     {
         var name = table.Table.FullName;
-        if (table.Wanted.Extension is { } extension
+        if (!adopts && table.Wanted.Extension is { } extension
             && (present is null || await database.HasRowsAsync(table.Name, cancellation)))
         {
             Checks.Refuse("table_not_supported", $"table {name} is created and filled by the extension {extension}",

@@ -119,6 +119,9 @@ internal sealed class TargetSchema(
         foreach (var table in tables.Where(IsCopied).OrderByDescending(
             table => found[table.Name].AllParts.Any(part => keys[part.BareName].Any(other => other != table))))
         {
+            // The constraints that its parents have just got are its own too.
+            if (table.Wanted.Ancestors is not null && await _catalog.FindAsync(table.Name, cancellation) is { } child)
+                found[table.Name] = child;
             await CompleteAsync(table, table.Steps(table.Tightening(found[table.Name])));
             await CompleteAsync(table, table.Additions(found[table.Name], part => part.Parent is null));
         }

@@ -49,6 +49,7 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
         var schema = await catalog.DefaultSchemaAsync(cancellation);
         tables = [.. tables.Select(it => it.Creation is { } creation && creation.Product != dialect.Product
             ? it with { Creation = database.Settings.Casts.Apply(creation) } : it)];
+        tables = [.. tables.OrderBy(table => table.Creation?.Table.Ancestors?.Count ?? 0)]; // Parents come first.
         var named = tables.Select(table => new WantedTable(table, Qualified(nameOf(table.Table.Names)))).ToList();
         var creations = tables.Select(table => table.Creation).OfType<Migration>().ToList();
         if (creations.Count == 0 || database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
@@ -56,7 +57,7 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
         var names = creations.Zip(named).ToDictionary(it => it.First.Table.FullName, it => it.Second.Name);
         List<string> leftOut = [.. creations.SelectMany(creation => LeftOutOf(creation.Table))];
         creations = creations.ConvertAll(
-            it => it with { After = it.Table with { Parts = [.. it.Table.AllParts.Where(HasParent)] } });
+            it => it with { After = Possible(it) });
         var sharesCollations = creations[0].Product != TypeMapping.Postgres && dialect.Product != TypeMapping.Postgres
             && !database.Settings.IsReleased;
         var translation = creations[0].Product == dialect.Product ? null
@@ -77,8 +78,17 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
 
         TableName NameOf(string ofSchema, string table) => names[$"{ofSchema}.{table}"];
 
+        // A table without all its ancestors declares their columns itself. Another product is only told of the link.
+        TableDefinition Possible(Migration creation) => creation.Table with
+        {
+            Parts = [.. creation.Table.AllParts.Where(part => HasParent(part)
+                && (creation.Product == dialect.Product || part is not { IsTrait: true, Parent: null }))],
+            Columns = (creation.Table.Ancestors ?? []).All(names.ContainsKey) ? creation.Table.Columns
+                : [.. creation.Table.Columns.Select(column => column with { IsInherited = false })],
+        };
+
         bool HasParent(PartDefinition part) => part.Parent is not { FullName: var parent }
-            || (names.ContainsKey(parent) && !database.Settings.IsFiltered(parent));
+            || (names.ContainsKey(parent) && (part.IsTrait || !database.Settings.IsFiltered(parent)));
 
         IEnumerable<string> LeftOutOf(TableDefinition table) => table.AllParts
             .Where(part => part.Parent is { } parent && !names.ContainsKey(parent.FullName))

@@ -45,7 +45,12 @@ internal sealed partial class Relocation(SqlDialect dialect, Func<string, string
     private PartDefinition WithParent(PartDefinition part) =>
         part.Parent is { } parent && nameOf(parent.Schema, parent.Name) is var name
         && !IsSame(name, parent.Schema, parent.Name)
-            ? part with { Sql = Replace(part.Sql, Reference(), _ => dialect.Quote(name)) } : part;
+            ? part with
+            {
+                Name = part.IsTrait ? dialect.Quote(name) : part.Name,
+                Sql = Replace(part.Sql, Reference(), _ => dialect.Quote(name)),
+            }
+            : part;
 
     private PartDefinition Moved(PartDefinition part, TableDefinition table, TableName name)
     {
@@ -53,7 +58,7 @@ internal sealed partial class Relocation(SqlDialect dialect, Func<string, string
             ? part.Kind is "IDENTITY" or "SEQUENCE" : part.Kind != "CONSTRAINT";
         return part with
         {
-            Name = keepsName ? part.Name : Renamed(part.Name),
+            Name = keepsName || part.IsTrait ? part.Name : Renamed(part.Name),
             Partition = part.Partition is null ? null : Renamed(part.Partition),
             Sql = Replace(part.Sql, Head(), Renamed),
         };
@@ -73,11 +78,13 @@ internal sealed partial class Relocation(SqlDialect dialect, Func<string, string
             sql, (text, name) => text.Remove(name.Index, name.Length).Insert(name.Index, change(name.Value)));
 
     [GeneratedRegex($@"\A(ALTER TABLE {Qualified} ADD )?CONSTRAINT {One} FOREIGN KEY \(({One} ?)+?\)? ?"
-        + $"REFERENCES (?<name>{Qualified})")]
+        + $"REFERENCES (?<name>{Qualified})"
+        + $@"|\AALTER TABLE {Qualified} INHERIT (?<name>{Qualified})")]
     private static partial Regex Reference();
 
     [GeneratedRegex($@"\A((ALTER TABLE (?<name>{Qualified}) ADD )?CONSTRAINT (?<name>{One})"
         + $@"|ALTER TABLE (?<name>{Qualified}) ALTER COLUMN {One} [A-Z ]+\(SEQUENCE NAME (?<name>{Qualified})"
+        + $"|ALTER TABLE (?<name>{Qualified}) (INHERIT|SET UNLOGGED|REPLICA IDENTITY( USING INDEX (?<name>{One}))?)"
         + $"|CREATE (UNIQUE )?INDEX (?<name>{One}) ON (?<name>{Qualified})"
         + $"|CREATE TABLE (?<name>{Qualified}) PARTITION OF (?<name>{Qualified})"
         + $"|ALTER SEQUENCE IF EXISTS {Qualified} OWNED BY (?<name>{Qualified}))")]

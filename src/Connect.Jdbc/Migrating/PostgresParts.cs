@@ -59,6 +59,9 @@ internal static partial class PostgresParts
         "CONSTRAINT" => new($"ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {part.Name} CASCADE") { IsOptional = true },
         "IDENTITY" =>
             new($"ALTER TABLE {table} ALTER COLUMN {part.Name} DROP IDENTITY IF EXISTS") { IsOptional = true },
+        PartDefinition.Inherit => new($"ALTER TABLE {table} NO INHERIT {part.Name}") { IsOptional = true },
+        PartDefinition.ReplicaIdentity => new($"ALTER TABLE {table} REPLICA IDENTITY DEFAULT") { IsOptional = true },
+        PartDefinition.Unlogged => new($"ALTER TABLE {table} SET LOGGED") { IsOptional = true },
         _ => null,
     };
 

@@ -21,15 +21,20 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     protected override IEnumerable<MigrationStep> Create()
     {
         var table = Migration.Table;
-        var columns = table.Columns.Where(IsCopied)
+        var links = table.AllParts.Where(part => HasParts && part.Kind == PartDefinition.Inherit).ToList();
+        var inherited = table.Columns.Where(column => column.IsInherited && links.Count > 0).ToList();
+        var columns = table.Columns.Where(IsCopied).Except(inherited)
             .Select(column => Definition(column, IsSameProduct ? column.Default : null)
                 + (column.NotNull ? " NOT NULL" : ""));
         var create = CreateTable(columns) + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
+        if (links.Count > 0)
+            create += $" INHERITS ({string.Join(", ", links.Select(link => link.Name))})";
         var needsKey = table.Key.Count > 0 && !(HasParts && table.KeyPart is { IsRequired: true });
         return
         [
             .. Prerequisites(), new(create), .. RowSecurity(), .. needsKey ? AddedKey() : [],
-            .. AddedParts(before: null),
+            .. inherited.Where(column => column.Generated is null).Select(WithDefault),
+            .. AddedParts(before: table with { Parts = links, Partitions = [] }),
         ];
     }
 
@@ -37,7 +42,9 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     protected override IEnumerable<MigrationStep> Drop() =>
     [
         new(ForEach("format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint "
-            + $"WHERE confrelid = {Regclass} AND conparentid = 0")),
+            + $"WHERE confrelid = {Regclass} AND conparentid = 0 "
+            + "UNION ALL SELECT format('ALTER TABLE %s NO INHERIT %s', oid::regclass, inhparent::regclass) "
+            + $"FROM pg_inherits JOIN pg_class ON oid = inhrelid AND NOT relispartition AND inhparent = {Regclass}")),
         ReleasedSequences(column: null),
         new($"DROP TABLE {Quoted}") { Drops = "the table" },
     ];

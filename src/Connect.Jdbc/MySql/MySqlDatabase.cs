@@ -279,17 +279,18 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     {
         foreach (var (part, empty) in (Settings.IsPipeline ? EmptyEnums.Split(step) : null) ?? [(step, [])])
         {
-            await SendAsync(part, sql => empty.Length == 0
+            await SendAsync(part, sql => empty.Length == 0 || step.Operation == Operation.DeleteOnce
                 ? ExecuteAsync(sql, cancellation) : WriteEmptyEnumsAsync(sql, empty, cancellation));
         }
     }
 
-    private async Task WriteEmptyEnumsAsync(string sql, string[] columns, CancellationToken cancellation)
+    private async Task<int> WriteEmptyEnumsAsync(string sql, string[] columns, CancellationToken cancellation)
     {
         try
         {
             EmptyEnums.RequireOnly(
                 columns, await RunAsync($"SET sql_mode = '{EmptyEnums.Mode}'; {sql}; SHOW WARNINGS", cancellation));
+            return 0;
         }
         finally
         {
@@ -299,23 +300,23 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     }
 
     /// <summary>The next statement is written while the server runs the one before.</summary>
-    private async Task SendAsync(Step step, Func<string, Task> run)
+    private async Task SendAsync(Step step, Func<string, Task<int>> run)
     {
-        var running = Task.CompletedTask;
+        var (running, changed) = (Task.FromResult(0), 0);
         try
         {
             foreach (var sql in _dialect.Statements(step))
             {
-                await running;
+                changed += await running;
                 if (sql.Length * 3L > _maxPacketBytes && Encoding.UTF8.GetByteCount(sql) + 2 > _maxPacketBytes)
                     throw new SinkRecordException($"the row exceeds max_allowed_packet, {_maxPacketBytes} bytes");
                 running = run(sql);
             }
-            await running;
+            step.RequireFound(changed + await running);
         }
         finally
         {
-            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -122,9 +122,19 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
                 .Append($" WHERE {HasKey(row)}"), ";", ""),
             Operation.Delete => step.Rows.Chunk(DeletesAtOnce).SelectMany(
                 rows => Joined(rows, $"DELETE FROM {table} WHERE ", (sql, row) => sql.Append(HasKey(row)), " OR ", "")),
+            Operation.DeleteOnce => Joined(
+                step.Rows, "", (sql, row) => sql.Append($"DELETE FROM {table} WHERE {HasKey(row)} LIMIT 1"), ";", ""),
             _ => [$"DELETE FROM {table}"], // TRUNCATE would commit
         };
     }
+
+    protected override string SameValue(Column column, string stored, string given) => column.Logical switch
+    {
+        { Kind: LogicalKind.Float, Bits: 32 } => $"CAST({stored} AS FLOAT) = CAST({given} AS FLOAT)",
+        { Kind: LogicalKind.Json } => SameText(stored, isMariaDb ? given : $"CAST({given} AS JSON)"),
+        { Kind: LogicalKind.Geometry or LogicalKind.Vector } => $"HEX({stored}) = HEX({given})",
+        _ => SameKey(column, stored, given),
+    };
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => name.Split(' ', '(')[0] switch
     {

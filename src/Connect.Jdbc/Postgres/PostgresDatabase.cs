@@ -75,7 +75,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             SELECT relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules,
               concat_ws(',', VARIADIC ARRAY(SELECT p FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) p
                 WHERE NOT CASE p WHEN 'DELETE' THEN has_table_privilege(oid, p)
-                  ELSE has_any_column_privilege(oid, p) END))
+                  ELSE has_any_column_privilege(oid, p) END)),
+              relkind = 'r' AND relhassubclass
             FROM pg_class WHERE oid = {table}
             """, cancellation);
         return facts is not [var fact] ? null : new Table(name, [.. columns.Select(ColumnOf)])
@@ -84,6 +85,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
             PrimaryKey = [.. keys.Where(key => key[2] == "t").Select(key => key[1]!)],
             TakesCopy = fact[0] == "t" && !columns.Exists(column => column[2] == "money"),
+            HasChildren = Settings.IsPipeline && fact[2] == "t",
             Denied = fact[1]?.Split(',') ?? [],
         };
     }
@@ -288,6 +290,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)
     {
+        if (step.Operation == Operation.DeleteOnce)
+            await RunAsync($"{TextSettings.ForReading}; SET LOCAL jit = off", cancellation);
         var isLarge = step.Rows is [{ Record.Raw.OwnLength: > Row.LargeBytes }];
         await using var command = new NpgsqlCommand(_dialect.Statement(step, takesArrays: !isLarge), Connection);
         for (var column = 0; column < step.Columns.Count; column++)
@@ -302,7 +306,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
                 texts[i] = step.Rows[i].TextAt(column);
             command.Parameters.Add(new NpgsqlParameter<string?[]> { TypedValue = texts });
         }
-        await command.ExecuteNonQueryAsync(cancellation);
+        step.RequireFound(await command.ExecuteNonQueryAsync(cancellation));
     }
 
     /// <summary>Upserts of new rows, as a snapshot's, are tried as COPY too, which is three times as fast.</summary>

@@ -82,6 +82,7 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
     public string Statement(Step step, bool takesArrays)
     {
         var (table, columns) = (Quote(step.Table.Name), step.Columns);
+        var own = RowsOf(step.Table);
         var indexes = Enumerable.Range(0, columns.Count).ToList();
 
         // A cast to a type with a length would cut the value, whereas the assignment refuses it.
@@ -95,16 +96,17 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         return step.Operation switch
         {
             Operation.Insert => insert,
-            Operation.InsertMissing => $"{insert} WHERE NOT EXISTS (SELECT FROM {table} t WHERE {matches})",
+            Operation.InsertMissing => $"{insert} WHERE NOT EXISTS (SELECT FROM {own} t WHERE {matches})",
             Operation.Upsert => $"{insert} ON CONFLICT ({string.Join(", ", step.Keys.Select(Name))}) DO "
                 + (!step.Assigned.Any() ? "NOTHING"
                     : $"UPDATE SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = EXCLUDED.{Name(i)}"))}"),
             Operation.Update =>
-                $"UPDATE {table} t SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = {Given(i)}"))} "
+                $"UPDATE {own} t SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = {Given(i)}"))} "
                 + $"FROM {rows} WHERE {matches}",
-            Operation.Delete => $"DELETE FROM {table} t USING {rows} WHERE {matches}",
+            Operation.Delete => $"DELETE FROM {own} t USING {rows} WHERE {matches}",
+            Operation.DeleteOnce => DeleteOnce(step, rows),
             Operation.Renumber => Renumber([.. indexes.Where(i => columns[i].IsIdentity)]),
-            _ => $"DELETE FROM {table}",
+            _ => $"DELETE FROM {own}",
         };
 
         string Renumber(List<int> identities)
@@ -113,13 +115,35 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
             var values = stored.Select(column =>
                 identities.Where(i => columns[i] == column).Select(Given).FirstOrDefault($"t.{Quote(column.Name)}"));
             var differs = string.Join(" OR ", identities.Select(i => $"t.{Name(i)} <> {Given(i)}"));
-            return $"WITH moved AS (DELETE FROM {table} t USING {rows} WHERE {matches} AND ({differs}) "
+            return $"WITH moved AS (DELETE FROM {own} t USING {rows} WHERE {matches} AND ({differs}) "
                 + $"RETURNING {string.Join(", ", values)}) "
                 + $"INSERT INTO {table} ({Quote(stored)}) OVERRIDING SYSTEM VALUE SELECT * FROM moved";
         }
     }
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => PostgresTypes.Named(name, size, scale);
+
+    /// <summary>
+    /// Rows are compared as they are printed, since some types have no equality, and others a loose one. The equalities
+    /// beside that let the server use an index. Without one, it scans the table once for all rows.
+    /// </summary>
+    private string DeleteOnce(Step step, string rows)
+    {
+        var typed = step.Columns.Select((column, i) => $"s.c{i}::{column.Declared} AS c{i}");
+        var stored = step.Columns.Select(column => $"t.{Quote(column.Name)}").ToList();
+        var indexed = Enumerable.Range(0, stored.Count)
+            .Where(i => HasEquality(step.Columns[i]) && step.Rows.TrueForAll(row => row.TextAt(i) is not null))
+            .Select(i => $" AND {stored[i]} = g.c{i}");
+        return $"""
+            DELETE FROM {RowsOf(step.Table)} d USING (
+              SELECT t.tableoid AS part, t.ctid AS place, row_number() OVER (PARTITION BY g.line) <= g.times AS is_gone
+              FROM {RowsOf(step.Table)} t JOIN (
+                SELECT DISTINCT ON (line) *, count(*) OVER (PARTITION BY line) AS times
+                FROM (SELECT *, r::text COLLATE "C" AS line FROM (SELECT {string.Join(", ", typed)} FROM {rows}) r) l) g
+                ON ROW({string.Join(", ", stored)})::text = g.line{string.Concat(indexed)}) f
+            WHERE f.is_gone AND d.tableoid = f.part AND d.ctid = f.place
+            """;
+    }
 
     /// <summary>ISO 8601 has a year 0 and signs, and PostgreSQL has BC.</summary>
     private static string WithEra(string text)

@@ -197,8 +197,11 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         return [.. (await QueryAsync(query, cancellation)).Select(row => row[0]!)];
     }
 
-    public async Task<bool> HasRowsAsync(TableName name, CancellationToken cancellation) => await QueryAsync(
-        $"SELECT CASE WHEN EXISTS (SELECT 1 FROM {Dialect.Quote(name)}) THEN 1 ELSE 0 END", cancellation) is [["1"]];
+    public Task<bool> HasRowsAsync(TableName name, CancellationToken cancellation) =>
+        HasRowsAsync(new Table(name, []) { Version = "" }, cancellation);
+
+    public async Task<bool> HasRowsAsync(Table table, CancellationToken cancellation) => await QueryAsync(
+        $"SELECT CASE WHEN EXISTS (SELECT 1 FROM {Dialect.RowsOf(table)}) THEN 1 ELSE 0 END", cancellation) is [["1"]];
 
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);

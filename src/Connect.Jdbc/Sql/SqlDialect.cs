@@ -30,6 +30,9 @@ internal abstract partial class SqlDialect
 
     public string Quote(TableName table) => (table.Schema is null ? "" : Quote(table.Schema) + ".") + Quote(table.Name);
 
+    /// <summary>A table as a query, an update or a delete names it.</summary>
+    public string RowsOf(Table table) => (table.HasChildren ? "ONLY " : "") + Quote(table.Name);
+
     public string Quote(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => Quote(column.Name)));
 
     /// <summary>Whether the database takes a name as it is, without cutting it.</summary>
@@ -70,9 +73,12 @@ internal abstract partial class SqlDialect
     /// <summary>A condition that a key column equals an expression exactly, whatever its collation.</summary>
     public virtual string SameKey(Column column, string stored, string given) => $"{stored} = {given}";
 
-    /// <summary>The condition for the row of a record's key.</summary>
-    public string HasKey(Row row) => string.Join(" AND ", Enumerable.Range(0, row.Layout.Keys.Count).Select(
-        i => SameKey(row.Layout.Columns[i], Quote(row.Layout.Columns[i].Name), row.ConstantAt(i, this))));
+    /// <summary>The condition for the row of a record's key, or without a key for the rows of its values.</summary>
+    public string HasKey(Row row) => string.Join(" AND ", row.Layout.Keys.Count == 0
+        ? row.Layout.Columns.Select((column, i) => row.ConstantAt(i, this) is var given and not "NULL"
+            ? SameValue(column, Quote(column.Name), given) : $"{Quote(column.Name)} IS NULL")
+        : row.Layout.Columns.Take(row.Layout.Keys.Count)
+            .Select((column, i) => SameKey(column, Quote(column.Name), row.ConstantAt(i, this))));
 
     public string CreateTable(TableName table, IReadOnlyList<(string Name, RecordField Field)> columns, ValueText text)
     {
@@ -100,6 +106,13 @@ internal abstract partial class SqlDialect
     /// <param name="size">The first number in its parentheses.</param>
     /// <param name="scale">The second.</param>
     protected abstract DataType TypeNamed(string name, int? size, int? scale);
+
+    /// <summary>The same as <see cref="SameKey"/> for a column of any type, as far as that can be compared.</summary>
+    protected virtual string SameValue(Column column, string stored, string given) =>
+        HasEquality(column) ? SameKey(column, stored, given) : "1 = 1";
+
+    protected static bool HasEquality(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true }
+        or { Kind: LogicalKind.Uuid or LogicalKind.Bytes } or { Kind: LogicalKind.String, Subtype: null };
 
     /// <summary>The length that the source's column has, if its connector propagates types.</summary>
     protected static int? SourceLength(RecordField field, int max) =>

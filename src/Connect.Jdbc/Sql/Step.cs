@@ -19,7 +19,13 @@ internal enum Operation
 
     /// <summary>PostgreSQL: inserts rows again whose identity columns have changed, which UPDATE may not set.</summary>
     Renumber,
+
+    /// <summary>PostgreSQL and MySQL: deletes one row with the same values for each row of the step.</summary>
+    DeleteOnce,
 }
+
+/// <summary>The cause of a refusal of <see cref="Operation.DeleteOnce"/>.</summary>
+internal sealed class MissingRowException() : Exception("the target lacks a row that the source has changed");
 
 /// <summary>One operation on rows that have the same columns. Except in an insert, no key occurs twice.</summary>
 internal sealed record Step(Operation Operation, Layout Layout, List<Row> Rows)
@@ -34,6 +40,13 @@ internal sealed record Step(Operation Operation, Layout Layout, List<Row> Rows)
     /// <summary>The indexes of the columns that an update sets.</summary>
     public IEnumerable<int> Assigned =>
         Enumerable.Range(0, Columns.Count).Skip(Layout.Keys.Count).Where(index => !Columns[index].IsIdentity);
+
+    /// <exception cref="SinkRecordException">The step's statements have not found each row that they must.</exception>
+    public void RequireFound(int changed)
+    {
+        if (Operation == Operation.DeleteOnce && changed != Rows.Count)
+            throw new SinkRecordException("the table has no such row", cause: new MissingRowException());
+    }
 }
 
 /// <summary>Which field goes to which column of a table, for records of the same schemas. Immutable.</summary>

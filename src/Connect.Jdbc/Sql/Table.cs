@@ -35,5 +35,8 @@ internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
     /// <summary>In a table that the user has made: the names of the constraints that the source has too.</summary>
     public IReadOnlyList<string>? SourceParts { get; init; }
 
+    /// <summary>Whether a pipeline's statements must leave out the tables that inherit from it.</summary>
+    public bool HasChildren { get; init; }
+
     public bool IsUniqueKey(IEnumerable<string> columns) => UniqueKeys.Any(key => key.ToHashSet().SetEquals(columns));
 }

@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Target;
@@ -49,6 +50,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
         target.ForgetCatalog();
         foreach (var table in order.Tables.Where(LacksKey))
             target.Context.Found(WithoutKey(table.Table.Names.FullName));
+        foreach (var caveat in TableCaveats.OfEngines(order.Tables))
+            target.Context.Found(caveat);
     }
 
     public Task StageAsync(CancellationToken cancellation) =>
@@ -60,7 +63,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
 
     public ValueTask DisposeAsync() => _loaders.DisposeAsync();
 
-    private static bool LacksKey(DescribedTable table) => table is { Row: not null, Key.Count: 0 };
+    private bool LacksKey(DescribedTable table) =>
+        table is { Row: not null, Key.Count: 0 } && !Database.Settings.TakesKeyless;
 
     private static Finding WithoutKey(string table) => new(
         "table_without_key", $"table {table} has no key, so it gets no rows", "give it a primary key in the source")

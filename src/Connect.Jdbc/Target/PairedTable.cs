@@ -20,6 +20,8 @@ internal sealed record PairedColumn(Column Source, Column Target, MappedType? Ma
 internal sealed record PairedTable(
     ViewTable Original, SqlDialect SourceDialect, Table Copy, IReadOnlyList<PairedColumn> Columns, int Keys)
 {
+    public bool SourceHasChildren { get; init; }
+
     public bool HasSameTypes => Columns.All(column => column.Source == column.Target);
 
     /// <summary>Whether both databases are certain to sort the keys alike, whatever their collations.</summary>
@@ -43,7 +45,10 @@ internal sealed record PairedTable(
             if (!stored.IsComputed || table.Key.Contains(name))
                 columns.Add(Pair(creation, defined, stored, target));
         }
-        return new PairedTable(table.Table, DialectOf(creation), copy, columns, table.Key.Count);
+        return new PairedTable(table.Table, DialectOf(creation), copy, columns, table.Key.Count)
+        {
+            SourceHasChildren = creation.Table.HasChildren,
+        };
     }
 
     public static SqlDialect DialectOf(Migration creation) => TypeMapping.DialectOf(creation.Product);

@@ -19,6 +19,7 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
         new TableName(table.Original.Names.Schema, table.Original.Names.Name),
         [.. table.Columns.Select((column, i) => (column.Source, FormOf(column, isKey: i < table.Keys)))], table.Keys)
     {
+        HasChildren = table.SourceHasChildren,
         Filter = order.Filters.GetValueOrDefault(table.Original.Names.FullName),
     };
 
@@ -45,6 +46,8 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
 
     private async Task<List<KeyRange>> RangesAsync(CancellationToken cancellation)
     {
+        if (table.Keys == 0)
+            return [new KeyRange(null, null)];
         var ranges = new List<KeyRange>();
         string[]? after = null;
         do
@@ -62,7 +65,10 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
         if (_isUnusable)
             return;
         var columns = table.Columns.Select((column, i) => (column.Target, FormOf(column, isKey: i < table.Keys)));
-        var target = new CheckedTable(CheckedDatabase.Of(database), table.Copy.Name, [.. columns], table.Keys);
+        var target = new CheckedTable(CheckedDatabase.Of(database), table.Copy.Name, [.. columns], table.Keys)
+        {
+            HasChildren = table.Copy.HasChildren,
+        };
         try
         {
             var sums = await Task.WhenAll(
@@ -86,7 +92,7 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
     private async Task CheckDisjointAsync(Database database, CancellationToken cancellation)
     {
         var count = await database.QueryAsync(
-            $"SELECT COUNT(*) FROM {database.Dialect.Quote(table.Copy.Name)}", cancellation);
+            $"SELECT COUNT(*) FROM {database.Dialect.RowsOf(table.Copy)}", cancellation);
         _isUnusable = long.Parse(count[0][0]!, CultureInfo.InvariantCulture) != _targetRows;
     }
 }

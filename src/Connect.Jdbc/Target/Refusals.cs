@@ -9,6 +9,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Types;
@@ -27,7 +28,9 @@ internal sealed class Refusals(Database database, bool isCopying)
         JournalTable table, SinkRecord record, SinkRecordException refusal, CancellationToken cancellation)
     {
         var (failure, drift) = (database.FailureOf(refusal), refusal.InnerException as TargetDriftException);
-        if (record.Key.IsNull && record.Kind != ChangeKind.Truncate)
+        if (refusal.InnerException is MissingRowException missing)
+            return RuledTarget.CopyOf(table.FullName, missing.Message);
+        if (record.Key.IsNull && record.Kind != ChangeKind.Truncate && !database.Settings.TakesKeyless)
             return new(table.FullName, $"table {table.FullName} has no key, so its changes cannot be applied", refusal)
             { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };
         var column = refusal.Field ?? (failure is null ? null : await ColumnsAsync(record, refusal, cancellation));

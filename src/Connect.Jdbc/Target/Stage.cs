@@ -94,6 +94,8 @@ internal sealed class Stage
         var index = isMySql && key.Any(IsLong)
             ? $"KEY ({string.Join(", ", key.Select(it => dialect.Quote(it.Name) + (IsLong(it) ? "(50)" : "")))})"
             : $"PRIMARY KEY ({dialect.Quote(key)})";
+        if (key.Length == 0) // A server may require a primary key, and PostgreSQL needs none.
+            index = isMySql ? "millrace_row bigint AUTO_INCREMENT PRIMARY KEY" : "CHECK (true)";
         await database.QueryAsync($"CREATE TABLE {dialect.Quote(name)} ({string.Join(", ", columns)}, "
             + $"{Replaces} smallint NULL, {index}){(isMySql ? " ENGINE=InnoDB" : "")}", cancellation);
         var table = await database.DescribeAsync(name, cancellation)

@@ -16,7 +16,7 @@ internal sealed class SwitchSql(SqlDialect dialect, Product product, StagedTable
         " AND ", staged.Key.Select(column => dialect.SameKey(column, In(Table, column), In(Staged, column))));
 
     /// <summary>The condition that a row of one of the two tables has no row of its key in the other.</summary>
-    public string IsOnlyIn(string table) => $"NOT EXISTS (SELECT 1 FROM {OtherThan(table)} WHERE {SameKey})";
+    public string IsOnlyIn(string table) => $"NOT EXISTS (SELECT 1 FROM {RowsOf(OtherThan(table))} WHERE {SameKey})";
 
     /// <summary>Deletes the rows that the other table has too, with the same values in some columns.</summary>
     public string DeleteShared(string table, IEnumerable<Column> equal)
@@ -24,7 +24,7 @@ internal sealed class SwitchSql(SqlDialect dialect, Product product, StagedTable
         var condition = string.Join(" AND ", equal.Select(SameValue).Prepend(SameKey));
         return product is Product.MySql or Product.SqlServer
             ? $"DELETE {table} FROM {table} JOIN {OtherThan(table)} ON {condition}"
-            : $"DELETE FROM {table} USING {OtherThan(table)} WHERE {condition}";
+            : $"DELETE FROM {RowsOf(table)} USING {RowsOf(OtherThan(table))} WHERE {condition}";
     }
 
     /// <summary>Gives columns the values of the other table. A staged row is also marked as a replacement.</summary>
@@ -34,7 +34,7 @@ internal sealed class SwitchSql(SqlDialect dialect, Product product, StagedTable
         var assignments = string.Join(", ", columns.Select(it => $"{owner}{dialect.Quote(it.Name)} = {In(other, it)}")
             .Concat(table == Staged ? [$"{owner}{Stage.Replaces} = 1"] : []));
         return product == Product.MySql ? $"UPDATE {table} JOIN {other} ON {SameKey} SET {assignments}"
-            : $"UPDATE {table} SET {assignments} FROM {other} WHERE {SameKey}";
+            : $"UPDATE {RowsOf(table)} SET {assignments} FROM {RowsOf(other)} WHERE {SameKey}";
     }
 
     /// <param name="rows">What follows WHERE, for the staged rows.</param>
@@ -46,6 +46,8 @@ internal sealed class SwitchSql(SqlDialect dialect, Product product, StagedTable
         return product == Product.SqlServer && columns.Any(column => column.IsIdentity)
             ? $"SET IDENTITY_INSERT {Table} ON; {sql}; SET IDENTITY_INSERT {Table} OFF" : sql;
     }
+
+    private string RowsOf(string table) => table == Table ? dialect.RowsOf(staged.Original) : table;
 
     private string OtherThan(string table) => table == Table ? Staged : Table;
 

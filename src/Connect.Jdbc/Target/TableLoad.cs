@@ -21,6 +21,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     /// <summary>The conditions for the target's rows that the staged rows replace.</summary>
     private readonly ConcurrentQueue<string> _replaced = [];
     private Stage _stage = new();
+    private bool _hasChildren;
 
     /// <summary>Whether no reader relies on the table, so that rows may appear before the switch.</summary>
     public required bool MayLoadInPlace { get; init; }
@@ -43,7 +44,8 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
             if (await loader.Database.DescribeAsync(name, cancellation) is not { } copy)
                 return;
             paired = PairedTable.Of(table, copy, loader.Database, loaders.Context);
-            hasRows = await loader.Database.HasRowsAsync(name, cancellation);
+            _hasChildren = copy.HasChildren;
+            hasRows = await loader.Database.HasRowsAsync(copy, cancellation);
         }, cancellation);
         var inPlace = new Destination(table, Stage: null, UnparsedCopy.Of(paired, order));
         if (!hasRows && MayLoadInPlace)
@@ -53,7 +55,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     }
 
     public async Task SwitchAsync(Database database, CancellationToken cancellation) =>
-        Repaired = await new TableSwitch(database, table.Table.Names, name, order.Progress)
+        Repaired = await new TableSwitch(database, table.Table.Names, name, order.Progress) { HasChildren = _hasChildren }
             .RunAsync(_stage, _replaced, cancellation);
 
     public Task DropStageAsync(Database database, CancellationToken cancellation) =>
@@ -91,6 +93,8 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     {
         if (await new RangeComparison(paired, order, loaders).RunAsync(cancellation) is not { } ranges)
             return false;
+        if (paired.Keys == 0)
+            return ranges.Count == 0;
         var staged = new Destination(table, _stage);
         var readsAsCompared = true;
         await loaders.ForEachAsync(ranges, (range, token) => loaders.UseAsync(async loader =>

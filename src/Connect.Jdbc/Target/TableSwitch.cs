@@ -16,6 +16,9 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
 {
     private readonly Refusals _refusals = new(database, isCopying: true);
 
+    /// <inheritdoc cref="Table.HasChildren"/>
+    public bool HasChildren { get; init; }
+
     private Product Product => database.Settings.Url.Product;
 
     /// <summary>Returns how many rows it has added, replaced or removed.</summary>
@@ -29,6 +32,8 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
             if (stage.Created is not { } staged)
                 return await DeleteAsync(ranges, cancellation);
             var sql = new SwitchSql(database.Dialect, Product, staged);
+            if (staged.Key.Count == 0)
+                return await ReplaceAllAsync([.. staged.Original.Columns.Where(stage.IsWritten)], sql, cancellation);
             if (Product == Product.Postgres)
                 await RunAsync($"ANALYZE {sql.Staged} ({database.Dialect.Quote(staged.Key)})", cancellation);
             var extra = ranges.Select(range => $"{range} AND {sql.IsOnlyIn(sql.Table)}");
@@ -43,7 +48,8 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
     private async Task<long> DeleteAsync(IEnumerable<string> conditions, CancellationToken cancellation)
     {
         var deleted = 0L;
-        foreach (var rows in conditions.Select(condition => $"{database.Dialect.Quote(name)} WHERE {condition}"))
+        var own = (HasChildren ? "ONLY " : "") + database.Dialect.Quote(name);
+        foreach (var rows in conditions.Select(condition => $"{own} WHERE {condition}"))
         {
             var count = await CountAsync(rows, cancellation);
             if (count > 0)
@@ -51,6 +57,14 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
             deleted += count;
         }
         return deleted;
+    }
+
+    /// <summary>The stage of a table without a key has all rows.</summary>
+    private async Task<long> ReplaceAllAsync(List<Column> written, SwitchSql sql, CancellationToken cancellation)
+    {
+        var deleted = await DeleteAsync(["1 = 1"], cancellation);
+        await RunAsync(sql.Insert(written, "1 = 1"), cancellation);
+        return Math.Max(deleted, await CountAsync(sql.Staged, cancellation));
     }
 
     private async Task<long> ReplaceAsync(

@@ -42,6 +42,15 @@ internal sealed class TargetCatalog(Database database)
         return ids;
     }
 
+    /// <summary>Each table of PostgreSQL that inherits, with its ancestors, whose DDL changes it.</summary>
+    public async Task<IEnumerable<HashSet<string>>> LineagesAsync(CancellationToken cancellation) =>
+        (await database.QueryAsync("""
+            WITH RECURSIVE up (child, member) AS (
+              SELECT oid, oid FROM pg_inherits JOIN pg_class ON oid = inhrelid AND NOT relispartition
+              UNION SELECT child, inhparent FROM up JOIN pg_inherits ON inhrelid = member)
+            SELECT child, relname FROM up JOIN pg_class ON oid = member
+            """, cancellation)).GroupBy(row => row[0], row => row[1]!).Select(names => names.ToHashSet());
+
     /// <summary>The groups of tables that foreign keys with an action connect, without their schemas.</summary>
     public async Task<IEnumerable<HashSet<string>>> CascadingGroupsAsync(CancellationToken cancellation)
     {

@@ -125,19 +125,20 @@ internal sealed class TargetWriter
     /// <summary>Commits at the same position, which fails if this session is fenced.</summary>
     public Task ConfirmAsync(CancellationToken cancellation) => CommitAsync(_stored, cancellation);
 
-    /// <summary>A table without a key has got no rows.</summary>
+    /// <summary>Where a key is needed, a table without one has got no rows.</summary>
     public bool NeedsRows(Migration migration) => _streamed.NeedsCopy(migration)
-        || migration is { Before.Key.Count: 0, After.Key.Count: > 0 };
+        || (migration is { Before.Key.Count: 0, After.Key.Count: > 0 } && !Database.Settings.TakesKeyless);
 
     public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
         IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation)
     {
-        if (!Database.Settings.AppliesCascades)
+        if (Database.Settings is { AppliesCascades: false, Url.Product: not Product.Postgres })
             return [];
         var names = tables.Select(table => (Name: NameOf(table), table.FullName))
             .Union(former.Select(rule => (Name: _tables.NameUnder(rule), rule.Table.FullName)))
             .ToLookup(it => _catalog.KeyOf(it.Name with { Schema = null }), it => it.FullName);
-        var groups = await _catalog.CascadingGroupsAsync(cancellation);
+        var groups = Database.Settings.AppliesCascades ? await _catalog.CascadingGroupsAsync(cancellation)
+            : await _catalog.LineagesAsync(cancellation);
         return [.. groups.Select(group => group.SelectMany(key => names[key]).ToList()).Where(it => it.Count > 1)];
     }
 
@@ -198,6 +199,8 @@ internal sealed class TargetWriter
         var partition = 1 + BinaryPrimitives.ReadUInt16BigEndian((Durable?.Journal ?? default).ToByteArray());
         if (_migrator is null || _rows.Convert(table, change, partition) is not { } record)
             return;
+        if (Database.Settings.TakesKeyless)
+            migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
         await _rows.FlushAsync(cancellation);
         var name = NameOf(table);
         if (!Database.HasTransactionalDdl)

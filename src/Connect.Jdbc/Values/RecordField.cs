@@ -51,7 +51,7 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
                     + $"{settings.KeyFieldsProperty} must name one column for it", record: record),
         };
         List<RecordField> all = [.. fields.Select(field => field with { IsKey = true })];
-        if (settings.Keys != KeyMode.None && all.Count == 0)
+        if (settings.Keys != KeyMode.None && all.Count == 0 && !IsKeyless(settings, record))
             throw new SinkRecordException(
                 $"the record has no key where {settings.KeyModeProperty} looks for it", record: record)
             {
@@ -61,6 +61,10 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
             : [.. names.Select(name => all.Find(field => field.Name == name) ?? throw new SinkRecordException(
                 $"{settings.KeyFieldsProperty} names this field, which the record does not have", name, record))];
     }
+
+    /// <summary>Whether a record changes a row that is known only by its values.</summary>
+    public static bool IsKeyless(JdbcSettings settings, SinkRecord record) =>
+        record is { Key.IsNull: true, Operation: "c" or "r" or "u" or "d" } && settings.TakesKeyless;
 
     /// <summary>The key's fields, and then the other fields of the row that are to be written.</summary>
     public static List<RecordField> AllOf(JdbcSettings settings, SinkRecord record)

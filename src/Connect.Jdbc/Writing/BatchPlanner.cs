@@ -56,6 +56,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     {
         var byTable = new OrderedDictionary<TableName, List<Change>>();
         var (last, changes) = (default(Table), new List<Change>());
+        KeylessRows? keyless = null;
         _unchanged.BeginBatch();
         Used.Clear();
         for (var place = 0; place < records.Count; place++)
@@ -64,6 +65,12 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             var applied = OperationOf(_settings, record);
             if (applied is null)
                 ReportSkipped(record);
+
+            if (applied is not null && RecordField.IsKeyless(_settings, record))
+            {
+                await (keyless ??= new KeylessRows(tables, Used)).AddAsync(record, cancellation);
+                continue;
+            }
 
             // A delete that is skipped still says which row has the values of a changed key.
             if (applied is null && !BeginsKeyChange(record))
@@ -102,6 +109,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         }
         foreach (var run in OrderedChanges.Runs(ordered))
             AddSteps(run, steps);
+        steps.AddRange(keyless?.Steps() ?? []);
         return steps;
     }
 

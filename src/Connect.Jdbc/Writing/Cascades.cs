@@ -80,7 +80,7 @@ internal sealed class Cascades(Database database, bool inEffect)
             && column.Kind is LogicalKind.Timestamp or LogicalKind.ZonedTimestamp).Select(it => Dialect.Quote(it.Name));
         var changed = assigned.Select(it => $"{Dialect.Quote(it.Key)} = "
             + (it.Value is null ? "NULL" : Dialect.Constant(Named(table, it.Key), it.Value)));
-        return $"UPDATE {Dialect.Quote(table.Name)} "
+        return $"UPDATE {Dialect.RowsOf(table)} "
             + $"SET {string.Join(", ", changed.Concat(kept.Select(name => $"{name} = {name}")))} WHERE {condition}";
     }
 

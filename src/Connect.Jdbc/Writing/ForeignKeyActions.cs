@@ -85,7 +85,8 @@ internal sealed class ForeignKeyActions(Database database, Tables tables)
                 first.Layout.Table, part.Deleted.Select(database.Dialect.HasKey), null, cancellation);
         if (part.Changed is not var (old, now, columns))
             return;
-        var (table, condition) = (now.Layout.Table, database.Dialect.HasKey(old));
+        var stored = old.Layout.Keys.Count > 0 ? old : old with { Record = KeylessRows.OldRowOf(old.Record) };
+        var (table, condition) = (now.Layout.Table, database.Dialect.HasKey(stored));
         if (CascadesOf(now.Record))
             await _cascades.ApplyAsync(table, [condition], TextsOf(columns), cancellation);
         if (old.Record != now.Record)
@@ -116,6 +117,8 @@ internal sealed class ForeignKeyActions(Database database, Tables tables)
     private async ValueTask<Row?> BindAsync(SinkRecord record, CancellationToken cancellation)
     {
         var operation = BatchPlanner.OperationOf(database.Settings, record);
+        if (operation == Operation.Delete && RecordField.IsKeyless(database.Settings, record))
+            (record, operation) = (KeylessRows.OldRowOf(record), Operation.DeleteOnce);
         if (operation is null or Operation.Insert
             || await tables.BindAsync(record, operation.Value, cancellation) is not { } layout)
             return null;

@@ -81,7 +81,7 @@ internal sealed class JdbcReader(Database database) : ISinkReader
                 [.. layout.Columns.Select(it => new StoredColumn(_settings.Url.Product, it.Declared))];
             var select = string.Join(", ", columns.Zip(layout.Columns,
                 (stored, column) => stored.Expression(database.Dialect.Quote(column.Name))))
-                + $" FROM {database.Dialect.Quote(layout.Table.Name)}";
+                + $" FROM {database.Dialect.RowsOf(layout.Table)}";
             foreach (var result in await QueryAsync(
                 [.. some.Select(lookup => $"SELECT {lookup.Id}, {select} WHERE {lookup.Condition}")], cancellation))
                 found[int.Parse(result[0]!, CultureInfo.InvariantCulture)] =

@@ -94,7 +94,7 @@ internal sealed class UnchangedValues(Database database)
         record.Headers.LastOrDefault(header => header.Name == name)?.Value.Text;
 
     private string Select(string columns, Row row) =>
-        $"SELECT {columns} FROM {database.Dialect.Quote(row.Layout.Table.Name)} WHERE {database.Dialect.HasKey(row)}";
+        $"SELECT {columns} FROM {database.Dialect.RowsOf(row.Layout.Table)} WHERE {database.Dialect.HasKey(row)}";
 
     private async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation)
     {

@@ -20,10 +20,13 @@ internal static partial class TableCreations
         new MaskCheck(server.Context.Config, hidden).RequireComputed(table);
         var options = MySqlDefinitions.Blanked(table.Options ?? "");
         var engine = Engine().Match(options).Value;
+        var storesRows = engine is "InnoDB" or "MyISAM" or "Aria" or "ARCHIVE" or "CSV" or "MEMORY" or "ROCKSDB";
+        if (engine != "InnoDB")
+            table = WithInnoDb(table) with { Engine = engine };
         return new Migration(server.IsMariaDb ? "MariaDB" : "MySQL", null, hidden.Apply(table))
         {
             Problem = options.Contains("WITH SYSTEM VERSIONING", StringComparison.Ordinal) ? "is system-versioned"
-                : engine != "InnoDB" ? $"has the engine {engine} instead of InnoDB" : null,
+                : storesRows ? null : $"has the engine {engine}, whose changes the binlog may lack",
         };
     }
 
@@ -43,6 +46,38 @@ internal static partial class TableCreations
     /// <summary>The rules of a table also hold for the copies that a schema-change tool makes of it.</summary>
     public static IEnumerable<string> AliasesOf(TableDefinition table) =>
         ToolCopies.OriginalsOf(new TableName(table.Schema, table.Name)).Select(original => original.ToString());
+
+    /// <summary>
+    /// A target commits its rows with its position, so it needs transactions. InnoDB counts only the first column of
+    /// an index.
+    /// </summary>
+    private static TableDefinition WithInnoDb(TableDefinition table)
+    {
+        var counters =
+            from column in table.Columns
+            where column.IsCounted && !table.AllParts.Any(part => part.Columns is [var first, ..] && first == column.Id)
+            let name = TableName.Quote(column.Name)
+            select new PartDefinition($"Index {name}", "INDEX", name, $"KEY {name} ({name})")
+            {
+                Role = PartRole.Index,
+                Columns = [column.Id],
+                Uses = [column.Id],
+                IsPlain = true,
+            };
+        return table with
+        {
+            Options = Replaced(table.Options),
+            PartitionKey = Replaced(table.PartitionKey),
+            Parts = [.. table.AllParts, .. counters],
+        };
+
+        static string? Replaced(string? sql) => sql is null ? null
+            : EngineOption().Matches(MySqlDefinitions.Blanked(sql)).Reverse().Aggregate(sql, (text, found) =>
+                text.Remove(found.Index, found.Length).Insert(found.Index, found.Value[0] == ' ' ? "" : "InnoDB"));
+    }
+
+    [GeneratedRegex(@"(?<= ENGINE ?= ?)\w+| (ROW_FORMAT|PAGE_CHECKSUM|TRANSACTIONAL|KEY_BLOCK_SIZE)=\w+")]
+    private static partial Regex EngineOption();
 
     [GeneratedRegex(@"(?<= ENGINE=)\w+")]
     private static partial Regex Engine();

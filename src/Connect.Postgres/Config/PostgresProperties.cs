@@ -70,6 +70,10 @@ internal static class PostgresProperties
         "Replica identities to set: schema.table:FULL,...");
     public static readonly BoolSetting ReplicaIdentityAutosetMissing = new(Own, "replica.identity.autoset.missing",
         false, "Give a replica identity to each captured table that has none");
+    public static readonly BoolSetting OmitsSystemTables = new(Own, "table.omit.system", false,
+        "Set by a pipeline: leaves out the tables of extensions and providers, unless its --tables names them");
+    public static readonly BoolSetting DescribesUnlogged = new(Own, "table.describe.unlogged", false,
+        "Set by a pipeline: its copies and migrations also have the unlogged tables");
     public static readonly BoolSetting PublishViaPartitionRoot = new(Own, "publish.via.partition.root", false,
         "Publish partitions' changes under the root table's name");
     public static readonly StringSetting SnapshotMode = new(Own, "snapshot.mode", "initial",

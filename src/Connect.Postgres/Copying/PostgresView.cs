@@ -42,6 +42,8 @@ internal sealed class PostgresView : IRawCopyView
 
     public IReadOnlyList<ViewTable> Tables => _catalog.Tables;
 
+    public IReadOnlyList<string> Unfollowed => _catalog.Unpublished;
+
     public async Task OpenAsync(CancellationToken cancellation)
     {
         await _snapshot.ConnectAsync(cancellation);

@@ -38,6 +38,8 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     public IReadOnlyList<ViewTable> Tables { get; private set; } = [];
 
+    public IReadOnlyList<string> Unpublished { get; private set; } = [];
+
     public bool IsUtf8 { get; private set; }
 
     private Definitions Definitions => new(_sql, context.Filter);
@@ -65,7 +67,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         if (stored?.Coverage is not { } coverage || _earlier is null || _publication is null)
             return false;
         var wanted = tables?.ToHashSet();
-        var chosen = _chosen.Values.Where(table => wanted?.Contains(table.FullName) != false).ToList();
+        var chosen = _chosen.Values.Where(it => !it.IsUnlogged && wanted?.Contains(it.FullName) != false).ToList();
         if (!ViewCoverage.Agrees(stored, _earlier, _publication, chosen, _all))
             return false;
         var postponed = chosen.ExceptBy(coverage.Tables, table => table.Oid).Select(table => table.FullName).ToList();
@@ -113,17 +115,19 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
     {
         _publication = await new Publication(_sql, context.Config).StateAsync(cancellation);
         context.Filter.ViaRoot = _publication?.ViaRoot ?? context.Filter.ViaRoot;
-        _all = await new Catalog(_sql).NamesAsync(null, cancellation);
+        _all = await new Catalog(_sql) { ListsUnlogged = context.Filter.HasUnlogged }.NamesAsync(null, cancellation);
         _chosen = context.Filter.Captured(_all).DistinctBy(table => table.FullName).ToDictionary(it => it.FullName);
         var own = (await Definitions.QueryAsync(RowsSql, cancellation))
             .ToDictionary(row => Number(row[0]), row => Number(row[1]));
         var rows = _all.SelectMany(part => part.Ancestors.Append(part.Oid), (part, table) => (part, table))
             .ToLookup(it => it.table, it => own.GetValueOrDefault(it.part.Oid));
         var published = new PublishedTables(_publication);
+        Unpublished = _publication is null ? []
+            : [.. _chosen.Values.Where(it => !it.IsUnlogged && !published.Names(it)).Select(it => it.FullName)];
         return
         [
             .. from table in _chosen.Values
-               where !hasRows || _publication is null || published.Names(table)
+               where !hasRows || !Unpublished.Contains(table.FullName)
                let topic = context.Schemas.TopicOf(table.Schema, table.Name)
                select new ViewTable(new JournalTable(table.FullName, table.Schema, table.Name, topic),
                    rows[table.Oid].Sum()),

@@ -51,6 +51,8 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         while (await timer.WaitForNextTickAsync(cancellation))
         {
             await rules.CheckAsync(sql, cancellation);
+            if (filter is { IsOfPipeline: true, NeedsOldRows: true } && tables.State.Coverage is { } coverage)
+                await new IdentityWatch(sql, config).CheckAsync(coverage, cancellation);
             await using var version = new NpgsqlCommand($"{VersionSql}{schemas}) catalogs", sql);
             var now = ((string?)await version.ExecuteScalarAsync(cancellation), tables.State);
             if (now == seen && (_postponed.Count == 0 || Stopwatch.GetTimestamp() < _retryAt))
@@ -89,8 +91,10 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             progress.Found(TableSelection.Postponed);
         _postponed = [.. left.Select(t => t.Oid)];
         var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
-        progress.Findings.Replace(f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f),
-            [.. TableSelection.Hints(found), .. choice], log);
+        var hints = filter.IsOfPipeline ? new IdentityWatch(sql, config).HintsOf(left, found)
+            : TableSelection.Hints(found);
+        progress.Findings.Replace(
+            f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f), [.. hints, .. choice], log);
     }
 
     private IEnumerable<TableDescription> Uncovered(IEnumerable<TableDescription> chosen) =>

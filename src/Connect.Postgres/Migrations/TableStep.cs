@@ -57,12 +57,13 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         };
         var state = after.Remembered();
         var isNeeded = before is null || migration.RewritesRows || !IsSame(before, state);
-        return new(seen with { State = state, IsLoose = isLoose }, isNeeded ? migration : null);
+        return new(seen with { State = state, IsLoose = isLoose, IsKeyAhead = false }, isNeeded ? migration : null);
     }
 
-    /// <summary>A rule that hides a column of a partition holds for the whole table.</summary>
+    /// <summary>A rule that hides a column of a partition or of a parent holds for the whole table.</summary>
     public static IEnumerable<string> AliasesOf(TableDefinition table) =>
-        (table.Partitions ?? []).Select(partition => string.Join('.', SqlNames.Split(partition.Name)));
+        (table.Partitions ?? []).Select(partition => string.Join('.', SqlNames.Split(partition.Name)))
+            .Concat(table.Ancestors ?? []);
 
     /// <summary>The table at a Relation message. The catalog may be ahead of that.</summary>
     /// <param name="found">The catalog's table; null if it is dropped.</param>
@@ -85,8 +86,15 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
             Key = key,
             Partitions = [.. kept, .. now.Select(partition => partition with { IsRequired = kept.Count > 0 })],
         };
-        var isAsFound = kept.Count == 0 && state.FullName == found?.State.FullName;
-        return table with { State = state, Fingerprint = isAsFound ? table.Fingerprint : null };
+        var isAsFound = kept.Count == 0 && state.FullName == found?.State.FullName && key.SequenceEqual(found.State.Key);
+        var hasNewKey = state.KeyId is { } id && known?.State is { } former
+            && ((former.KeyId ?? id) != id || former.Key.Count != key.Count);
+        return table with
+        {
+            State = state,
+            Fingerprint = isAsFound ? table.Fingerprint : null,
+            IsKeyAhead = hasNewKey && relation.ReplicaIdentity == 'f',
+        };
     }
 
     private static TrackedTable Inferred(
@@ -129,6 +137,8 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
             return plain;
         if (column.Generated is not null)
             return plain with { IsRewritten = HasNewExpression(column, known, seen) };
+        if (seen.IsKeyAhead && seen.State.Key.Contains(column.Name))
+            return plain with { IsRewritten = true };
         var (old, now) = (known.Find(column.Id), seen.Find(column.Id)!);
         var isUncertain = known.IsInferred || seen.IsInferred;
         var hasNewFiles = known.Files != seen.Files;
@@ -152,10 +162,10 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         && (old.Name, old.Type) == (column.Name, column.Type)
         && known.Find(column.Id)!.Stamp != seen.Find(column.Id)!.Stamp;
 
-    /// <summary>A table that has no key for a while keeps its old one in the target.</summary>
+    /// <summary>A table that has no key for a while keeps its old one in a plain sink's target.</summary>
     private static IReadOnlyList<string> KeyOf(TableDefinition? before, TableDefinition after) =>
-        after.Key.Count > 0 || before is null || before.KeyIds.Any(id => after.Find(id) is null) ? after.Key
-            : [.. before.KeyIds.Select(id => after.Find(id)!.Name)];
+        after is { Key.Count: 0, KeyId: null } && before?.KeyIds.All(id => after.Find(id) is not null) == true
+            ? after.NamesOf(before.KeyIds) : after.Key;
 
     /// <summary>A state that an earlier release has stored lacks all but the parts, and their modes.</summary>
     private static bool HasSameDetails(TableDefinition one, TableDefinition other) => one.Uses is null
@@ -167,6 +177,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
         && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
         && HasSameDetails(one, other) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
+        && (one.KeyId is null || (one.KeyName is null) == (other.KeyName is null))
         && (one.KeyName is null || other.KeyName is null || one.KeyName == other.KeyName)
         && (one.Partitions ?? []).SequenceEqual(other.Partitions ?? []);
 }

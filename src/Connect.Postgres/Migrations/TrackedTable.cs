@@ -22,6 +22,12 @@ internal sealed record TrackedTable(uint Oid, TableDefinition State, IReadOnlyLi
     /// <summary>Whether the columns' numbers were inferred, because the catalog was ahead of the stream.</summary>
     public bool IsInferred { get; init; }
 
+    /// <summary>
+    /// Whether the key is a new one from the catalog, which the stream's rows may not have yet. Under REPLICA IDENTITY
+    /// FULL, a Relation message does not show the key.
+    /// </summary>
+    public bool IsKeyAhead { get; init; }
+
     public TrackedColumn? Find(int number) => Columns.FirstOrDefault(column => column.Number == number);
 
     /// <summary>Whether rows with these columns have the table's name and shape.</summary>

@@ -50,6 +50,15 @@ internal sealed class PublicationPlanner
 
     public bool MayChange { get; }
 
+    /// <summary>Whether a pipeline has created the publication for itself.</summary>
+    public bool IsPipelines => JournalProperties.HasJournal(_config.All) && Mode == "filtered"
+        && Use is { IsOwner: true, IsCreator: true, IsReadOnly: false, Readers.Count: 0 };
+
+    /// <summary>The members that a pipeline gives up, because they make the application's writes fail.</summary>
+    public IEnumerable<PublicationMember> Unidentified => !IsPipelines || !HasOldRows(Wanted) ? []
+        : (Now?.Members ?? []).IntersectBy(
+            All.Where(t => t.Columns.Count > 0 && t.WithoutIdentity.Any()).Select(t => t.Oid), m => m.Relation);
+
     public string Mode => _config[PostgresProperties.PublicationAutocreateMode];
 
     /// <summary>The configuration itself says filtered, and the publication has a list of tables.</summary>
@@ -96,9 +105,8 @@ internal sealed class PublicationPlanner
         var refiltered = !MayChange || !IsExplicit ? [] : Now.Members.Except(Surplus)
             .Where(m => m.Filter.Length > 0 && former[m.Relation].Any(was => was.Filter != m.Filter))
             .ToDictionary(m => m.Relation);
-        var isPipelines = JournalProperties.HasJournal(_config.All) && Mode == "filtered"
-            && Use is { IsOwner: true, IsCreator: true, IsReadOnly: false, Readers.Count: 0 };
-        return Plan(options, (MayChange && IsExplicit) || isPipelines ? [.. Surplus, .. refiltered.Values] : [],
+        var unwanted = Surplus.Union(Unidentified);
+        return Plan(options, (MayChange && IsExplicit) || IsPipelines ? [.. unwanted, .. refiltered.Values] : [],
             Mode == "filtered" ? tables : [], table => refiltered.TryGetValue(table.Oid, out var member)
                 ? member with { Filter = Restored(table).Filter } : Restored(table));
 

@@ -25,6 +25,10 @@ internal sealed class SelectionChanges(
     public async Task<TrackedTables?> NoteAsync(
         IReadOnlyList<TableDescription> captured, TrackedTables? tracked, CancellationToken cancellation)
     {
+        var tables = new Catalog(sql) { ListsUnlogged = filter.HasUnlogged };
+        var all = await tables.NamesAsync(null, cancellation);
+        if (filter.Captured(all).Where(table => table.IsUnlogged).Select(table => table.Oid).ToArray() is [_, ..] oids)
+            captured = [.. captured, .. await tables.TablesAsync(oids, cancellation)];
         var changed = captured.Where(table => selection.Changes(table, table.Columns.Select(column => column.Name)));
         journal.Copy([.. changed.Select(table => table.FullName)], Selection.ChangedReason);
         if (selection.Former is not { } former)
@@ -33,7 +37,6 @@ internal sealed class SelectionChanges(
         var before = new TableFilter(former) { ViaRoot = filter.ViaRoot };
         foreach (var name in Requested)
             before.Add(name);
-        var all = await new Catalog(sql).NamesAsync(null, cancellation);
         var (chosenBefore, chosen) = (before.Captured(all), filter.Captured(all).Select(it => it.Oid).ToHashSet());
         var removed = chosenBefore.ExceptBy(chosen, it => it.Oid).ToDictionary(it => it.Oid, it => it.FullName);
 

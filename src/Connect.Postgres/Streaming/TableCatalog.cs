@@ -119,7 +119,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         if (isListed && !filter.ViaRoot)
             return true;
         var found = await new Catalog(connection).NamesAsync([relation.Id], cancellation);
-        return found is [{ Lineage.Count: > 0 } table]
+        return found is [({ Lineage.Count: > 0 } or { Keeper: not null }) and var table]
             ? filter.Includes(table with { Schema = relation.Schema, Name = relation.Name })
             : isListed || WasInherited(relation.Id);
     }

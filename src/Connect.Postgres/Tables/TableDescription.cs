@@ -37,6 +37,15 @@ internal sealed record TableDescription(
     /// <summary>Other names of the same table, under which a rule that hides a column holds too.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 
+    public bool IsUnlogged { get; init; }
+
+    /// <summary>The extension or provider that the table belongs to; null for a user's table.</summary>
+    public string? Keeper { get; init; }
+
+    /// <summary>The table or those of its partitions that would refuse UPDATE and DELETE once published.</summary>
+    public IEnumerable<TableDescription> WithoutIdentity =>
+        Partitions.Where(partition => partition.Kind == 'r').Prepend(this).Where(table => !table.HasUsableIdentity);
+
     public bool HasPrimaryKey { get; init; }
 
     /// <summary>The primary key is DEFERRABLE. Two rows may share it for a moment, so it does not count as a key.

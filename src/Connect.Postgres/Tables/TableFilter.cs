@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Pipelines.Products;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -20,7 +22,9 @@ internal sealed partial class TableFilter
     private readonly IReadOnlyList<UserPattern> _tableInclude;
     private readonly IReadOnlyList<UserPattern> _tableExclude;
     private readonly IReadOnlyList<UserPattern> _rowState;
-    private readonly bool _isOfPipeline;
+
+    /// <summary>The pipeline's lists, if they must name a table of an extension or provider.</summary>
+    private readonly TableSelection? _naming;
     private volatile ImmutableHashSet<string> _added = []; // One task adds; any task reads.
     private ImmutableHashSet<string> _inherited = [];
 
@@ -34,12 +38,19 @@ internal sealed partial class TableFilter
         ViaRoot = config[PostgresProperties.PublishViaPartitionRoot];
         Lists = string.Join('\n', ChoosingProperties.Select(name => config.All[name]));
         _rowState = config.Regexes(PostgresProperties.RowStateIncludeList);
-        _isOfPipeline = JournalProperties.HasJournal(config.Given);
+        IsOfPipeline = JournalProperties.HasJournal(config.Given);
+        HasUnlogged = config[PostgresProperties.DescribesUnlogged];
+        _naming = config[PostgresProperties.OmitsSystemTables] ? new TableSelection(config) : null;
         Keys = new RecordKeys(config);
         NeedsOldRows = !config[CaptureProperties.SkippedOperations].ToHashSet().IsSupersetOf(["u", "d"]);
         if (config[SnapshotProperties.SignalDataCollection] is { Length: > 0 } signals)
             Add(signals);
     }
+
+    public bool IsOfPipeline { get; }
+
+    /// <summary>Whether copies and migrations have the unlogged tables. The stream never has their rows.</summary>
+    public bool HasUnlogged { get; }
 
     public ColumnRules Columns { get; }
 
@@ -80,12 +91,17 @@ internal sealed partial class TableFilter
     /// Where a root has the topic, excluding it excludes its partitions too.</summary>
     public bool Includes(TableDescription table)
     {
+        if (table.Keeper is { } keeper && !_added.Contains(table.FullName)
+            && _naming?.Names(table.FullName, bySchema: keeper == SystemTables.Provider) == false)
+            return false;
         if (ViaRoot && table.IsPartition && table.Lineage.Any(parent => Excludes(parent.Schema, parent.Name)))
             return false;
 
         // A pipeline excludes a table within its include list, which still matches the names of its partitions.
-        if (ViaRoot && _isOfPipeline && table is { IsPartition: true, Lineage: [.., var root] })
+        if (ViaRoot && IsOfPipeline && table is { IsPartition: true, Lineage: [.., var root] })
             return IsListed(root.Schema, root.Name) && !Excludes(table.Schema, table.Name);
+        if (IsOfPipeline && !table.IsPartition)
+            return IsListed(table.Schema, table.Name);
         foreach (var (_, schema, name) in table.Lineage.Prepend(new ParentTable(table.Oid, table.Schema, table.Name)))
         {
             if (IsListed(schema, name))

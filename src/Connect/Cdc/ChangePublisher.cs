@@ -120,6 +120,8 @@ internal sealed class ChangePublisher
             var headers = _envelope.AddHeaders(change.IsUnchecked ? [Unchecked, .. _context] : _context);
             if (change.Operation is not (Operation.Delete or Operation.Truncate))
                 headers = _notes.AddTo(headers, table, change, _output.IsInexact);
+            if (_output.IsInexact && change.BeforeKind == BeforeKind.Full)
+                headers = _notes.AddOfOldRow(headers, table, change);
             var written = SendAsync(table.Topic, key, value, headers, cancellation);
             return change.Operation == Operation.Delete && _tombstones && isKeyKnown
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;

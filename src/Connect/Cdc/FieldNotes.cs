@@ -25,6 +25,7 @@ internal sealed class FieldNotes(ConnectorConfig config)
     private readonly bool _listsAll = MigrationProperties.AreProvided(config.All) || config.Family("transforms.")
         .Any(property => property.Value.Trim().Split('.')[^1] is "HoistField$Value" or "ExtractField$Value");
 
+    private readonly bool _hasJournal = JournalProperties.HasJournal(config.All);
     private readonly JsonOutput _header = new();
     private readonly JsonOutput _value = new();
 
@@ -38,10 +39,15 @@ internal sealed class FieldNotes(ConnectorConfig config)
             headers = [.. headers, Header(ChangeReader.UnchangedHeader)];
         if (change.MayPrecedeRow)
             headers = [.. headers, RecordHeader.Text(Migration.EarlyHeader, "true")];
-        if (_isExact && isInexact && ListVerbatim(table, change))
+        if (_isExact && isInexact && ListVerbatim(table, change, ofOldRow: false))
             headers = [.. headers, Header(ChangeReader.VerbatimHeader)];
         return headers;
     }
+
+    /// <summary>Without a key, a pipeline's target finds the changed row by all of its old values.</summary>
+    public RecordHeader[] AddOfOldRow(RecordHeader[] headers, TableSchema table, RowChange change) =>
+        _hasJournal && _isExact && table.Keys.Count == 0 && ListVerbatim(table, change, ofOldRow: true)
+            ? [.. headers, Header(ChangeReader.OldVerbatimHeader)] : headers;
 
     private RecordHeader Header(string name) => RecordHeader.Text(name, Encoding.UTF8.GetString(_header.Written));
 
@@ -63,12 +69,12 @@ internal sealed class FieldNotes(ConnectorConfig config)
     }
 
     /// <summary>Writes a JSON object of field names and texts. Returns false if there are none.</summary>
-    private bool ListVerbatim(TableSchema table, RowChange change)
+    private bool ListVerbatim(TableSchema table, RowChange change, bool ofOldRow)
     {
         _header.Clear();
         foreach (var column in table.Columns.Where(column => column.Constant is null))
         {
-            var row = change.RowWithNewValue(column.Index);
+            var row = ofOldRow ? change.Before : change.RowWithNewValue(column.Index);
             if (row.Kind(column.Index) != ValueKind.Text)
                 continue;
             _value.Clear();

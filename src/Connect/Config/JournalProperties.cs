@@ -20,6 +20,9 @@ internal static class JournalProperties
     public static readonly BoolSetting WritesTopics = new(All, "journal.topics.enabled", true,
         "Whether the tables' topics are a target of the journal");
 
+    public static readonly StringSetting TopicSuffixes = new(All, "journal.topics.suffixes", "",
+        "Set by a pipeline: which tables' topics end with a hash of the table's name, so that no two collide");
+
     public static readonly LongSetting MaxBytes = new(All, "journal.max.bytes", 16L << 30,
         "The size beyond which unread records of the journal are deleted. Their readers copy the tables again",
         ConfigRule.AtLeast(1 << 20));

@@ -54,6 +54,9 @@ internal interface ICopyView : IAsyncDisposable
     /// <summary><see cref="AgreesAsync"/> removes those that the capture has postponed.</summary>
     IReadOnlyList<ViewTable> Tables { get; }
 
+    /// <summary>The full names of the selected tables that exist, and whose changes the source does not send.</summary>
+    IReadOnlyList<string> Unfollowed => [];
+
     /// <summary>
     /// Whether the journal has every change of these tables after the view, and has had all their migrations before
     /// it. If not, a later view is needed.

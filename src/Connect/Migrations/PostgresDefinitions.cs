@@ -34,6 +34,7 @@ internal static class PostgresDefinitions
     /// </summary>
     private const string Columns = $"""
         SELECT attnum AS id, attname AS name, format_type(atttypid, atttypmod) AS type, {BaseType} AS base_type,
+          NOT attislocal AND NOT r.relispartition AS is_inherited,
           attnotnull AS not_null,
           (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
             WHERE oid = attcollation AND oid <> typcollation) AS collation,
@@ -107,6 +108,25 @@ internal static class PostgresDefinitions
         WHERE refobjid = r.oid AND deptype IN ('a', 'i')
         """;
 
+    /// <summary>Their ids sort after those of the indexes and sequences, which they may need.</summary>
+    private const string Traits = $"""
+        SELECT r.oid, 'y', '{PartDefinition.Unlogged}', '"UNLOGGED"',
+          format('ALTER TABLE %s SET UNLOGGED', r.oid::regclass), 'Other', NULL::int2[], NULL::int2[], false, NULL::json
+        WHERE r.relpersistence = 'u'
+        UNION ALL SELECT inhrelid, format('y%3s %s', inhseqno, inhparent), '{PartDefinition.Inherit}',
+          inhparent::regclass::text, format('ALTER TABLE %s INHERIT %s', inhrelid::regclass, inhparent::regclass),
+          'Setting', NULL, NULL, false,
+          json_build_object('schema', s.nspname, 'name', p.relname, 'columns', ARRAY[]::text[], 'actions', '')
+        FROM pg_inherits JOIN pg_class p ON p.oid = inhparent JOIN pg_namespace s ON s.oid = p.relnamespace
+        WHERE inhrelid = r.oid AND NOT r.relispartition
+        UNION ALL SELECT m.oid, 'z' || coalesce(i.oid, m.oid), '{PartDefinition.ReplicaIdentity}', '"REPLICA IDENTITY"',
+          format('ALTER TABLE %s REPLICA IDENTITY %s', m.oid::regclass,
+            coalesce('USING INDEX ' || quote_ident(i.relname), 'FULL')), 'Setting', NULL, indkey::int2[], false, NULL
+        FROM pg_class m LEFT JOIN pg_index ON indrelid = m.oid AND indisreplident
+          LEFT JOIN pg_class i ON i.oid = indexrelid
+        WHERE m.oid = ANY (members) AND (m.relreplident = 'f' OR indisreplident)
+        """;
+
     /// <summary>A partition may number its columns otherwise than its root.</summary>
     private const string RootColumns = "SELECT o.attnum FROM pg_attribute m JOIN pg_attribute o USING (attname) "
         + "WHERE m.attrelid = member AND o.attrelid = r.oid";
@@ -117,7 +137,7 @@ internal static class PostgresDefinitions
           nullif(member, r.oid)::regclass::text AS partition,
           ARRAY({RootColumns} AND m.attnum = ANY (keyed) ORDER BY array_position(keyed, m.attnum)) AS columns,
           ARRAY({RootColumns} AND m.attnum = ANY (used)) AS uses
-        FROM ({Constraints} UNION ALL {Indexes} UNION ALL {Sequences}) parts ORDER BY id
+        FROM ({Constraints} UNION ALL {Indexes} UNION ALL {Sequences} UNION ALL {Traits}) parts ORDER BY id
         """;
 
     private const string Partitions = """
@@ -147,6 +167,7 @@ internal static class PostgresDefinitions
           'partition_key', pg_get_partkeydef(r.oid),
           'extension', (SELECT extname FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
             WHERE classid = 'pg_class'::regclass AND objid = r.oid AND deptype = 'e'),
+          'has_children', r.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = r.oid),
           'columns', ARRAY(SELECT row_to_json(x) FROM ({Columns}) x),
           'parts', ARRAY(SELECT row_to_json(x) FROM ({Parts}) x),
           'partitions', ARRAY(SELECT row_to_json(x) FROM ({Partitions}) x),

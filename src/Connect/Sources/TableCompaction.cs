@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
@@ -56,6 +57,10 @@ internal sealed class TableCompaction
 
     /// <summary>The same for migrations in JSON. A space keeps their key from compacting a truncate away.</summary>
     public IRecordWriter ForMigrations(IRecordWriter writer) => new KeyingWriter(writer, [.. _noKey, (byte)' ']);
+
+    /// <summary>The same for a row without a key. Random white space keeps it from replacing any other record.
+    /// </summary>
+    public byte[] NewBlankKey() => [.. _noKey, .. RandomNumberGenerator.GetItems(" \t"u8, length: 96)];
 
     private sealed class KeyingWriter(IRecordWriter writer, byte[] key) : IRecordWriter
     {

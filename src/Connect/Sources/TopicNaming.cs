@@ -18,6 +18,7 @@ internal sealed class TopicNaming
     private readonly string _delimiter;
     private readonly bool _hasSchema;
     private readonly string _strategy;
+    private readonly TopicSuffixes _suffixes;
     private readonly (UserPattern Regex, string Replacement)? _route;
     private readonly (UserPattern Regex, string Replacement)? _identifier;
 
@@ -29,6 +30,7 @@ internal sealed class TopicNaming
         _delimiter = delimiter ?? config[CaptureProperties.TopicDelimiter];
         _hasSchema = strategy.Contains(".Schema", StringComparison.Ordinal);
         _strategy = strategy;
+        _suffixes = new TopicSuffixes(config.All.GetValueOrDefault(JournalProperties.TopicSuffixes.Name, ""));
         Message = Sanitised(_prefix + _delimiter + "message");
         Transaction = Sanitised(_prefix + _delimiter + config[CaptureProperties.TopicTransaction]);
         Heartbeat = Sanitised(config[CaptureProperties.TopicHeartbeatName] is { Length: > 0 } name ? name
@@ -63,7 +65,7 @@ internal sealed class TopicNaming
     /// <summary>The topic before topic.regex is applied.</summary>
     public string NameOf(string schema, string table)
     {
-        var name = Adjusted(_strategy, Origin(schema, table));
+        var name = Adjusted(_strategy, Origin(schema, table)) + _suffixes.Of(schema, table);
         return name.Length > MaxLength ? name[..MaxLength] : name;
     }
 

@@ -76,11 +76,18 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
             .PreflightAsync(capture, connectors.BootstrapServers, cancellation))
             .Where(it => Reader.AlsoChecks.Contains(it.Name) || !Irrelevant.Contains(it.Name))
             .Where(it => !(LacksKey && it.Name == "replica_identity"))
+            .Where(it => !(Reader == CaptureReader.Pipeline && it.Name is "storage_engine" or "deferrable_key"))
             .Select(Reworded),
     ];
 
     private Finding Reworded(Finding finding)
     {
+        if (Reader == CaptureReader.Pipeline && finding.Cure.Split(" or add a primary key, ") is [var statements, _])
+            return finding with
+            {
+                Cure = $"run {statements} or give --set-replica-identity, which does that, also for later tables; or "
+                    + "leave the tables out with --exclude",
+            };
         if (finding.Name == CascadeFinding && !IgnoresCascades)
             return finding with { Severity = Severity.Error, Cure = Reader.CascadeRemedy };
         return connectors.Plugins.SourceOf(capture).RemedyForLeftover(finding, capture) is { } remedy

@@ -159,7 +159,7 @@ internal sealed partial class PipelineChange(
     private async Task<PipelinePlan> PlanTablesAsync(PipelinePlan plan, ConnectorConfig capture, ConnectorConfig sink)
     {
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
-        var survey = new SourceSurvey(connectors.Plugins, capture);
+        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = _pair.HasDefinitions };
         var tables = await survey.TablesAsync(cancellation);
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
@@ -231,7 +231,7 @@ internal sealed partial class PipelineChange(
         var checks = new CaptureChecks(connectors, capture)
         {
             IgnoresCascades = _wanted.IgnoreCascades == true,
-            LacksKey = all.Exists(table => !table.HasKey),
+            LacksKey = !_pair.HasDefinitions && all.Exists(table => !table.HasKey),
         };
         var found = await checks.OfChangedAsync(cancellation);
         if (_pair.AppliesCascades && found.Exists(finding => finding.Name == CaptureChecks.CascadeFinding)

@@ -75,7 +75,9 @@ internal sealed partial class PipelineSetup(
         var capture = Captures.Admit(source);
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
         await Identities.RequireTwoAsync(capture, _target);
-        var survey = new SourceSurvey(connectors.Plugins, capture);
+        source = source.With(await NamingAsync(capture, shared?.Properties));
+        capture = Captures.Admit(source);
+        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.HasDefinitions };
         var tables = await survey.TablesAsync(cancellation);
         _found.AddRange(
             [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
@@ -151,12 +153,27 @@ internal sealed partial class PipelineSetup(
     private Dictionary<string, string> CaptureOf(string prefix)
     {
         var source = SourceProperties.Of(connectors.Plugins, prefix, _source, request)
-            .With(Pair.Source.PipelineProperties).With(JournalProperties.OfNew(prefix))
+            .With(Pair.Source.PipelinePropertiesFor(Pair.Target)).With(JournalProperties.OfNew(prefix))
             .With(SourceProperties.OfPolicies(Pair.Source, request).Given());
         source[KafkaProperties.OffsetStorageTopic] = SourceProperties.OffsetsTopicOf(prefix);
         if (Pair.Source.HasDefinitions && Pair.Source.Name != Pair.Target.Name)
             source[MigrationProperties.Backfill.Name] = "always";
         return source;
+    }
+
+    /// <summary>What else decides a capture's tables and topics. Other targets name their tables by the topics.
+    /// </summary>
+    private async Task<Dictionary<string, string>> NamingAsync(
+        ConnectorConfig capture, IReadOnlyDictionary<string, string>? shared)
+    {
+        var suffixes = JournalProperties.TopicSuffixes.Name;
+        if (shared is not null)
+            return Pair.Source.PipelinePropertiesFor(Pair.Target).Keys.Append(suffixes)
+                .ToDictionary(name => name, name => shared.GetValueOrDefault(name, ""));
+        if (!Pair.HasDefinitions)
+            return [];
+        var tables = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(cancellation);
+        return new() { [suffixes] = TopicSuffixes.For(tables.Select(table => (table.Schema, table.Name))) };
     }
 
     private Dictionary<string, string> SinkOf(
@@ -213,7 +230,7 @@ internal sealed partial class PipelineSetup(
         var checks = new CaptureChecks(connectors, capture)
         {
             IgnoresCascades = request.IgnoreCascades == true,
-            LacksKey = tables.Exists(table => !table.HasKey),
+            LacksKey = !Pair.HasDefinitions && tables.Exists(table => !table.HasKey),
         };
         var found = isShared ? await checks.OfSharedAsync(cancellation) : await checks.OfNewAsync(cancellation);
         var mayGetTrigger = request.EventTrigger ?? (!isShared && Pair.HasDefinitions);

@@ -19,6 +19,9 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
 
     public TableSelection Selection { get; } = new(capture);
 
+    /// <summary>Whether the target finds a row without a key by its values.</summary>
+    public bool TakesKeyless { get; init; }
+
     /// <summary>Rows whose keys differ only in a masked column would become one.</summary>
     /// <param name="exclude">How the user leaves the table out.</param>
     public static Finding MaskedKey(string table, string column, string exclude) =>
@@ -46,10 +49,16 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     public async Task<List<Finding>> CheckNamesAsync(
         PipelineOptions given, List<SurveyedTable> selected, CancellationToken cancellation)
     {
-        var unlogged = await _scheme.UnloggedAsync(capture, cancellation);
-        var found = unlogged.Where(Selection.Includes).Select(table => Unsupported(table, "is unlogged")).ToList();
+        var special = await _scheme.SpecialTablesAsync(capture, cancellation);
+        List<Finding> found =
+        [
+            .. special.Keys.Where(Selection.Includes).Except(selected.Select(table => table.Listed))
+                .GroupBy(table => special[table]).SelectMany(tables => tables.Key is { } keeper
+                    ? [TableCaveats.OfSystem(keeper, tables)] : tables.Select(it => Unsupported(it, "is unlogged"))),
+            .. TableCaveats.Of([.. selected.Select(table => table.Whole)]),
+        ];
         var names = given.Tables.Count + given.Exclude.Count == 0 ? [] : await AllNamesAsync(cancellation);
-        names.AddRange(unlogged);
+        names = [.. names.Union(special.Keys)];
         foreach (var name in TableSelection.Unmatched(
             given.Tables.Concat(given.Exclude), names, TableSelection.TableParts))
             found.Add(new Finding("unknown_table", $"'{name}' matches no table of the source",
@@ -73,7 +82,9 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         var exclude = $"leave it out with --exclude {name}";
         if (table.Obstacle is not null)
             yield return Unsupported(name, table.Obstacle);
-        else if (!table.HasKey)
+        else if (!TakesKeyless && table.Whole.Creation?.Table.IsUnlogged == true)
+            yield return Unsupported(name, "is unlogged");
+        else if (!TakesKeyless && !table.HasKey)
             yield return new("table_without_key", $"table {name} has no primary key, or only a deferrable one, so its "
                 + "changes cannot be applied",
                 $"give it one that is not deferrable, with ALTER TABLE ... ADD PRIMARY KEY (...); or {exclude}");

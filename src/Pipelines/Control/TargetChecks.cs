@@ -32,7 +32,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     public async Task<SchemaPlan> PlanAsync(
         ConnectorConfig capture, List<SurveyedTable> tables, bool adopts, CancellationToken cancellation)
     {
-        var possible = tables.Where(it => it is { HasKey: true, Obstacle: null }).Select(it => it.Published).ToList();
+        var possible = tables.Where(it => it.Obstacle is null && (it.HasKey || pair.HasDefinitions))
+            .Select(it => it.Published).ToList();
         var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
         var plan = planner is null ? new() : await planner.PlanAsync(sink, capture, possible, adopts, cancellation);
         if (!pair.CopiesSchema)

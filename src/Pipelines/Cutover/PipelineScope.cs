@@ -32,6 +32,11 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
             report.Add((aside[0].Reason ?? "").Split('\n'));
             return $"these tables are set aside: {NameList.Of(aside.Select(table => table.Name))}";
         }
+        if (_stored.Status.Tables.Where(it => it.State == PipelineTable.NotFollowed).ToList() is [_, ..] unfollowed)
+        {
+            report.Add(unfollowed.Select(table => $"{table.Reason}\n  Fix: {table.Fix}"));
+            return $"these tables are not followed: {NameList.Of(unfollowed.Select(table => table.Name))}";
+        }
         var filtered = _stored.Status.Tables.Select(table => table.Name)
             .Where(table => _stored.Definition.Rules.GetValueOrDefault(table)?.Where is not null).ToList();
         if (filtered.Count > 0)

@@ -143,6 +143,10 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             AllowDrops = definition.AllowDrops,
             AllowSourceCode = definition.AllowSourceCode,
             IgnoreCascades = definition.IgnoreCascades,
+
+            // Tables that came from another product have no replica identities yet.
+            SetReplicaIdentity = pair.Source.Name == pair.Target.Name ? definition.SetReplicaIdentity
+                : pair.Target.KeepsSchemas ? true : null,
         };
     }
 

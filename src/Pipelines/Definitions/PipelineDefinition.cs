@@ -79,6 +79,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         EventTrigger = request.EventTrigger ?? EventTrigger,
         Adopt = request.Adopt ?? Adopt,
         NoTopics = request.NoTopics ?? NoTopics,
+        SetReplicaIdentity = request.SetReplicaIdentity ?? SetReplicaIdentity,
         Jobs = request.Jobs ?? Jobs,
         OnGap = request.OnGap ?? OnGap,
         OnError = request.OnError ?? OnError,

@@ -49,6 +49,9 @@ public abstract record PipelineOptions
     /// <summary>Leaves out the tables' topics.</summary>
     public bool? NoTopics { get; init; }
 
+    /// <summary>Lets the capture give a replica identity to the source's tables that lack one.</summary>
+    public bool? SetReplicaIdentity { get; init; }
+
     /// <summary>How many tables or ranges are copied at once.</summary>
     public int? Jobs { get; init; }
 

@@ -41,7 +41,7 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     internal virtual FilterDialect? Filters => null;
 
     /// <summary>What a capture needs besides <see cref="PropertiesOf"/> if a pipeline reads it.</summary>
-    internal virtual Dictionary<string, string> PipelineProperties => [];
+    internal virtual Dictionary<string, string> PipelinePropertiesFor(TargetScheme target) => [];
 
     /// <summary>The properties of a new capture that do not depend on its URL.</summary>
     internal virtual Dictionary<string, string> PropertiesOf(string prefix) => [];
@@ -55,9 +55,10 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// </summary>
     internal virtual string? RemedyForLeftover(Finding finding, ConnectorConfig capture) => null;
 
-    /// <summary>The tables that no view lists, because the log has none of their changes.</summary>
-    internal virtual Task<string[]> UnloggedAsync(ConnectorConfig capture, CancellationToken cancellation) =>
-        Task.FromResult<string[]>([]);
+    /// <summary>The tables that a view may lack: each with its extension or provider, or null if it is unlogged.
+    /// </summary>
+    internal virtual Task<Dictionary<string, string?>> SpecialTablesAsync(
+        ConnectorConfig capture, CancellationToken cancellation) => Task.FromResult(new Dictionary<string, string?>());
 
     /// <summary>Whether two logins lead to one running database. A clone of its files is another.</summary>
     internal virtual Task<bool> AreOneAsync(

@@ -23,6 +23,7 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     private readonly IReadOnlyList<UserPattern> _tables =
         [.. PatternsOf(source, TablesProperty), .. PatternsOf(source, CollectionsProperty)];
 
+    private readonly string _list = source.GetValueOrDefault(TablesProperty, "");
     private readonly IReadOnlyList<UserPattern> _masks = PatternsOf(source, MaskProperty);
     private readonly IReadOnlyList<UserPattern> _omitted = PatternsOf(source, ColumnsProperty);
 
@@ -31,6 +32,12 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     }
 
     public bool Includes(string table) => _tables.Any(pattern => pattern.IsMatch(table));
+
+    /// <summary>Whether --tables has a table's own name, and not only a pattern for it.</summary>
+    /// <param name="bySchema">Whether a pattern counts that has the schema's own name.</param>
+    public bool Names(string table, bool bySchema) => (TablesIn(_list)?.Tables ?? []).Any(name =>
+        !(bySchema ? name.Split('.')[0] : name).Contains('*', StringComparison.Ordinal)
+        && PatternOf(name, TableParts).IsMatch(table));
 
     public bool Masks(string table, string column) => _masks.Any(pattern => pattern.IsMatch($"{table}.{column}"));
 

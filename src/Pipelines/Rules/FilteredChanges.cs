@@ -35,6 +35,8 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
         var unchanged = record.Header(ChangeReader.UnchangedHeader);
         var change = ChangeReader.Read(_reader.MarkUnchanged(
             ChangeReader.MarkVerbatim(value, record.Header(ChangeReader.VerbatimHeader)), unchanged));
+        if (record.KeyBytes.IsNull && change.Before is { } before && value.Struct is { } whole)
+            return ApplyWithoutKey(table, filter, entry, whole, (before, change.Row));
         if (change.Row is not { } row || value.Struct is not { } envelope)
             return Unpaired(entry);
 
@@ -44,7 +46,7 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
             case Truth.Undecided:
                 throw NeedsCopy(table);
             case Truth.False or Truth.Null:
-                return isUpdate ? entry with { Record = AsDelete(record, envelope) } : null;
+                return isUpdate ? entry with { Record = AsDelete(record, envelope, envelope["after"]) } : null;
             case Truth.True when unchanged is null || (isUpdate && KeyDecides(filter, record)):
                 return Unpaired(entry);
             default:
@@ -78,13 +80,35 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
     private bool KeyDecides(RowFilter filter, ReadRecord record) =>
         _json.Read(record.KeyBytes.Prefix, record.KeyBytes.Own).Value.Struct is { } key && filter.Of(key) == Truth.True;
 
-    private ReadRecord AsDelete(ReadRecord update, Struct envelope)
+    /// <summary>Such a change has its whole old row, which the target must have if it is to remove it.</summary>
+    private ChangeEntry? ApplyWithoutKey(
+        string table, RowFilter filter, ChangeEntry entry, Struct envelope, (Struct Old, Struct? New) rows)
+    {
+        var record = entry.Record;
+        var old = ChangeReader.MarkVerbatim(Value.Of(rows.Old), record.Header(ChangeReader.OldVerbatimHeader));
+        var (was, now) = (filter.Of(old.Struct ?? rows.Old), rows.New is null ? Truth.False : filter.Of(rows.New));
+        if (was == Truth.Undecided || now == Truth.Undecided)
+            throw NeedsCopy(table);
+        if ((was == Truth.True) == (now == Truth.True))
+            return was == Truth.True ? entry : null;
+        var schema = envelope.Schema;
+        var unmarked = _json.Read(record.ValueBytes.Prefix, record.ValueBytes.Own).Value.Struct ?? envelope;
+        var half = was == Truth.True ? AsDelete(record, envelope, envelope["before"])
+            : Rewritten(record, unmarked.With(schema, "before", default).With(schema, "op", Value.Of("c")));
+        return entry with { Record = half with { Headers = record.Headers } };
+    }
+
+    private ReadRecord AsDelete(ReadRecord update, Struct envelope, Value row)
     {
         var schema = envelope.Schema;
-        var delete = envelope.With(schema, "before", envelope["after"]).With(schema, "after", default)
-            .With(schema, "op", Value.Of("d"));
+        return Rewritten(update,
+            envelope.With(schema, "before", row).With(schema, "after", default).With(schema, "op", Value.Of("d")));
+    }
+
+    private ReadRecord Rewritten(ReadRecord update, Struct envelope)
+    {
         _output.Clear();
-        delete.WriteJson(_output);
+        envelope.WriteJson(_output);
         _output.Raw((byte)'}');
         var prefix = update.ValueBytes.Prefix ?? _json.PrefixOf(update.ValueBytes.Own.Span);
         return update with { ValueBytes = new RecordBytes(_output.ToArray(), prefix), Headers = [] };

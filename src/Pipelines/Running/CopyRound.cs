@@ -50,6 +50,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         // The view has now left out the tables that the capture has postponed, which are not dropped.
         if (view.Tables.Count != existing.Count)
             plan = await PlanAsync(view, at, cancellation);
+        existing.UnionWith(view.Unfollowed);
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
         await using var copy = await BeginAsync(view, plan, cancellation);

@@ -2,6 +2,7 @@ using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 using static Millrace.Pipelines.Status.PipelineStatus;
 
@@ -118,7 +119,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     {
         var lags = sink.Topics.Where(topic => topic.Table is not null).ToLookup(topic => topic.Table);
         var hasTopics = SourceProperties.GetValueOrDefault(JournalProperties.WritesTopics.Name) != "false";
-        return Run.Tables.Select(table => table with
+        var unfollowed = source.Findings.Select(UnfollowedTables.TableOf).OfType<PipelineTable>().ToList();
+        return Run.Tables.ExceptBy(unfollowed.Select(it => it.Name), it => it.Name).Select(table => table with
         {
             Topic = hasTopics ? table.Topic : null,
             Fix = table.State == PipelineTable.SetAside
@@ -126,13 +128,15 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 : null,
             PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
             LagSeconds = Run.LagSecondsAt(nowMs),
-        });
+        }).Concat(unfollowed);
     }
 
     /// <summary>Every other finding is shown, also one that is added to a connector later.</summary>
     private bool IsHarmless(Finding finding) => finding.Name switch
     {
         "key_changed" or "rows_left_behind" => SinkProperties.ContainsKey("migrations.enabled"),
+        "no_key" or "deferrable_key" => SinkProperties.ContainsKey("migrations.enabled"),
+        "storage_engine" => Run.Findings.Any(it => it.Name == TableCaveats.Engines),
         "foreign_key_cascade" => SinkProperties.ContainsKey("cascades.enabled"),
         _ => false,
     };

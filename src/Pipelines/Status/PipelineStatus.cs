@@ -57,9 +57,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
 /// <param name="Topic">Null while the table has none.</param>
 public sealed record PipelineTable(string Name, string? Topic)
 {
-    public const string Waiting = "waiting", SetAside = "set_aside";
+    public const string Waiting = "waiting", SetAside = "set_aside", NotFollowed = "not_followed";
 
-    /// <summary>waiting, copying, indexing, following or set_aside.</summary>
+    /// <summary>waiting, copying, indexing, following, set_aside, or not_followed if the source sends no change.
+    /// </summary>
     public string State { get; init; } = PipelineStatus.Following;
 
     /// <summary>Why it is copied or set aside.</summary>

@@ -29,6 +29,18 @@ internal static class EventText
         return value with { Own = (byte[])[.. text[..start], .. "{\"before\":null,\"after\":null"u8, .. rest] };
     }
 
+    /// <summary>Returns the event of a truncate of a row's table, which is of no transaction.</summary>
+    public static RecordBytes? TruncateBeside(RecordBytes row)
+    {
+        if (WithoutRows(row) is not { } empty)
+            return null;
+        var text = WithString(empty.Own.Span, ",\"op\":\""u8, "t").AsSpan();
+        if (text.LastIndexOf("\"transaction\":{"u8) is not (>= 0 and var at))
+            return empty with { Own = text.ToArray() };
+        var end = at + text[at..].IndexOf((byte)'}') + 1;
+        return empty with { Own = (byte[])[.. text[..at], .. "\"transaction\":null"u8, .. text[end..]] };
+    }
+
     private static byte[] WithString(ReadOnlySpan<byte> json, ReadOnlySpan<byte> opening, string text)
     {
         var at = json.LastIndexOf(opening);

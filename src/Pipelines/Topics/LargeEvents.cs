@@ -7,8 +7,6 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
-using Millrace.Protocol;
-using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Pipelines.Topics;
@@ -32,7 +30,6 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
     private const int Expansion = 15;
     private const int BatchOverhead = 512;
     private const string SizeLimit = "max.message.bytes";
-    private const sbyte TopicResource = 2;
     private readonly Dictionary<string, int> _limits = [];
 
     /// <summary>Returns the change's record, or its replacement.</summary>
@@ -68,14 +65,7 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
     /// <summary>A topic that is missing, or may not be described, has the limit that the connector gives it.</summary>
     private async Task<int> LimitAsync(string topic, CancellationToken cancellation)
     {
-        var request = new DescribeConfigsRequest
-        {
-            Resources = [new() { ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = [SizeLimit] }],
-        };
-        var response = await router.AnyAsync(
-            new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
-            cancellation);
-        var text = response.Results[0].Configs.FirstOrDefault()?.Value
+        var text = await router.SettingAsync(topic, SizeLimit, cancellation)
             ?? new Connect.Sources.Io.TopicGroups(context.Capture).For(topic).Settings.GetValueOrDefault(SizeLimit);
         return int.TryParse(text, CultureInfo.InvariantCulture, out var limit) ? limit : MaxBytes;
     }

@@ -20,8 +20,6 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     private readonly ComparableRecords _comparable = new(access.Config);
     private readonly Dictionary<(UInt128 Key, int Partition), Event> _live = [];
 
-    /// <summary>For a table without a key, how many events have each row.</summary>
-    private readonly Dictionary<UInt128, int> _keyless = [];
     private TableDefinition? _definition;
 
     /// <summary>The offset of the last truncate, or of the last migration after which readers need all rows.</summary>
@@ -29,6 +27,21 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
 
     /// <summary>The keys that this object covers, of a table whose keys exceed memory.</summary>
     public required (uint Pass, uint Passes) Share { get; init; }
+
+    /// <summary>The last event of a row since the last truncate; null if there is none.</summary>
+    public byte[]? LastEvent { get; private set; }
+
+    /// <summary>Whether any of those events has a key.</summary>
+    public bool HasKeys { get; private set; }
+
+    /// <summary>The sum of the digests of the rows that the events without a key leave; null without any.</summary>
+    public UInt128? KeylessSum { get; private set; }
+
+    public UInt128 SumOf(IEnumerable<ChangeEntry> rows) =>
+        rows.Aggregate(UInt128.Zero, (sum, row) => sum + DigestOf(_comparable.Of(table.Topic, row.Record)));
+
+    /// <summary>Takes note of a truncate after all that was read.</summary>
+    public void Outdate() => _outdatedBefore = long.MaxValue;
 
     public Task ReadAsync(Action progressed, CancellationToken cancellation)
     {
@@ -44,14 +57,12 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     /// <summary>Whether a row of the table is to be written. Its key gets no tombstone.</summary>
     public bool Lacks(ReadRecord row)
     {
-        if (Share.Passes == 1 && _live.Count + _keyless.Count == 0)
+        if (row.KeyBytes.IsNull || (Share.Passes == 1 && _live.Count == 0))
             return true;
         row = _comparable.Of(table.Topic, row);
-        var identity = IdentityOf(row);
+        var identity = SweptKeys.Digest(row.Key);
         if (!IsInShare(identity))
             return false;
-        if (row.KeyBytes.IsNull)
-            return !_keyless.ContainsKey(identity) || --_keyless[identity] < 0;
         var isEqual = false;
         for (var partition = 0; partition < partitions; partition++)
         {
@@ -72,7 +83,8 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
 
     public void Dispose() => _topic.Dispose();
 
-    private static UInt128 IdentityOf(ReadRecord row) => row.Key is { } key ? SweptKeys.Digest(key) : DigestOf(row);
+    private static UInt128 OldDigestOf(ReadRecord change) => RowDigests.Of(ChangeEvent.RowOf(change.Value, "before"u8))
+        + (change.Header(ChangeReader.OldVerbatimHeader) is { } texts ? RowDigests.Of(texts) : 0);
 
     /// <summary>Our headers say what the row's own text cannot, so they are a part of it.</summary>
     private static UInt128 DigestOf(ReadRecord row)
@@ -95,21 +107,30 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
             Migrate(Migration.Parse(header), record.Offset);
             return;
         }
-        var change = ChangeEvent.Parse(record.Value);
+        var value = record.Value;
+        var change = ChangeEvent.Parse(value);
         var isOwn = change.Source("name") == access.Config[CaptureProperties.TopicPrefix]
             && change.Table == (table.Schema, table.Name);
         if (isOwn && change.Operation == ChangeOperation.Truncate)
         {
             _outdatedBefore = record.Offset;
-            _keyless.Clear();
+            (LastEvent, HasKeys, KeylessSum) = (null, false, null);
             return;
         }
         var isRow = isOwn && change.Operation != ChangeOperation.Delete;
-        if ((record.KeyBytes.IsNull && !isRow) || (IdentityOf(record) is var identity && !IsInShare(identity)))
+        LastEvent = isOwn ? value : LastEvent;
+        if (record.Key is not { } key || BlankKeys.Includes(key))
+        {
+            var hasOldRow = change.Operation is ChangeOperation.Update or ChangeOperation.Delete;
+            if (isOwn)
+                KeylessSum = (KeylessSum ?? 0) + (isRow ? DigestOf(record) : 0) - (hasOldRow ? OldDigestOf(record) : 0);
             return;
-        if (record.KeyBytes.IsNull)
-            _keyless[identity] = _keyless.GetValueOrDefault(identity) + 1;
-        else if (isRow)
+        }
+        HasKeys |= isOwn;
+        var identity = SweptKeys.Digest(key);
+        if (!IsInShare(identity))
+            return;
+        if (isRow)
             _live[(identity, record.Partition)] = new Event(record.Offset, (ulong)DigestOf(record));
         else
             _live.Remove((identity, record.Partition));

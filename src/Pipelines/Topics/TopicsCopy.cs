@@ -38,8 +38,8 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
     public Task StageAsync(CancellationToken cancellation) => output.GuardAsync(async stop =>
     {
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
-        foreach (var described in order.Tables)
-            await CopyAsync(described.Table, stop);
+        foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
+            await CopyAsync(described.Table, hasKey: described is { Key.Count: > 0 } or { Row: null }, stop);
         await ReleaseAsync(next: null, stop);
         await output.FlushAsync(stop);
     }, cancellation);
@@ -50,18 +50,22 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
 
     public ValueTask DisposeAsync() => default;
 
-    private async Task CopyAsync(ViewTable table, CancellationToken cancellation)
+    private async Task CopyAsync(ViewTable table, bool hasKey, CancellationToken cancellation)
     {
         var name = table.Names.FullName;
         var ranges = await router.RangesAsync(table.Names.Topic, cancellation) ?? [];
         var records = ranges.Values.Sum(range => range.End - range.Next) ?? 0;
-        var passes = (uint)(Math.Clamp(table.EstimatedRows, 0, records) / KeySweep.KeysPerPass) + 1;
+        var passes = !hasKey ? 1 : (uint)(Math.Clamp(table.EstimatedRows, 0, records) / KeySweep.KeysPerPass) + 1;
         var written = 0L;
         for (var pass = 0u; pass < passes; pass++)
         {
             using var published = new PublishedRows(access, table.Names, ranges.Count) { Share = (pass, passes) };
             if (records > 0)
                 await published.ReadAsync(() => order.Progress.Advance(name, 0), cancellation);
+            if (!hasKey && await HasAllAsync(published, table, cancellation))
+                return;
+            if (!hasKey || published.KeylessSum is not null)
+                await TruncateAsync(published, table.Names, cancellation);
             await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
             {
                 foreach (var row in rows.Where(row => published.Lacks(row.Record)))
@@ -83,6 +87,29 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         }
         if (written > 0 && !order.Incomplete.Contains(name))
             Repaired(name, written);
+    }
+
+    private async Task<bool> HasAllAsync(PublishedRows published, ViewTable table, CancellationToken cancellation)
+    {
+        if (published is not { HasKeys: false, KeylessSum: { } rest })
+            return false;
+        await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
+        {
+            rest -= published.SumOf(rows);
+            order.Progress.Advance(table.Names.FullName, 0);
+        }
+        return rest == 0;
+    }
+
+    /// <summary>No tombstone removes a row without a key, so the topic's readers begin again.</summary>
+    private async Task TruncateAsync(PublishedRows published, JournalTable table, CancellationToken cancellation)
+    {
+        if (published.LastEvent is not { } last || EventText.TruncateBeside(new RecordBytes(last)) is not { } value)
+            return;
+        var record = new ReadRecord(0, 0, DateTimeOffset.UtcNow, null, null, []) { ValueBytes = value };
+        await output.WriteAsync(new ChangeEntry(table, table.Topic, record), cancellation);
+        await output.FlushAsync(cancellation);
+        published.Outdate();
     }
 
     private async ValueTask WriteAsync(ChangeEntry row, CancellationToken cancellation)

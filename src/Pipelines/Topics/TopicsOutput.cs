@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
@@ -17,15 +18,18 @@ internal sealed class TopicsOutput : IDisposable
     private const int MaxKeptBytes = 1 << 20;
     private readonly TargetContext _context;
     private readonly LargeEvents _large;
+    private readonly BlankKeys _blankKeys;
     private readonly SourceWriter _output;
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private JsonOutput _joined = new();
     private volatile TopicsOffset? _queued;
     private volatile TopicsOffset? _durable;
 
-    public TopicsOutput(SourceKind kind, TargetContext context, LargeEvents large)
+    public TopicsOutput(SourceKind kind, TargetContext context, RequestRouter router)
     {
-        (_context, _large) = (context, large);
+        _context = context;
+        _large = new LargeEvents(router, context);
+        _blankKeys = new BlankKeys(router, context.Capture);
         _output = kind.NewTopicsWriter(
             context.Capture, context.BootstrapServers, offset => _durable = offset as TopicsOffset, context.Log);
     }
@@ -79,6 +83,8 @@ internal sealed class TopicsOutput : IDisposable
     {
         var record = change.Record.Length > LargeEvents.CheckedFrom
             ? await _large.FitAsync(change, cancellation) : change.Record;
+        if (change.Table is not null && await _blankKeys.ForAsync(change, cancellation) is { } key)
+            record = record with { Key = key };
         HasRecords = true;
         _joined.Clear();
         await Writer.WriteAsync(

@@ -44,7 +44,7 @@ internal sealed class TopicsTarget : ITarget
         _context = context with { BootstrapServers = context.Capture.BootstrapServers ?? context.BootstrapServers };
         _access = kind.Access(context.Capture, _context.BootstrapServers);
         _router = new RequestRouter(context.Capture.ClientSettings(_context.BootstrapServers));
-        _output = new TopicsOutput(kind, _context, new LargeEvents(_router, _context));
+        _output = new TopicsOutput(kind, _context, _router);
         _topics = new WrittenTopics(_router);
     }
 
@@ -125,8 +125,9 @@ internal sealed class TopicsTarget : ITarget
             _lastMark = position;
         }, cancellation);
 
-    /// <summary>The rows of a table without a key would not replace their earlier events.</summary>
-    public bool NeedsRows(Migration migration) => migration is { IsBackfilled: true, Table.Key.Count: > 0 };
+    /// <summary>Events with a key and events without one do not replace each other.</summary>
+    public bool NeedsRows(Migration migration) => migration.IsBackfilled
+        || (migration.Before is { } before && (before.Key.Count == 0) != (migration.Table.Key.Count == 0));
 
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)

@@ -22,6 +22,9 @@ public sealed class ChangeReader
     /// </summary>
     public const string VerbatimHeader = "__millrace.verbatim";
 
+    /// <summary>The same for the old row, in a pipeline's events of a table without a key.</summary>
+    public const string OldVerbatimHeader = "__millrace.verbatim.before";
+
     /// <summary>The header of a change in MySQL whose session had foreign keys off, so that it had no cascades.
     /// </summary>
     public const string UncheckedHeader = "__millrace.unchecked";

@@ -9,6 +9,9 @@ namespace Millrace.Schemas.Tables;
 /// <param name="Sql">The statement that adds it. In MySQL it is the clause that follows ADD.</param>
 internal sealed record PartDefinition(string Id, string Kind, string Name, string Sql)
 {
+    /// <summary>The kinds that are a trait of a PostgreSQL table, and no object of their own.</summary>
+    public const string Inherit = "INHERIT", ReplicaIdentity = "REPLICA IDENTITY", Unlogged = "UNLOGGED";
+
     /// <summary>Whether a target must not continue without it.</summary>
     public bool IsRequired { get; init; }
 
@@ -44,6 +47,9 @@ internal sealed record PartDefinition(string Id, string Kind, string Name, strin
     [JsonIgnore]
     public bool RefusesRows => IsUnique || Role is PartRole.Check or PartRole.Exclusion or PartRole.ForeignKey;
 
+    [JsonIgnore]
+    public bool IsTrait => Kind is Inherit or ReplicaIdentity or Unlogged;
+
     /// <summary>Whether at most its name differs. A part whose mode has changed is dropped and added again.</summary>
     public bool IsSame(PartDefinition other) => Id == other.Id && (Mode ?? other.Mode) == (other.Mode ?? Mode);
 
@@ -68,6 +74,9 @@ internal enum PartRole
 
     /// <summary>A column owns a sequence.</summary>
     Sequence,
+
+    /// <summary>A link to a parent table, or a replica identity. It may need the table's other parts.</summary>
+    Setting,
 }
 
 /// <summary>What a foreign key refers to. A partition counts as its root.</summary>

@@ -25,6 +25,21 @@ internal sealed record TableDefinition(
     /// <summary>PostgreSQL: the quoted name of the primary key, if that is not among the parts.</summary>
     public string? KeyName { get; init; }
 
+    /// <summary>PostgreSQL, in a journal's migrations: the id of the key's part, or empty without one.</summary>
+    public string? KeyId { get; init; }
+
+    /// <summary>PostgreSQL: the full names of the tables that it inherits from, at all levels; null for none.</summary>
+    public IReadOnlyList<string>? Ancestors { get; init; }
+
+    /// <summary>PostgreSQL: whether tables inherit from it, so that only ONLY names its own rows.</summary>
+    public bool HasChildren { get; init; }
+
+    [JsonIgnore]
+    public bool IsUnlogged => AllParts.Any(part => part.Kind == PartDefinition.Unlogged);
+
+    /// <summary>MySQL: the source's engine, if the rest of the definition has InnoDB in its place.</summary>
+    public string? Engine { get; init; }
+
     /// <summary>MySQL: what follows the columns in CREATE TABLE, without the partitions.</summary>
     public string? Options { get; init; }
 
@@ -124,6 +139,9 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
 
     /// <summary>Whether an identity, a sequence or AUTO_INCREMENT fills it.</summary>
     public bool IsCounted { get; init; }
+
+    /// <summary>PostgreSQL: whether only a parent of its table declares it.</summary>
+    public bool IsInherited { get; init; }
 
     /// <summary>Whether a target has other values, because it is masked or computed from a masked column.</summary>
     public bool IsMasked { get; init; }

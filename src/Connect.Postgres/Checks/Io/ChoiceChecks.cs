@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
+using Millrace.Pipelines.Products;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Checks.Io;
@@ -36,8 +37,10 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
         return [.. chosen.GroupBy(t => t.Kind).Select(NotCapturable), .. OfExclusions(all)];
     }
 
-    private static Finding NotCapturable(IGrouping<char, TableDescription> tables)
+    private Finding NotCapturable(IGrouping<char, TableDescription> tables)
     {
+        if (tables.Key == 'r' && filter.HasUnlogged)
+            return TableCaveats.OfUnlogged(tables.Select(t => t.FullName)) with { Name = "not_capturable" };
         var (kind, remedy) = tables.Key switch
         {
             'r' => ("unlogged tables", string.Join(' ', tables.Select(t => $"ALTER TABLE {t.QuotedName} SET LOGGED;"))),

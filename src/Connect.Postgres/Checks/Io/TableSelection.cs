@@ -29,7 +29,7 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
         var planner = await _publication.PlannerAsync(all, filter.Captured(all), cancellation);
         filter.ViaRoot = planner.ViaRoot;
         var before = stored is null ? null : Coverage.Upgraded(stored, planner.Now, all, filter);
-        var chosen = filter.Captured(all);
+        var chosen = filter.Captured(all).ExceptBy(planner.Unidentified.Select(m => m.Relation), t => t.Oid).ToList();
         var known = before?.Coverage!.Tables.ToHashSet() ?? [];
         var isResumed = before is not null && (before.Coverage!.Lists ?? filter.Lists) == filter.Lists;
         var optional = chosen.Where(t => !known.Contains(t.Oid)

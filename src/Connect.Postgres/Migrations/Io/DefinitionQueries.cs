@@ -56,8 +56,7 @@ internal static class DefinitionQueries
     /// <summary>Why a table cannot be copied.</summary>
     public const string Obstacles = $"""
         {Tree}
-        SELECT root, min(CASE WHEN relpersistence = 'u' THEN 'is unlogged' WHEN relkind = 'r' AND NOT relispartition
-          AND EXISTS (SELECT FROM pg_inherits WHERE member IN (inhrelid, inhparent)) THEN 'uses INHERITS' END)
+        SELECT root, min(CASE WHEN relpersistence = 'u' AND relispartition THEN 'has an unlogged partition' END)
         FROM tree JOIN pg_class ON oid = member GROUP BY root
         """;
 

@@ -35,7 +35,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
 
     /// <summary>The tables that the connector chooses, of all or of the given ones, without columns.</summary>
     public async Task<IReadOnlyList<TableDescription>> CapturedAsync(uint[]? oids, CancellationToken cancellation) =>
-        filter.Captured(await new Catalog(sql).NamesAsync(oids, cancellation));
+        filter.Captured(await new Catalog(sql) { ListsUnlogged = filter.HasUnlogged }.NamesAsync(oids, cancellation));
 
     /// <summary>Those of the tables that the user may read, and so lock.</summary>
     /// <exception cref="ConnectorException">The user may read only columns of one, so its snapshots would wait forever.
@@ -68,7 +68,12 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         var described = await new Catalog(sql).TablesAsync(oids, cancellation);
         var rows = await QueryAsync(PostgresDefinitions.Query(oids.Select(oid => $"{oid}")), cancellation);
         return described.Join(rows.Select(PostgresDefinitions.Parse), table => table.Oid, read => Oid(read.Id),
-            (table, read) => (table.Oid, read with { Key = filter.Keys.Of(table) })).ToDictionary();
+            (table, read) => (table.Oid, read with
+            {
+                Key = filter.Keys.Of(table),
+                Ancestors = filter.IsOfPipeline && table is { IsPartition: false, Parents: [_, ..] all } ? all : null,
+                Parts = [.. read.AllParts.Where(part => filter.IsOfPipeline || !part.IsTrait)],
+            })).ToDictionary();
     }
 
     /// <summary>Reads the tables that exist. The fingerprints are read first, so they show any DDL meanwhile.</summary>
@@ -158,8 +163,9 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
     /// <summary>In the stream, a key comes from the Relation message, which the catalog may be ahead of.</summary>
-    private static TableDefinition AsStreamed(TableDefinition table) => table with
+    private TableDefinition AsStreamed(TableDefinition table) => table with
     {
+        KeyId = filter.IsOfPipeline ? table.KeyPart?.Id ?? "" : null,
         KeyName = table.KeyPart is { Role: PartRole.PrimaryKey } key ? key.Name : null,
         Parts = [.. table.AllParts.Where(part => part is { Partition: null, Role: not PartRole.PrimaryKey })
             .Where(part => part.Sql.Length > 0).Select(part => part with { Mode = ModeOf(part) })],

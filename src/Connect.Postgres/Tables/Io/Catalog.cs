@@ -1,3 +1,4 @@
+using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Types;
 using Npgsql;
 
@@ -8,11 +9,13 @@ internal sealed class Catalog(NpgsqlConnection connection)
 {
     private const int MaxTypeDepth = 32;
 
-    private const string TablesSql = """
+    private const string TablesSql = $"""
         SELECT c.oid, n.nspname, c.relname, c.relkind::text, c.relreplident::text,
-               ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE c.relispartition AND relid <> c.oid)
+               ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE c.relispartition AND relid <> c.oid),
+               c.relpersistence = 'u', {SystemTables.Keeper}
         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-        WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname !~ '^pg_'
+        WHERE c.relkind IN ('r', 'p') AND (c.relpersistence = 'p'
+            OR $2 AND c.relpersistence = 'u' AND c.relkind = 'r' AND NOT c.relispartition) AND n.nspname !~ '^pg_'
           AND n.nspname <> 'information_schema' AND ($1::oid[] IS NULL OR c.oid = ANY ($1))
         ORDER BY n.nspname COLLATE "C", c.relname COLLATE "C"
         """;
@@ -55,6 +58,9 @@ internal sealed class Catalog(NpgsqlConnection connection)
 
     public IReadOnlyDictionary<uint, PgType> Types => _types;
 
+    /// <summary>Whether a list of all tables has the unlogged ones.</summary>
+    public bool ListsUnlogged { get; init; }
+
     /// <summary>Reads all ordinary and partitioned tables, or those with the given OIDs.</summary>
     public async Task<List<TableDescription>> TablesAsync(uint[]? oids, CancellationToken cancellation)
     {
@@ -83,6 +89,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
         var tables = new List<TableDescription>();
         await using var command = new NpgsqlCommand(TablesSql, connection);
         command.Parameters.Add(OidArray(oids));
+        command.Parameters.Add(new NpgsqlParameter { Value = ListsUnlogged || oids is not null });
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
         {
@@ -90,6 +97,8 @@ internal sealed class Catalog(NpgsqlConnection connection)
                 reader.GetString(3)[0], reader.GetString(4)[0], [])
             {
                 Ancestors = reader.GetFieldValue<uint[]>(5),
+                IsUnlogged = reader.GetBoolean(6),
+                Keeper = reader.IsDBNull(7) ? null : reader.GetString(7),
             });
         }
         await reader.CloseAsync();

@@ -36,14 +36,17 @@ internal readonly struct ChangeEvent(Change change)
 
     /// <summary>The bytes of an event's new row, or of its document as a string, for a digest; empty if it has none.
     /// </summary>
-    public static ReadOnlySpan<byte> AfterOf(ReadOnlySpan<byte> value)
+    public static ReadOnlySpan<byte> AfterOf(ReadOnlySpan<byte> value) => RowOf(value, "after"u8);
+
+    /// <summary>The same for the row under any member of the event.</summary>
+    public static ReadOnlySpan<byte> RowOf(ReadOnlySpan<byte> value, ReadOnlySpan<byte> name)
     {
         var payload = PayloadOf(value);
         var reader = new Utf8JsonReader(payload);
         for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName;)
         {
-            var isAfter = reader.ValueTextEquals("after"u8);
-            if (Value(ref reader, payload) is [(byte)'{' or (byte)'"', ..] member && isAfter)
+            var isWanted = reader.ValueTextEquals(name);
+            if (Value(ref reader, payload) is [(byte)'{' or (byte)'"', ..] member && isWanted)
                 return member;
         }
         return [];

@@ -1,0 +1,77 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Suspending;
+using Millrace.Connect.Jdbc.Target;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Cutover;
+
+/// <summary>Replaces the rows of PostgreSQL's unlogged tables, all in one transaction.</summary>
+internal sealed class UnloggedRows(Database database, CutoverContext context) : ICutoverStep
+{
+    private readonly List<ViewTable> _unlogged =
+        [.. context.Tables.Where(it => it.Creation?.Table.IsUnlogged == true).Select(it => it.Table)];
+
+    /// <summary>Warns and returns false if the application may have written to the target already.</summary>
+    public static bool MayReplace(CutoverContext context, string subject)
+    {
+        if (context.Target.IsActive)
+            context.Target.Found(new Finding("target_active", $"{subject} are not copied again to an activated target",
+                $"unless you have switched, run 'millrace pipeline cutover {context.Target.Config.Name} --undo' first")
+            { Severity = Severity.Hint });
+        return !context.Target.IsActive;
+    }
+
+    public Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<Difference>>(_unlogged.ConvertAll(table =>
+            new Difference("unlogged table", table.Names.FullName, "no log has its changes")
+            {
+                Repair = CutoverRepair.Always,
+            }));
+
+    public async Task CompleteAsync(CancellationToken cancellation)
+    {
+        if (_unlogged.Count == 0 || !MayReplace(context, "unlogged tables"))
+            return;
+        var target = context.Target;
+        var tables = new Tables(database, target.Log) { MustExist = _ => true };
+        var writer = new RowWriter(database, new SinkPipeline(target.Config, target.Log, found: target.Found),
+            new BatchWriter(database, tables, [], target.Log) { HasOnlyNewRows = true },
+            new Refusals(database, isCopying: true));
+        await new Suspension(database, _unlogged.Select(it => tables.NameOf(it.Names))).SuspendAsync(cancellation);
+        await database.BeginAsync(cancellation);
+        try
+        {
+            foreach (var table in _unlogged)
+                await ReplaceAsync(table, tables.NameOf(table.Names), writer, cancellation);
+        }
+        catch (TableRefusedException refused)
+        {
+            throw new ConnectorException(refused.Message, refused.Remedy ?? "run the cutover again", refused);
+        }
+        await database.EndAsync(cancellation);
+        context.Report($"unlogged tables copied: {_unlogged.Count}");
+    }
+
+    private async Task ReplaceAsync(ViewTable table, TableName name, RowWriter writer, CancellationToken cancellation)
+    {
+        if (await database.DescribeAsync(name, cancellation) is { } copy)
+            await database.QueryAsync($"DELETE FROM {database.Dialect.RowsOf(copy)}", cancellation);
+        await foreach (var changes in context.View.ReadAsync(table, null, cancellation))
+        {
+            foreach (var change in changes)
+            {
+                if (writer.Convert(table.Names, change) is not { } record)
+                    continue;
+                if (!writer.HasRoomFor(record))
+                    await writer.FlushAsync(cancellation);
+                writer.Add(table.Names, record);
+            }
+            await writer.FlushAsync(cancellation);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Leaves to a copy the migrations for which a target needs the source's whole definitions. Pure.</summary>
+internal static partial class CopiedMigrations
+{
+    /// <summary>Returns the migration as the target applies it between the rows.</summary>
+    /// <exception cref="TableRefusedException">The table is copied instead, without the user.</exception>
+    public static Migration Streamed(Migration migration, string product)
+    {
+        if (migration is not { IsDeparture: false, After: { } table })
+            return migration;
+        if (ReasonFor(migration, isSameProduct: migration.Product == product) is { } reason)
+            throw new TableRefusedException((migration.Before ?? table).FullName, $"{table.FullName} needs a copy")
+            {
+                IsOfMigration = true,
+                CopyReason = reason,
+            };
+
+        // Its unique index follows as a part, and must not become a primary key.
+        var hasOtherKey = migration.Product == product && table is { KeyId: not null, KeyName: null };
+        return hasOtherKey && migration.Before is null ? migration with { After = table with { Key = [] } } : migration;
+    }
+
+    private static string? ReasonFor(Migration migration, bool isSameProduct)
+    {
+        var (before, after) = (migration.Before, migration.Table);
+        if (migration.Statement is { } sql && OtherEngine().IsMatch(sql))
+            return "it has another engine than InnoDB";
+        if (isSameProduct && (after.HasChildren || (after.Ancestors ?? before?.Ancestors) is not null))
+            return "a migration has changed a table that uses INHERITS";
+        if (before is null || (isSameProduct && migration.Statement is not null))
+            return null;
+        if (before.Key.Count > 0 && after.Key.Count == 0)
+            return "it has lost its key";
+        if (migration.Product != TypeMapping.Postgres)
+            return null;
+        var mayPrecedeRows = migration.Kept.Any(it => it.New.IsRewritten && after.Key.Contains(it.New.Name));
+        var needsCopy = migration.ChangesKey ? mayPrecedeRows || after.KeyName is null
+            : before.KeyId is not null && (before.KeyName is null) != (after.KeyName is null);
+        return needsCopy ? "its key has changed" : null;
+    }
+
+    [GeneratedRegex(@"\bENGINE\W+(MyISAM|Aria|ARCHIVE|CSV|MEMORY|HEAP|ROCKSDB)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex OtherEngine();
+}

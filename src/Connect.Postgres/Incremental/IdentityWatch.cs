@@ -1,0 +1,60 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Checks;
+using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Publications;
+using Millrace.Connect.Postgres.Publications.Io;
+using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Tables.Io;
+using Millrace.Pipelines.Status;
+using Npgsql;
+
+namespace Millrace.Connect.Postgres.Incremental;
+
+/// <summary>
+/// Finds a pipeline's tables that have lost their replica identity, on which PostgreSQL refuses the application's
+/// UPDATE and DELETE. They get one if the user allows that, and otherwise leave the publication until they have one.
+/// </summary>
+internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config)
+{
+    /// <summary>A table that a migration has locked may be about to get its next key.</summary>
+    private const string LostSql = """
+        SELECT ARRAY(SELECT coalesce(pg_partition_root(c.oid)::oid, c.oid) FROM pg_class c
+          WHERE c.oid = ANY ($1::oid[]) AND relkind = 'r' AND relreplident <> 'f'
+            AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND indisvalid
+              AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)
+            AND NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid)
+              WHERE relation = c.oid AND mode ~ '^(Share|Exclusive|AccessExclusive)' AND usesysid IS NOT NULL))
+        """;
+
+    /// <exception cref="IOException">The attempt must end, because only a start takes tables out.</exception>
+    public async Task CheckAsync(Coverage coverage, CancellationToken cancellation)
+    {
+        long[] published = [.. coverage.Tables, .. coverage.Partitions.Keys];
+        await using var command = new NpgsqlCommand(LostSql, sql) { Parameters = { new() { Value = published } } };
+        if (await command.ExecuteScalarAsync(cancellation) is not uint[] { Length: > 0 } lost)
+            return;
+        var tables = await new Catalog(sql).TablesAsync(lost, cancellation);
+        if (await new ReplicaIdentities(config).SetAsync(sql, tables, cancellation))
+            return;
+        var planner = await new Publication(sql, config).PlannerAsync(tables, tables, cancellation);
+        if (planner.Unidentified.Select(member => member.Table).ToList() is [_, ..] names)
+            throw new IOException($"{TableChecks.Names(names)} has no replica identity, and leaves the publication");
+    }
+
+    /// <summary>Says for each postponed table why it is not followed.</summary>
+    /// <param name="obstacles">Those of all these tables.</param>
+    public IEnumerable<Finding> HintsOf(IEnumerable<TableDescription> postponed, List<Finding> obstacles)
+    {
+        var command = $"'millrace pipeline alter {config[CaptureProperties.TopicPrefix]} --set-replica-identity'";
+        foreach (var table in obstacles.Count == 0 ? [] : postponed)
+        {
+            var own = obstacles.Find(it => it.Problem.Contains(table.FullName, StringComparison.Ordinal))
+                ?? obstacles[0];
+            yield return !table.WithoutIdentity.Any() || config[PostgresProperties.ReplicaIdentityAutosetMissing]
+                ? UnfollowedTables.Of(table.FullName, own.Problem, own.Cure)
+                : UnfollowedTables.Of(table.FullName,
+                    "it has no replica identity, so PostgreSQL would refuse its UPDATE and DELETE once published",
+                    $"in the source, run {KeyChecks.SetFull(table.WithoutIdentity)} or run {command}");
+        }
+    }
+}

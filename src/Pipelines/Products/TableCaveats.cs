@@ -1,0 +1,39 @@
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Copying;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Products;
+
+/// <summary>The warnings about tables whose copy promises less than that of others.</summary>
+internal static class TableCaveats
+{
+    public const string Engines = "table_engine";
+
+    public static IEnumerable<Finding> Of(IReadOnlyList<DescribedTable> tables) =>
+        Definitions(tables).Where(table => table.IsUnlogged).Select(table => table.FullName).ToList() is [_, ..] names
+            ? [OfUnlogged(names)] : OfEngines(tables);
+
+    public static IEnumerable<Finding> OfEngines(IReadOnlyList<DescribedTable> tables) =>
+        from table in Definitions(tables)
+        where table.Engine is not null
+        group table.FullName by table.Engine into names
+        select Hint(Engines, $"these tables use {names.Key}, so a copy that is made while they are written may not be "
+            + $"consistent, and MySQL and MariaDB get them as InnoDB: {NameList.Of(names)}",
+            "after the copy, run the command pipeline verify with --repair");
+
+    public static Finding OfUnlogged(IEnumerable<string> names) => Hint("table_unlogged",
+        $"no log has the changes of these unlogged tables, so their copies become outdated: {NameList.Of(names)}",
+        "none is needed: the cutover copies them again");
+
+    public static Finding OfSystem(string keeper, IEnumerable<string> names) => Hint("system_tables",
+        $"these tables belong to {keeper}, and are left out: {NameList.Of(names)}",
+        "none is needed. To copy one, name it in --tables, beside *");
+
+    private static IEnumerable<TableDefinition> Definitions(IReadOnlyList<DescribedTable> tables) =>
+        tables.Select(table => table.Creation).OfType<Migration>().Where(it => it.Problem is null)
+            .Select(creation => creation.Table);
+
+    private static Finding Hint(string name, string problem, string fix) =>
+        new(name, problem, fix) { Severity = Severity.Hint };
+}
