@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Changes;
 

@@ -86,7 +86,8 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
             Key = key,
             Partitions = [.. kept, .. now.Select(partition => partition with { IsRequired = kept.Count > 0 })],
         };
-        var isAsFound = kept.Count == 0 && state.FullName == found?.State.FullName && key.SequenceEqual(found.State.Key);
+        var isAsFound = kept.Count == 0 && state.FullName == found?.State.FullName
+            && key.SequenceEqual(found.State.Key);
         var hasNewKey = state.KeyId is { } id && known?.State is { } former
             && ((former.KeyId ?? id) != id || former.Key.Count != key.Count);
         return table with

@@ -77,7 +77,7 @@ internal sealed partial class TableFilter
     public bool IsListed(string schema, string table)
     {
         var name = $"{schema}.{table}";
-        if (_isOfPipeline && RepackTable().IsMatch(name))
+        if (IsOfPipeline && RepackTable().IsMatch(name))
             return false;
         return schema is not ("pg_catalog" or "information_schema" or "pg_toast")
             && (_added.Contains(name)

@@ -11,7 +11,7 @@ internal sealed class Application : IAsyncDisposable
     private int _lastTable;
     private int _lastNumber = 1000;
 
-    public Application(Database source, int seed)
+    public Application(Database source, int seed, bool hasOddTables)
     {
         _source = source;
         _random = new Random(seed);
@@ -25,7 +25,23 @@ internal sealed class Application : IAsyncDisposable
         Documents.Texts.Add(new Column("body", source is MySqlDatabase ? "longtext" : "text"));
         foreach (var table in Tables.Where(table => table == Accounts || _random.OneIn(3)))
             table.Texts.Add(new Column("email", "varchar(60)"));
+
+        // With GTIDs, MySQL refuses a transaction that writes both MyISAM and InnoDB.
+        Oddities = (hasOddTables ? source.Product : null) switch
+        {
+            "postgresql" => [Oddity.Keyless, Oddity.UniqueIndex, Oddity.Deferrable, Oddity.Inherits],
+            "mariadb" => [Oddity.Keyless, Oddity.UniqueIndex, Oddity.MyIsam],
+            "mysql" => [Oddity.Keyless, Oddity.UniqueIndex],
+            _ => [],
+        };
+        if (Oddities.Count > 0)
+            Tables = [.. Tables, NewOddTable("größe", _random), NewOddTable("grüße", _random)];
+        foreach (var oddity in Oddities)
+            Tables = [.. Tables, NewOddTable($"odd_{(int)oddity}", _random, oddity)];
     }
+
+    /// <summary>The unusual kinds of tables that this application has; none for some seeds.</summary>
+    public IReadOnlyList<Oddity> Oddities { get; }
 
     /// <summary>All but the ledger, parents first. The list is replaced, because a reader may be using it.</summary>
     public IReadOnlyList<Table> Tables { get; set; }
@@ -50,6 +66,14 @@ internal sealed class Application : IAsyncDisposable
         OnDelete = random.Pick("CASCADE", "SET NULL"),
         Texts = { new Column("note", "varchar(60)"), new Column("remark", "varchar(60)") },
     };
+
+    public Table NewOddTable(string name, Random random, Oddity oddity = Oddity.Name)
+    {
+        var parent = oddity != Oddity.MyIsam && random.OneIn(3) ? Accounts : null;
+        var table = NewTable(name, random.Pick(Enum.GetValues<KeyKind>()), random, parent);
+        table.Oddity = oddity;
+        return table;
+    }
 
     /// <summary>Creates and fills all tables in an empty source.</summary>
     public async Task InstallAsync()
@@ -139,6 +163,7 @@ internal sealed class Application : IAsyncDisposable
             1 => [new Delete(table, row), NewRow(table, row)],
             2 when _source is SqlDatabase => [new Update(table, row, new(table.KeyOf(fresh)) { ["n"] = fresh })],
             3 or 4 when table.Has("email") => await SwapEmailsAsync(table, row, _random.Pick(rows.Except([row]))),
+            3 or 4 when table.Oddity == Oddity.Keyless => [.. Enumerable.Repeat(NewRow(table, fresh), 2)],
             5 => [new Update(table, row, new() { [text.Name] = NewText(text), ["amount"] = NewAmount() })],
             _ => [new Update(table, row, new() { ["amount"] = NewAmount() })],
         };

@@ -32,6 +32,7 @@ internal sealed class Comparison(Scene scene)
             return null;
         // MySQL's binlog lacks the rows that a cascade changes.
         var tables = scene.Copied.Where(table => scene.Source is not MySqlDatabase || table.Parent is null)
+            .Where(HasPlainTopic)
             .ToDictionary(table => $"{User.Pipeline}.{scene.Source.Namespace}.{table.Name}");
         var folded = await Task.Run(() => FoldedTopics.Read(scene.Millrace.Bootstrap, tables.Keys));
         string? difference = null;
@@ -39,6 +40,10 @@ internal sealed class Comparison(Scene scene)
             difference ??= await OfRowsAsync($"rows of the topic {topic}", table, folded[topic], isTopic: true);
         return difference;
     }
+
+    /// <summary>A topic without keys ages out, and only the pipeline knows which topics have a suffix.</summary>
+    private bool HasPlainTopic(Table table) => table.Oddity != Oddity.Name
+        && !(table.Oddity is Oddity.Keyless or Oddity.Deferrable && scene.Millrace.MayHaveCompacted);
 
     private static string? Between(string subject, IEnumerable<string> source, IEnumerable<string> copy)
     {

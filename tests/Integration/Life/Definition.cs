@@ -25,6 +25,8 @@ internal sealed class Definition
 
     public bool AllowsDrops { get; set; }
 
+    public bool SetsIdentities { get; set; }
+
     public bool HasTopics { get; set; } = true;
 
     /// <summary>The options that take a list. An empty list is an empty text.</summary>
@@ -44,6 +46,8 @@ internal sealed class Definition
         }
         if (AllowsDrops)
             yield return "--allow-drops";
+        if (SetsIdentities)
+            yield return "--set-replica-identity";
         if (!HasTopics)
             yield return "--no-topics";
     }

@@ -44,6 +44,7 @@ internal static class FoldedTopics
     private static List<Row> Fold(IEnumerable<TopicRecord> records)
     {
         var rows = new Dictionary<string, Row>();
+        var keyless = new List<Row>();
         Row? lastDeleted = null; // a change of key is a delete and then a create
         foreach (var record in records)
         {
@@ -55,6 +56,10 @@ internal static class FoldedTopics
             {
                 case "t":
                     rows.Clear();
+                    keyless.Clear();
+                    break;
+                case "c" or "r" or "u" or "d" when key == "" || key != key.TrimEnd():
+                    ApplyWithoutKey(change, keyless);
                     break;
                 case "d" when rows.Remove(key, out var deleted):
                     lastDeleted = deleted;
@@ -68,7 +73,16 @@ internal static class FoldedTopics
                     break;
             }
         }
-        return [.. rows.Values];
+        return [.. rows.Values, .. keyless];
+    }
+
+    /// <summary>The rows of one number are always changed together.</summary>
+    private static void ApplyWithoutKey(JsonElement change, List<Row> rows)
+    {
+        if (RowOf(change.GetProperty("before")) is { } old && rows.Find(it => it["n"] == old["n"]) is { } found)
+            rows.Remove(found);
+        if (RowOf(change.GetProperty("after")) is { } row)
+            rows.Add(row);
     }
 
     /// <summary>Null for the update of a document that was deleted before MongoDB looked it up.</summary>

@@ -55,6 +55,8 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
         StepKind.FreezeSource, StepKind.FreezeTarget,
     ];
 
+    public bool HasOddTables => Seed % 5 is 1 or 2 or 4;
+
     public static History Of(int seed, LifeOptions options)
     {
         var random = new Random(seed);

@@ -16,7 +16,8 @@ internal sealed class Scene : IAsyncDisposable
     {
         Source = Database.Of(history.Product, Side.Source);
         Target = Database.Of(history.Product, Side.Target);
-        Application = new Application(Source, history.Seed);
+        Application = new Application(Source, history.Seed, history.HasOddTables && !options.IsReleased);
+        Definition.SetsIdentities = Source is PostgresDatabase && Application.Oddities.Count > 0;
         User = new User(Millrace, options.IsReleased, Note) { Fixing = fix => Definition.Follow(fix, Copied) };
         Reader = new TargetReader(Target, () => Copied);
     }

@@ -31,6 +31,9 @@ internal sealed class SchemaChanges(Scene scene, Random random)
     {
         yield return ToggleIndexAsync;
         yield return WidenNoteAsync;
+        if (Application.Oddities.Count > 0 && table.Oddity is Oddity.None or Oddity.Name
+            && !Application.IsParent(table))
+            yield return LackKeyAsync;
         if (!Application.IsParent(table))
             yield return TruncateAsync;
         if (mayRename)
@@ -121,10 +124,20 @@ internal sealed class SchemaChanges(Scene scene, Random random)
     {
         var parent = random.OneIn(3) ? Application.Accounts : null;
         var table = Application.NewTable(NewName("added"), random.Pick(Enum.GetValues<KeyKind>()), random, parent);
+        if (Application.Oddities.Count > 0 && random.OneIn(2))
+            table = Application.NewOddTable(table.Name, random, random.Pick<Oddity>(Application.Oddities));
         scene.Note($"source: create and fill {table}");
         scene.Reader.Excuse(table);
         await Application.CreateAsync(table);
         Application.Tables = [.. Application.Tables, table];
+    }
+
+    private async Task LackKeyAsync(Table table)
+    {
+        var drop = IsPostgres ? $"REPLICA IDENTITY FULL, DROP CONSTRAINT key{table.Number}" : "DROP PRIMARY KEY";
+        await RunAsync($"ALTER TABLE {table.Name} {drop}");
+        await Application.WriteAsync(random.Next(12));
+        await RunAsync($"ALTER TABLE {table.Name} ADD {SqlDatabase.KeyOf(table)}");
     }
 
     private Task DropTableAsync(Table table)

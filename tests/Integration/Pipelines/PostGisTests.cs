@@ -31,14 +31,14 @@ public sealed class PostGisTests
         await using var pipeline = new TestPipeline(server, "maps", source, target);
         pipeline.TargetUrl = $"postgresql://loader@127.0.0.1:{postgres.Port}/copy";
 
-        await pipeline.ReplicateAsync("--exclude", "spatial_ref_sys");
+        Assert.Contains("are left out: public.spatial_ref_sys", await pipeline.ReplicateAsync());
         await pipeline.UntilEqualAsync();
         await source.RunAsync("UPDATE places SET id = -id", Rows);
         await pipeline.UntilEqualAsync();
 
         await pipeline.CommandAsync(0, "verify");
         await server.RunAsync(0, "connector", "verify", "maps");
-        Assert.Contains("--exclude public.spatial_ref_sys",
-            await server.RunAsync(2, "replicate", source.Url, target.Url, "--name", "all"), StringComparison.Ordinal);
+        await source.RunAsync("INSERT INTO spatial_ref_sys (srid) VALUES (990001)");
+        Assert.Contains("lacks 1 of the rows that users have added", await pipeline.CommandAsync(1, "diff"));
     }
 }

@@ -82,7 +82,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         string[] http = ["--http", servers.RegistryUrl];
 
         var errors = await RunAsync(2, ["replicate", Url(_name), Url(Copy), "--mask", "a.n,a.m", .. http]);
-        foreach (var expected in (string[])["table public.keyless has no primary key", "table public.a has rows",
+        foreach (var expected in (string[])["or give --set-replica-identity", "table public.a has rows",
             "public.a.n is integer in the source, but smallint", "public.a.n cannot be masked", "'a.m' matches no"])
             Assert.Contains(expected, errors);
         Assert.Contains("are one database", await RunAsync(2, ["replicate", Url(_name), Url(_name), .. http]));

@@ -14,16 +14,27 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
             .. key.Except(["n"]).Select(column => $"{column} varchar(40) NOT NULL"),
             "n int NOT NULL", "amount bigint NOT NULL DEFAULT 0",
             .. table.Texts.Concat(table.Added).Select(column => $"{column.Name} {column.Type}"),
-            $"CONSTRAINT key{table.Number} PRIMARY KEY ({string.Join(", ", key)})",
         ];
+        if (table.Oddity != Oddity.Keyless)
+            parts.Add(KeyOf(table));
         if (table.Has("email"))
             parts.Add($"CONSTRAINT email{table.Number} UNIQUE (email)");
         if (table.Parent is { } parent)
             parts.Add($"parent int, CONSTRAINT parent{table.Number} FOREIGN KEY (parent) " +
                 $"REFERENCES {parent.Name} (n) ON DELETE {table.OnDelete} ON UPDATE CASCADE");
         var index = table.HasAmountIndex ? CreateIndex(table) : "";
-        return QueryAsync($"CREATE TABLE {table.Name} ({string.Join(", ", parts)}); {index}");
+        var create = $"CREATE TABLE {table.Name} ({string.Join(", ", parts)})";
+        return QueryAsync(table.Oddity switch
+        {
+            Oddity.Inherits => $"CREATE TABLE IF NOT EXISTS base (n int NOT NULL); {create} INHERITS (base); {index}",
+            Oddity.MyIsam => $"{create} ENGINE=MyISAM; {index}",
+            _ => $"{create}; {index}",
+        });
     }
+
+    public static string KeyOf(Table table) =>
+        $"CONSTRAINT key{table.Number} {(table.Oddity == Oddity.UniqueIndex ? "UNIQUE" : "PRIMARY KEY")} "
+        + $"({string.Join(", ", table.KeyOf(0).Keys)}){(table.Oddity == Oddity.Deferrable ? " DEFERRABLE" : "")}";
 
     public static string CreateIndex(Table table) => $"CREATE INDEX amount{table.Number} ON {table.Name} (amount)";
 
@@ -85,6 +96,8 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
         Update update => $"UPDATE {change.Table.Name} SET " +
             $"{string.Join(", ", update.Values.Select(it => $"{it.Key} = {Literal(it.Value)}"))} " +
             $"WHERE n = {change.Row}",
+        Total { Summed.Oddity: Oddity.MyIsam } =>
+            $"UPDATE ledger SET amount = {Table.UnknownSum} WHERE n = {change.Row}",
         Total total => $"UPDATE ledger SET amount = {SumOf(total.Summed)} WHERE n = {change.Row}",
         _ => $"DELETE FROM {change.Table.Name} WHERE n = {change.Row}",
     };

@@ -7,6 +7,22 @@ internal enum KeyKind
     Composite,
 }
 
+/// <summary>How a relational table differs from one with a plain primary key.</summary>
+internal enum Oddity
+{
+    None,
+
+    /// <summary>It has no key, and some rows twice.</summary>
+    Keyless,
+    UniqueIndex,
+
+    /// <summary>Its name differs from another's only in what a topic's name loses.</summary>
+    Name,
+    Deferrable,
+    Inherits,
+    MyIsam,
+}
+
 internal sealed record Column(string Name, string Type);
 
 /// <summary>
@@ -29,6 +45,8 @@ internal sealed class Table(int number, string name, KeyKind key)
     public string Name { get; set; } = name;
 
     public KeyKind Key => key;
+
+    public Oddity Oddity { get; set; }
 
     /// <summary>The table that the column <c>parent</c> refers to.</summary>
     public Table? Parent { get; init; }
@@ -55,6 +73,6 @@ internal sealed class Table(int number, string name, KeyKind key)
         _ => new() { ["region"] = row % 3 == 0 ? "north" : "South", ["n"] = row },
     };
 
-    public override string ToString() => $"{Name} ({key} key{(Has("email") ? ", unique email" : "")}"
+    public override string ToString() => $"{Name} ({key} key, oddity {Oddity}{(Has("email") ? ", unique email" : "")}"
         + (Parent is null ? ")" : $", {OnDelete} from {Parent.Name})");
 }
