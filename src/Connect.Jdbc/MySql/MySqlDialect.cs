@@ -73,6 +73,8 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         "binary" => from.Kind == LogicalKind.Bytes && value.AsBytes.Length < to.Length ? Loss.Mismatch : Loss.None,
         "enum" => LossOfLabel(from.Text(value)!, to),
         "set" => from.Text(value)!.Split(',').Max(member => LossOfLabel(member, to)),
+        "float" when value.Kind == DataKind.Number && to.Scale is { } digits and <= 15
+            && (float)Math.Round(value.AsDouble, digits) == value.AsDouble => Loss.None, // as such a column stores it
         _ => Fit.Check(from, value, to with { Kind = LogicalKind.Decimal }),
     };
 

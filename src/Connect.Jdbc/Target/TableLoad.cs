@@ -54,8 +54,8 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
             await StageAllAsync(cancellation);
     }
 
-    public async Task SwitchAsync(Database database, CancellationToken cancellation) =>
-        Repaired = await new TableSwitch(database, table.Table.Names, name, order.Progress) { HasChildren = _hasChildren }
+    public async Task SwitchAsync(Database database, CancellationToken cancellation) => Repaired =
+        await new TableSwitch(database, table.Table.Names, name, order.Progress) { HasChildren = _hasChildren }
             .RunAsync(_stage, _replaced, cancellation);
 
     public Task DropStageAsync(Database database, CancellationToken cancellation) =>

@@ -55,6 +55,9 @@ internal sealed partial class DefinitionOptions
 
     private readonly Option<bool> _noTopics = Flag("--no-topics", "Write no topics of change events for the tables.");
 
+    private readonly Option<bool> _setIdentity = Flag("--set-replica-identity",
+        "Give a replica identity to the tables of a PostgreSQL source that lack one, also to later tables.");
+
     private readonly Option<int?> _jobs =
         new("--jobs") { Description = "How many tables or ranges are copied at once; 4 by default.", HelpName = "N" };
 
@@ -99,6 +102,7 @@ internal sealed partial class DefinitionOptions
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _adopt, _onGap,
             _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
+            _setIdentity,
             _cast,
             _eventTrigger,
         ];
@@ -130,6 +134,7 @@ internal sealed partial class DefinitionOptions
             EventTrigger = Given(_eventTrigger),
             Adopt = Given(_adopt),
             NoTopics = Given(_noTopics),
+            SetReplicaIdentity = Given(_setIdentity),
             Jobs = result.GetValue(_jobs),
             OnGap = result.GetValue(_onGap),
             OnError = result.GetValue(_onError),
