@@ -78,7 +78,7 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
 
     private async Task CopyAsync(CollectionPair pair, CancellationToken cancellation)
     {
-        var copy = databases.Target.GetCollection<BsonDocument>(pair.Name);
+        var copy = databases.Target.GetCollection<BsonDocument>(pair.Name, new() { AssignIdOnInsert = false });
         using var cursor = await databases.Source.GetCollection<BsonDocument>(pair.Source.Name)
             .FindAsync(new BsonDocument(), new FindOptions<BsonDocument> { BatchSize = 10_000 }, cancellation);
         while (await cursor.MoveNextAsync(cancellation))
