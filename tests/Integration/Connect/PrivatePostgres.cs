@@ -194,8 +194,7 @@ public sealed class PrivatePostgres : IAsyncDisposable
     {
         var children = await OutputAsync("ps", ["-o", "pid=", "--ppid", $"{_postmaster!.Id}"]);
         _postmaster.Kill();
-        foreach (var child in children.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            await RunAsync("bash", ["-c", $"kill -9 {child} 2>/dev/null || true"]);
+        await RunAsync("bash", ["-c", $"kill -9 {children.ReplaceLineEndings(" ")} 2>/dev/null || true"]);
         await _postmaster.WaitForExitAsync();
         _postmaster.Dispose();
         _postmaster = null;

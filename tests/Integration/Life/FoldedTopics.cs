@@ -1,6 +1,8 @@
+using System.Text;
 using System.Text.Json;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Life.Databases;
+using Millrace.Schemas.Tables;
 using MongoDB.Bson;
 using Row = System.Collections.Generic.Dictionary<string, string?>;
 
@@ -48,13 +50,12 @@ internal static class FoldedTopics
         Row? lastDeleted = null; // a change of key is a delete and then a create
         foreach (var record in records)
         {
-            var key = record.Key ?? "";
-            var change = JsonElement.Parse(record.Value ?? """{"op": "d"}""");
-            if (change.TryGetProperty("payload", out var payload))
-                change = payload;
+            var key = PayloadOf(record.Key ?? "{}").GetRawText(); // a wider type changes only its schema
+            var change = PayloadOf(record.Value ?? """{"op": "d"}""");
             switch (change.GetProperty("op").GetString())
             {
                 case "t":
+                case "m" when ReplacesKeys(record):
                     rows.Clear();
                     keyless.Clear();
                     break;
@@ -84,6 +85,13 @@ internal static class FoldedTopics
         if (RowOf(change.GetProperty("after")) is { } row)
             rows.Add(row);
     }
+
+    private static JsonElement PayloadOf(string text) =>
+        JsonElement.Parse(text) is var whole && whole.TryGetProperty("payload", out var payload) ? payload : whole;
+
+    /// <summary>After such a migration a consumer discards its rows, and the topic must have them all again.</summary>
+    private static bool ReplacesKeys(TopicRecord record) => record.Headers.Any(header =>
+        header is (Migration.Header, { } json) && Migration.Parse(Encoding.UTF8.GetBytes(json)).ReplacesKeys);
 
     /// <summary>Null for the update of a document that was deleted before MongoDB looked it up.</summary>
     private static Row? RowOf(JsonElement after) => after.ValueKind switch

@@ -143,7 +143,7 @@ internal sealed class Judge(Scene scene)
     private async Task<Status> ObserveAsync()
     {
         var status = await scene.User.ReadStatusAsync();
-        scene.Reader.Excuse(scene.Copied.Append(Table.Ledger).Where(table => status.SetAside.Contains(table.Name)));
+        scene.Reader.Excuse(scene.Copied.Append(Table.Ledger).Where(table => status.SetAside.Any(table.HasHad)));
         if (LostPast is { } past && !scene.User.HasConsented)
         {
             var isIntact = await scene.Target.LedgerAsync(past.Marker) is not null

@@ -14,12 +14,13 @@ internal sealed class Status(JsonNode json)
 
     public TimeSpan Lag => TimeSpan.FromSeconds((double?)json["lag_seconds"] ?? 0);
 
-    /// <summary>The names, without their schema, of the tables that are set aside.</summary>
-    public IEnumerable<string> SetAside =>
-        TablesIn("set_aside").Select(table => $"{table["name"]}".Split('.')[^1]);
+    /// <summary>The names, without their schema, of the tables that are set aside or are coming back.</summary>
+    public IEnumerable<string> SetAside => TablesIn("waiting", "copying", "indexing")
+        .Where(table => $"{table["reason"]}" == "it was set aside").Concat(TablesIn("set_aside"))
+        .Select(table => $"{table["name"]}".Split('.')[^1]);
 
     public bool NeedsUser =>
-        State == "failed" || SetAside.Any() || (State == "following" && json["problem"] is not null);
+        State == "failed" || TablesIn("set_aside").Any() || (State == "following" && json["problem"] is not null);
 
     public bool IsCopying => State is "copying" or "indexing" || TablesIn("copying", "indexing").Any();
 

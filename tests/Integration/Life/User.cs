@@ -46,7 +46,7 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
         Assert.True(failure is null, $"The command failed: {failure}");
     }
 
-    /// <summary>Lets the running command fail. It is then repeated once the pipeline is healthy.</summary>
+    /// <summary>Lets the running command fail. It is then repeated once the pipeline is healthy or paused.</summary>
     public void ExcuseCommand() => _command = _command is null ? null : _command with { MayFail = true };
 
     public async Task<Status> ReadStatusAsync()
@@ -86,7 +86,7 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
             await FixAsync(failure);
             ExcuseCommand();
         }
-        else if (Status.IsHealthy)
+        else if (Status.IsHealthy || Status.State == "paused")
         {
             _command = null;
             if (command.Arguments[0] != "replicate")

@@ -129,6 +129,7 @@ internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
         [
             "--keyFile", keyFile, "--oplogSize", "1", "--oplogMinRetentionHours", "1",
             "--setParameter", "diagnosticDataCollectionEnabled=false",
+            "--setParameter", "scramSHA256IterationCount=5000", // the minimum, because each new client computes them
             "--wiredTigerEngineConfigString", "log=(file_max=4MB)",
         ];
         await _server.RestartAsync();

@@ -74,6 +74,6 @@ internal sealed class MySqlDatabase(string product, Side side) : SqlDatabase(pro
         return Server.ScriptAsync($"CREATE USER app{number} IDENTIFIED BY '{Password}'; GRANT {rights} TO app{number}");
     }
 
-    protected override DbConnection NewConnection() =>
-        new MySqlConnection($"Server=127.0.0.1;Port={Port};User ID=root;Database={Name};SSL Mode=None");
+    protected override DbConnection NewConnection() => new MySqlConnection(
+        $"Server=127.0.0.1;Port={Port};User ID=root;Database={Name};SSL Mode=None;Connection Reset=false");
 }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using Npgsql;
 
 namespace Millrace.Integration.Life.Databases;
 
@@ -66,6 +67,8 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
         await connection.OpenAsync();
         await using var command = connection.CreateCommand();
         command.CommandText = sql;
+        if (command is NpgsqlCommand postgres)
+            postgres.AllResultTypesAreUnknown = true; // The driver does not know the types that migrations create.
         await using var reader = await command.ExecuteReaderAsync();
         var rows = new List<Dictionary<string, string?>>();
         do

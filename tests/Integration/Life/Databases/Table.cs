@@ -37,12 +37,18 @@ internal sealed class Table(int number, string name, KeyKind key)
     /// <summary>The ledger's amount for a table that is changed outside a transaction.</summary>
     public const long UnknownSum = -1;
 
+    private string[] _names = [name];
+
     /// <summary>Has a row for each table, which every transaction leaves equal to the sum of its amounts.</summary>
     public static Table Ledger { get; } = new(0, "ledger", KeyKind.Number);
 
     public int Number => number;
 
-    public string Name { get; set; } = name;
+    public string Name
+    {
+        get => _names[^1];
+        set => _names = [.. _names, value];
+    }
 
     public KeyKind Key => key;
 
@@ -63,6 +69,9 @@ internal sealed class Table(int number, string name, KeyKind key)
 
     /// <summary>The column that may be masked and renamed.</summary>
     public string Note => Texts[0].Name;
+
+    /// <summary>The pipeline knows a table by a former name until it has read the rename.</summary>
+    public bool HasHad(string tableName) => _names.Contains(tableName);
 
     public bool Has(string column) => Texts.Exists(it => it.Name == column);
 
