@@ -58,6 +58,33 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
     }
 
     [Fact]
+    public async Task AMaskThatAStopNamesMayBeOutdatedAndEndsWithoutItsSchema()
+    {
+        await using var pipeline = await PipelineAsync();
+        await pipeline.ReplicateAsync("--mask", "accounts.email", "--no-topics");
+        await pipeline.Source.RunAsync("ALTER TABLE accounts RENAME email TO mail; UPDATE accounts SET note = 'm'");
+        await pipeline.UntilFailedAsync("--mask public.accounts.mail");
+        await pipeline.Source.RunAsync("ALTER TABLE accounts RENAME mail TO address");
+        await pipeline.CommandAsync(0, "alter", "--mask", "public.accounts.mail,public.accounts.address");
+        var plan = await pipeline.CommandAsync(0, "alter", "--dry-run", "--unmask", "accounts.address");
+        Assert.Contains("copied: public.accounts", plan);
+    }
+
+    [Fact]
+    public async Task ARepairEndsTheReportOfADifferenceThatIsGone()
+    {
+        await using var pipeline = await PipelineAsync();
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.Target.RunAsync("INSERT INTO orders VALUES (2, 2)");
+        await pipeline.CommandAsync(0, "alter", "--verify-every", "1h");
+        await pipeline.UntilStatusAsync("--repair");
+        await pipeline.Target.RunAsync("DELETE FROM orders WHERE id = 2");
+        await pipeline.CommandAsync(0, "verify", "--repair");
+        await pipeline.UntilAsync(
+            status => Task.FromResult(!status.Contains("--repair", StringComparison.Ordinal)), () => "no finding");
+    }
+
+    [Fact]
     public async Task ADatabaseIsKnownByItsIdentityAndReplacedOnlyWithConsent()
     {
         await using var pipeline = await PipelineAsync();

@@ -77,6 +77,7 @@ public sealed class TableRuleTests(PipelineServers servers) : IClassFixture<Pipe
 
         await pipeline.Source.RunAsync("ALTER TABLE accounts RENAME TO clients; UPDATE clients SET share = 2");
         await FixAsync(pipeline, "--move-rules", "public.accounts=public.clients");
+        await pipeline.CommandAsync(0, "alter", "--move-rules", "public.accounts=public.clients");
         await RequireRowsAsync(pipeline, "clients WHERE area = 'eu'", "clients");
 
         await pipeline.Source.RunAsync("ALTER TABLE clients ALTER area TYPE char(9); UPDATE clients SET share = 3");

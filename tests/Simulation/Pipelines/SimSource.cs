@@ -79,7 +79,7 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
     public Task<string> IdentityAsync(CancellationToken cancellation) => throw new NotSupportedException();
 
-    public Task<string?> ActivityAsync(CancellationToken cancellation) => throw new NotSupportedException();
+    public Task<string?> ActivityAsync(CancellationToken cancellation) => Task.FromResult<string?>("a lock");
 
     private ChangeEntry ChangeOf(string table) =>
         new(NamesOf(table), table, new ReadRecord(0, Log.Count, default, null, null, []));
