@@ -47,7 +47,9 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
 
     public async Task DeactivateAsync(CancellationToken cancellation)
     {
-        var tables = await new CastColumns(database).ReadAsync(context.Tables, cancellation);
+        var columns = new CastColumns(database);
+        var tables = await columns.ReadAsync(context.Tables, cancellation);
+        await columns.RememberAsync(tables, cancellation);
         foreach (var table in await ActiveAsync(tables, cancellation))
         {
             var sql = new FillTrigger(table, Dialect).Removal;
@@ -117,6 +119,9 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
                 yield return new("column", NameOf(table, column.Name), $"only the source computes {expression}");
             else if (clause.IsSetOnUpdate && !new MySqlClause(stored?.Clause).IsSetOnUpdate)
                 yield return new("column", NameOf(table, column.Name), "only the source sets it ON UPDATE");
+            else if (table.Difference.IsUsers && stored is { Default: null, IsCounted: false }
+                && table.Difference.Wanted.Find(column.Name)?.Default is not null)
+                yield return new("default", NameOf(table, column.Name), Difference.Missing);
             else if (HasLabels(column) && ColumnTypes.IsText(stored?.Type ?? ""))
                 yield return new("column", NameOf(table, column.Name), "it takes any text, and is sorted as text")
                 { ChangesBehavior = false };

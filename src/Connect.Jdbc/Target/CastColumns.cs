@@ -26,6 +26,8 @@ internal sealed class CastColumns(Database database)
 
     private bool _hasStore;
 
+    private FollowedTables Followed => new(new StoredTexts(database, StoredTexts.Definitions));
+
     private Tables Names => field ??= new(database, _ => { });
 
     /// <summary>The product of a pipeline's source, if it is another one that has definitions.</summary>
@@ -87,13 +89,23 @@ internal sealed class CastColumns(Database database)
         })];
     }
 
+    /// <summary>Stores the definitions of tables that a pipeline follows without a copy, as on its way back.</summary>
+    public async Task RememberAsync(List<TranslatedTable> tables, CancellationToken cancellation)
+    {
+        var known = tables.Count == 0 ? [] : await FindAsync(tables.ConvertAll(it => it.Difference.Name), cancellation);
+        foreach (var (_, difference, present, _) in tables.Where((_, at) => _hasStore && known[at] is null))
+        {
+            if (present is not null && difference.IsUsers)
+                await Followed.WriteAsync(difference.Name, difference.Followed(present), cancellation);
+        }
+    }
+
     private async Task<List<FollowedTable?>> FindAsync(List<TableName> tables, CancellationToken cancellation)
     {
         _hasStore = _hasStore || await new PipelineStore(database).ExistsAsync(cancellation);
         var schema = await new TargetDefinitions(database).DefaultSchemaAsync(cancellation);
         var names = tables.ConvertAll(name => name with { Schema = name.Schema ?? schema });
-        var followed = new FollowedTables(new StoredTexts(database, StoredTexts.Definitions));
-        var known = _hasStore ? await followed.ReadAsync(names, cancellation) : [];
+        var known = _hasStore ? await Followed.ReadAsync(names, cancellation) : [];
         return names.ConvertAll(name => known.GetValueOrDefault(name));
     }
 }
