@@ -167,6 +167,8 @@ internal sealed class Migrator(
         await _marks.MarkAsync(run.Record, run.Name, cancellation);
         await RequireConsentAsync(run, steps, cancellation);
         var shown = pipeline is null ? null : await pipeline.ShownAsync(run.Former, cancellation);
+        if (shown is not null && MySqlStatements.MayReplaceIndex(run.Migration, shown))
+            throw LeftToCopy(run, "it may replace the index of a foreign key");
         try
         {
             foreach (var step in steps)

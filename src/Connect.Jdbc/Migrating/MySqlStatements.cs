@@ -14,6 +14,23 @@ internal static partial class MySqlStatements
     /// <summary>Whether it may change a default, a collation, an index or a constraint.</summary>
     public static bool MayChangeDetails(Migration migration) => Detail().IsMatch(KeywordsOf(migration));
 
+    /// <summary>
+    /// The server drops the index that it has made for a foreign key once another serves that. A copied table has the
+    /// index as one of its own, which would stay.
+    /// </summary>
+    /// <param name="present">The target's table before the statement.</param>
+    public static bool MayReplaceIndex(Migration migration, TableDefinition present)
+    {
+        var keywords = KeywordsOf(migration);
+        var addsForeignKey = keywords.Contains("REFERENCES", StringComparison.OrdinalIgnoreCase);
+        return AddedIndex().IsMatch(keywords) && present.AllParts.Any(index =>
+            index is { Role: PartRole.Index, Columns: [var first, ..] } && BeginsList(present.Find(first)?.Name)
+            && (addsForeignKey || present.AllParts.Any(key => key.Parent is not null && key.Columns?[0] == first)));
+
+        bool BeginsList(string? column) => Regex.IsMatch(
+            migration.Statement ?? "", $@"\(\s*[`""]?{Regex.Escape(column ?? "")}(?!\w)", RegexOptions.IgnoreCase);
+    }
+
     /// <summary>The statement without its strings, quoted names and comments.</summary>
     private static string KeywordsOf(Migration migration)
     {
@@ -26,6 +43,9 @@ internal static partial class MySqlStatements
     [GeneratedRegex("""`[^`]*`|'(?>[^'\\]|\\.)*'|"(?>[^"\\]|\\.)*"|/\*M?!\d*|/\*.*?\*/|(#|--(?=\s))[^\n]*""",
         RegexOptions.Singleline)]
     private static partial Regex Skipped();
+
+    [GeneratedRegex(@"\b(INDEX|KEY|UNIQUE)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex AddedIndex();
 
     [GeneratedRegex(@"\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b", RegexOptions.IgnoreCase)]
     private static partial Regex DroppedConstraint();

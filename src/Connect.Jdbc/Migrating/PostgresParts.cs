@@ -29,7 +29,7 @@ internal static partial class PostgresParts
     public static IEnumerable<MigrationStep> Added(TableDefinition? before, TableDefinition after) =>
         All(after).GroupJoin(All(before), now => now.Id, old => old.Id, (now, old) => old.Any(now.IsSame) ? null : now)
             .OfType<PartDefinition>()
-            .Select(part => new MigrationStep(part.Sql)
+            .Select(part => new MigrationStep(WithoutSerial(before, part) + part.Sql)
             {
                 IsOptional = !part.IsRequired,
                 NamesPart = part.Kind is "INDEX" or "CONSTRAINT",
@@ -40,9 +40,15 @@ internal static partial class PostgresParts
     private static IEnumerable<PartDefinition> All(TableDefinition? table) =>
         [.. table?.Partitions ?? [], .. table?.Parts ?? []];
 
+    /// <summary>Drops the sequence of a serial column that becomes an identity with that sequence's name.</summary>
+    private static string WithoutSerial(TableDefinition? before, PartDefinition part) =>
+        part.Kind == "IDENTITY" && All(before).Any(old => (old.Kind, old.Name) == ("SEQUENCE", part.Name))
+        && SequenceName().Match(part.Sql).Groups["name"].Value is var name
+        && before?.Uses?.Any(used => used.Name == name) == true ? $"DROP SEQUENCE IF EXISTS {name}; " : "";
+
     private static string? FallbackOf(PartDefinition part) => part switch
     {
-        // The target keeps the sequence of a former serial column, which has that name.
+        // Another sequence of the target has that name.
         { Kind: "IDENTITY" } => SequenceName().Replace(part.Sql, ""),
         { Role: PartRole.PrimaryKey } => part.Sql.Replace($" CONSTRAINT {part.Name} ", " ", StringComparison.Ordinal),
 
@@ -77,6 +83,6 @@ internal static partial class PostgresParts
     public static string LastPart(string name) => name[(Enumerable.Range(0, name.Length)
         .FirstOrDefault(at => name[at] == '.' && name.AsSpan(0, at).Count('"') % 2 == 0, -1) + 1)..];
 
-    [GeneratedRegex("SEQUENCE NAME .+ (?=INCREMENT)")]
+    [GeneratedRegex("SEQUENCE NAME (?<name>.+) (?=INCREMENT)")]
     private static partial Regex SequenceName();
 }

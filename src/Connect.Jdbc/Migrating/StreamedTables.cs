@@ -25,11 +25,15 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         if (database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
             return migration.FillsRows || migration.OutdatesEvents;
         var lacksStatement = migration is { Product: not TypeMapping.Postgres, Statement: null, RenamesTable: false };
+
+        // MySQL's foreign keys outlive a dropped table, and refer to the next one that gets its name.
+        var mayBecomeParent = migration is { Product: not TypeMapping.Postgres, RenamesTable: true }
+            && database.Settings.Url.Product == Product.Postgres;
         if (migration.Product != database.Dialect.Product)
             return migration.FillsRows || migration.Before is null || lacksStatement
-                || MayChangeDetails(migration);
+                || mayBecomeParent || MayChangeDetails(migration);
         var isRenamed = migration.Statement is not null && nameOf(table.Schema, table.Name).Name != table.Name;
-        return migration.RewritesRows || migration.Problem is not null || lacksStatement || isRenamed;
+        return migration.RewritesRows || lacksStatement || isRenamed;
     }
 
     /// <summary>Why only a copy can make a migration; null if its statements are to be tried.</summary>

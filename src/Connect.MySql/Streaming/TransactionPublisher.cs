@@ -66,7 +66,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
             (_source.Origin, _source.Row) = (origin, 0);
             if (next.Kind == EventKind.Query)
             {
-                await ApplyAsync(next, micros, cancellation);
+                await ApplyAsync(next, micros, end, cancellation);
             }
             else if (next.Kind == EventKind.Rows)
             {
@@ -164,7 +164,8 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
                 + "because its session had another binlog_row_image", "leave binlog_row_image at FULL"), [name]);
     }
 
-    private async ValueTask ApplyAsync(BinlogEvent query, long micros, CancellationToken cancellation)
+    private async ValueTask ApplyAsync(
+        BinlogEvent query, long micros, BinlogPosition end, CancellationToken cancellation)
     {
         var (statement, sql) = await server.ParseAsync(query, cancellation);
         if (_sessions.Follow(statement, query) || statement is OtherStatement)
@@ -188,6 +189,14 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
                 await _migrations.PublishAsync(statement, sql,
                     server.Session(query.Database) with { SqlMode = query.SqlMode, TimeZone = query.TimeZone },
                     before!, cancellation);
+
+            // With the server's definition, the table's next migration is known again.
+            if (_migrations is not null && statement.Tables.Where(tables.Reader.IsCaptured)
+                .Any(name => tables.Catalog.Find(name)?.Unknown is not null))
+            {
+                tables.Reveal(await tables.Reader.RevealedAsync(tables.Catalog, end, cancellation));
+                await tables.Reader.CompleteAsync(tables.Catalog, end, cancellation);
+            }
         }
         foreach (var change in _schemaChanges.IsEnabled ? SchemaChanges.Of(statement, sql, tables.Catalog) : [])
         {

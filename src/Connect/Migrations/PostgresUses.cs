@@ -58,6 +58,7 @@ internal static class PostgresUses
     /// <summary>The transactions that have written the catalog's rows of those types and sequences.</summary>
     public const string Writers = $"""
         SELECT writer FROM pg_type t, LATERAL (SELECT t.xmin
+            UNION ALL SELECT xmin FROM pg_namespace WHERE oid = t.typnamespace
             UNION ALL SELECT xmin FROM pg_enum WHERE enumtypid = t.oid
             UNION ALL SELECT xmin FROM pg_attribute WHERE attrelid = t.typrelid
             UNION ALL SELECT xmin FROM pg_constraint WHERE contypid = t.oid) writers (writer)

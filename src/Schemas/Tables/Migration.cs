@@ -81,7 +81,8 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     /// <summary>Whether even a database of the source's product needs the rows again.</summary>
     [JsonIgnore]
     public bool RewritesRows => MayRemoveKeys || After?.Columns.Any(column => column.IsRewritten) == true
-        || ReusesLabels || KeptUses.Any(it => it.New.Kind == UsedKind.Composite && it.Old.Shape != it.New.Shape);
+        || ReusesLabels || Problem is not null
+        || KeptUses.Any(it => it.New.Kind == UsedKind.Composite && it.Old.Shape != it.New.Shape);
 
     /// <summary>The types and sequences that the table uses both before and after.</summary>
     [JsonIgnore]

@@ -42,6 +42,7 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
         "ALTER TABLE parts ALTER CONSTRAINT up DEFERRABLE INITIALLY DEFERRED, VALIDATE CONSTRAINT positive",
         "ALTER TYPE kind RENAME TO sort; ALTER INDEX kinds_pkey RENAME TO by_sort",
         "ALTER TABLE notes RENAME TO memos; ALTER SEQUENCE notes_id_seq RENAME TO memos_id_seq",
+        "ALTER TABLE pairs ADD n serial",
     ];
 
     private static readonly string[] Copied =
@@ -57,6 +58,7 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
         """,
         "ALTER TYPE place ADD ATTRIBUTE z int; INSERT INTO pins VALUES (2, (1, 2, 3))",
         "ALTER TABLE pairs DROP CONSTRAINT pairs_pkey, ADD PRIMARY KEY (b, a)",
+        "DROP SEQUENCE pairs_n_seq CASCADE; ALTER TABLE pairs ALTER n ADD GENERATED ALWAYS AS IDENTITY",
     ];
 
     private static readonly string[] Shadows =
@@ -81,6 +83,18 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
         ALTER SEQUENCE parts_id_seq RENAME TO former_id_seq;
         CREATE TABLE parts (id bigserial PRIMARY KEY, item int REFERENCES items); INSERT INTO parts TABLE former
         """,
+    ];
+
+    /// <summary>The second swap leaves a foreign key to the name as it is.</summary>
+    private static readonly string[] MySqlSwaps =
+    [
+        """
+        CREATE INDEX noted ON tags (note) COMMENT 'ON DELETE CASCADE';
+        CREATE TABLE _tags_gho LIKE tags; ALTER TABLE _tags_gho ADD n int NOT NULL DEFAULT 5;
+        INSERT INTO _tags_gho SELECT *, 6 FROM tags; RENAME TABLE tags TO _tags_del, _tags_gho TO tags;
+        DROP TABLE _tags_del; CREATE TABLE _users_new LIKE users; INSERT INTO _users_new SELECT * FROM users
+        """,
+        "SET foreign_key_checks = 0; DROP TABLE users; RENAME TABLE _users_new TO users; SET foreign_key_checks = 1",
     ];
 
     private readonly string _name = "w" + Guid.NewGuid().ToString("N")[..8];
@@ -195,11 +209,11 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
             "CREATE TABLE posts (id int PRIMARY KEY, author int, "
             + "FOREIGN KEY (author) REFERENCES users (id) ON DELETE CASCADE); INSERT INTO posts VALUES (1, 1), (2, 2)");
         await pipeline.UntilEqualAsync(withDdl: false);
-        if (!pipeline.Source.IsPostgres)
-            await pipeline.Source.RunAsync("CREATE INDEX noted ON tags (note) COMMENT 'ON DELETE CASCADE'",
-                "CREATE TABLE _tags_new LIKE tags; ALTER TABLE _tags_new ADD n int NOT NULL DEFAULT 5; "
-                + "INSERT INTO _tags_new SELECT *, 6 FROM tags; RENAME TABLE tags TO _tags_old, _tags_new TO tags; "
-                + "DROP TABLE _tags_old");
+        foreach (var swap in pipeline.Source.IsPostgres ? [] : MySqlSwaps)
+        {
+            await pipeline.Source.RunAsync(swap);
+            await pipeline.CommandAsync(0, "verify");
+        }
         await pipeline.Source.RunAsync("DELETE FROM users WHERE id = 2");
         await pipeline.UntilEqualAsync(withDdl: false);
         await pipeline.CommandAsync(0, "verify");
@@ -219,9 +233,13 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
     [Fact]
     public async Task AStatementThatMariaDbRefusesOrThatFitsNoKnownTableIsLeftToACopy()
     {
-        await using var pipeline = await NewAsync(
-            "mariadb", "mariadb", "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)");
+        await using var pipeline = await NewAsync("mariadb", "mariadb", """
+            CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1);
+            CREATE TABLE c (id int PRIMARY KEY, t int, CONSTRAINT up FOREIGN KEY (t) REFERENCES t (id))
+            """);
         await pipeline.ReplicateAsync();
+        await pipeline.Source.RunAsync("CREATE INDEX wider ON c (t, id)");
+        await pipeline.UntilEqualAsync();
         await pipeline.Target.RunAsync("CREATE INDEX by_v ON t (v)");
         await pipeline.Source.RunAsync("ALTER TABLE t ADD n int DEFAULT 2, ADD INDEX by_v (v)");
         await pipeline.UntilEqualAsync();
