@@ -98,7 +98,8 @@ internal sealed class ChangePublisher
         _output.Clear();
         _tagger?.Table = table.InJournal;
         if (change.Migration is { } migration)
-            return _pipeline.WriteAsync(migration.Table.Key.Count > 0 ? _keyedMigrations : _writer,
+            return _pipeline.WriteAsync(
+                migration is { After.Key.Count: > 0 } or { Before.Key.Count: > 0 } ? _keyedMigrations : _writer,
                 table.Topic, default, EventOf(table, change, Operation.Migration, position),
                 [RecordHeader.Text(Migration.Header, migration.ToJson()), .. _context], cancellation);
         table = table.For(change, position.CommitOrder);
