@@ -47,7 +47,10 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
         catch (TableRefusedException refused) when (_hasStarted)
         {
             _refused = refused;
-            progress.Enter(RunPhase.Retrying, refused.Message);
+            if (refused.IsOfMigration)
+                progress.Enter(RunPhase.Copying);
+            else
+                progress.Enter(RunPhase.Retrying, refused.Message);
         }
         catch (TableRefusedException refused)
         {
