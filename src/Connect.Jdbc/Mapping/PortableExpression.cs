@@ -20,7 +20,7 @@ internal static partial class PortableExpression
 
     /// <summary>Returns an expression of MySQL for MariaDB, or the reverse; null if the other may differ.</summary>
     public static string? WithinMySql(string? sql) => sql is null || !Word().Matches(MySqlDefinitions.Blanked(sql))
-        .All(word => SharedWords.Contains(word.Value.ToLowerInvariant())) ? null : sql;
+        .All(word => SharedWords.Contains(word.Value.ToLowerInvariant())) ? null : Introduced().Replace(sql, "$1");
 
     /// <summary>Returns a condition that only compares numbers; null for any other.</summary>
     /// <param name="column">Gives a column's name in the target; null if it is no exact number there.</param>
@@ -71,6 +71,10 @@ internal static partial class PortableExpression
 
     [GeneratedRegex(@"(`\w+`) between (-\([0-9.]+\)|[-0-9.]+) and (-\([0-9.]+\)|[-0-9.]+)")]
     private static partial Regex Range();
+
+    /// <summary>MariaDB cannot read its own definition if such a literal has a quotation mark.</summary>
+    [GeneratedRegex(@"(?:\b_utf8\w*)?('(?:[^'\\]|\\.)*'|`[^`]*`)")]
+    private static partial Regex Introduced();
 
     [GeneratedRegex(@"\A-?#([-+*]#)*\z")]
     private static partial Regex Operations();

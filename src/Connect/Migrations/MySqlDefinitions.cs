@@ -109,7 +109,8 @@ internal static partial class MySqlDefinitions
         + @"(?<options>.*)(\n(?<partitions>(?s:.+)))?")]
     private static partial Regex Statement();
 
-    [GeneratedRegex($@"\A{Name} (?<type>\w+(\([^)]*\))?( unsigned)?( zerofill)?)(.*? DEFAULT (?<default>\(.*\)|\S+))?")]
+    [GeneratedRegex($@"\A{Name} (?<type>\w+(\([^)]*\))?( unsigned)?( zerofill)?)"
+        + @"(.*? DEFAULT (?<default>\w*\((?>[^()]|(?<open>\()|(?<-open>\)))*\)|\S+))?")]
     private static partial Regex Column();
 
     [GeneratedRegex($@"\A(?<kind>(PRIMARY |UNIQUE |(?<special>[A-Z]+ ))?KEY|CONSTRAINT) ((?<name>{Name}) )?"

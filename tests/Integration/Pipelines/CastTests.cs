@@ -123,7 +123,7 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             INSERT INTO later (email) VALUES ('Bo'); UPDATE u SET day = '2001-01-01';
             SELECT id, s, day, e + 0, at > '2001-01-01', low FROM u
               WHERE email = 'ann' AND MATCH (body) AGAINST ('word');
-            SELECT s, day, HEX(salt), body, low, CONCAT(zero) FROM later WHERE email = 'BO' AND s <> 'NEW';
+            SELECT s, day, HEX(salt), body, low, n, CONCAT(zero) FROM later WHERE email = 'BO' AND s <> 'NEW';
             SELECT table_name, index_name, sub_part, index_type, non_unique FROM information_schema.statistics
               WHERE table_schema = DATABASE() AND table_name IN ('u', 'later')
             """;
@@ -132,7 +132,8 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             CREATE TABLE u (id int PRIMARY KEY AUTO_INCREMENT, email varchar(50) UNIQUE, s varchar(9) DEFAULT 'new',
               at timestamp NOT NULL DEFAULT '2000-01-01' ON UPDATE now(), day date NOT NULL DEFAULT '2000-01-01',
               e enum('a', 'b') NOT NULL, salt varbinary(3) DEFAULT 'a', body text DEFAULT ('word'), doc json,
-              low varchar(50) AS (lower(email)) STORED, zero date DEFAULT 0, FULLTEXT (body), KEY opening (body(20)));
+              low varchar(50) AS (concat(lower(email), '''s')) STORED, zero date DEFAULT 0,
+              n int DEFAULT (1 + 2) CHECK (n > 0), FULLTEXT (body), KEY opening (body(20)));
             INSERT INTO u (email, e) VALUES ('Ann', ''), ('Cy', 'b')
             """);
         await pipeline.ReplicateAsync();
