@@ -110,16 +110,31 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     private static void RequireNoError(PipelinePlan plan)
     {
         if (plan.Findings.Where(finding => finding.IsError).ToList() is [_, ..] errors)
-            throw new PipelineException(new ConnectorRefusal(RefusalKind.Invalid, string.Join('\n',
-            [
-                "--reverse is not possible. On the way back, the source is the new database and the target the old:",
-                .. errors.Select(error => $"{error.Problem}\n  Fix: {error.Fix}"),
-                "Nothing was changed. --reverse-source and --reverse-target give the way back other logins.",
-            ])));
+            throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {error.Fix}"));
     }
 
-    private Task<PipelinePlan> SetUpAsync(PipelineRequest wanted, bool isDryRun, CancellationToken cancellation) =>
-        new PipelineSetup(_connectors, wanted, cancellation) { IsWayBack = true }.RunAsync(isDryRun);
+    private static PipelineException Impossible(params IEnumerable<string> reasons)
+    {
+        string[] lines =
+        [
+            "--reverse is not possible. On the way back, the source is the new database and the target the old one:",
+            .. reasons,
+            "Nothing was changed. --reverse-source and --reverse-target give the way back other logins.",
+        ];
+        return new(new ConnectorRefusal(RefusalKind.Invalid, string.Join('\n', lines)));
+    }
+
+    private async Task<PipelinePlan> SetUpAsync(PipelineRequest wanted, bool isDryRun, CancellationToken cancellation)
+    {
+        try
+        {
+            return await new PipelineSetup(_connectors, wanted, cancellation) { IsWayBack = true }.RunAsync(isDryRun);
+        }
+        catch (Exception refused) when (isDryRun && refused is ConnectorException or IOException)
+        {
+            throw Impossible(refused.Message);
+        }
+    }
 
     private PipelineRequest Request()
     {

@@ -65,6 +65,25 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         Assert.Empty(await pipeline.Target.LinesAsync(Watches));
     }
 
+    [Fact(Explicit = true)]
+    public async Task MySqlShowsOtherWritersOnlyOfTablesThatThePipelineLeavesAlone()
+    {
+        await using var pipeline = await NewAsync("mysql", "mysql");
+        await pipeline.Source.RunAsync("""
+            INSERT INTO players (id) SELECT 2 + ROW_NUMBER() OVER ()
+              FROM information_schema.collations a, information_schema.collations b LIMIT 65000;
+            CREATE TABLE past LIKE players; INSERT INTO past SELECT * FROM players; ANALYZE TABLE players, past
+            """);
+        await pipeline.ReplicateAsync("--no-topics");
+        await using var command = await StartAsync("--ask");
+        await WhileWritingAsync(pipeline, command, () => pipeline.Target.RunAsync("DELETE FROM past WHERE id = 9"));
+        await command.Input.WriteLineAsync();
+
+        var report = await EndAsync(command, 1);
+        Assert.Contains($"key 9 of table {_name}.past is missing", report);
+        Assert.Contains($"cannot show whether others have written {_name}.players since", report);
+    }
+
     [Fact]
     public async Task AKilledCutoverIsRepeatedAndItsPauseReadsNoLargeTable()
     {
@@ -98,8 +117,8 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         await pipeline.Target.RunAsync(to == "postgresql" ? $"CREATE ROLE {_name}_plain LOGIN"
             : $"CREATE USER {_name}_plain; GRANT SELECT ON {_name}_copy.* TO {_name}_plain");
         var weak = $"{to}://{_name}_plain@{pipeline.TargetUrl.Split('@')[1]}";
-        Assert.Contains(
-            "REPLICATION", await pipeline.CommandAsync(2, "cutover", "--reverse", "--reverse-source", weak));
+        Assert.Contains("Nothing was changed",
+            await pipeline.CommandAsync(2, "cutover", "--reverse", "--reverse-source", weak));
         Assert.DoesNotContain($"{_name}-back", await pipeline.SendAsync(HttpMethod.Get, "connectors"));
 
         await pipeline.CommandAsync(0, "cutover", "--reverse");
