@@ -50,7 +50,7 @@ internal sealed class SchemaChanges(Scene scene, Random random)
 
         // The capture stops at a copy of a table that has hidden columns.
         var hasRules = Application.Tables.Any(scene.Definition.NamesColumnOf);
-        if (mayRename && !hasRules && !Application.IsParent(table))
+        if (mayRename && !hasRules && table.Oddity == Oddity.None && !Application.IsParent(table))
             yield return SwapAsync;
         if (!IsPostgres)
             yield break;
@@ -94,6 +94,8 @@ internal sealed class SchemaChanges(Scene scene, Random random)
         await RunAsync(IsPostgres ? $"ALTER TABLE {name} RENAME TO {old}; ALTER TABLE {copy} RENAME TO {name}"
             : $"RENAME TABLE {name} TO {old}, {copy} TO {name}");
         await RunAsync($"DROP TABLE {old}");
+        if (IsPostgres)
+            await RunAsync($"ALTER INDEX {copy}_pkey RENAME TO key{table.Number}");
         if (table.Parent is not null)
             await RunAsync($"ALTER TABLE {name} ADD {ForeignKeyOf(table)}");
     }

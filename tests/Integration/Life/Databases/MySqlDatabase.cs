@@ -18,7 +18,13 @@ internal sealed class MySqlDatabase(string product, Side side) : SqlDatabase(pro
 
     public override Task KillAsync() => Server.KillAsync();
 
-    public override Task BootAsync() => Server.BootAsync();
+    /// <summary>After a quick restart the pool would return a connection to the killed server.</summary>
+    public override async Task BootAsync()
+    {
+        await Server.BootAsync();
+        await using var connection = (MySqlConnection)NewConnection();
+        await MySqlConnection.ClearPoolAsync(connection);
+    }
 
     public override Task EmptyAsync() => Server.ScriptAsync(
         $"DROP DATABASE IF EXISTS `{Name}`; CREATE DATABASE `{Name}` CHARACTER SET utf8mb4", "mysql");
