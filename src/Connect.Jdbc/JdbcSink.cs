@@ -6,6 +6,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Cutover;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.MySql;
+using Millrace.Connect.Jdbc.Objects;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Redshift;
 using Millrace.Connect.Jdbc.Sql;
@@ -18,6 +19,7 @@ using Millrace.Connect.SqlServer.Driver;
 using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
 
@@ -91,10 +93,14 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
     }
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
-        IReadOnlyList<DescribedTable> tables, bool adopts, CancellationToken cancellation)
+        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(sink, cancellation);
-        return await new TargetPlanner(database, adopts).PlanAsync(tables, cancellation);
+        var reader =
+            new PipelineSettings(sink.Given).FollowsObjects ? ObjectReaders.Of(database, scheme, capture) : null;
+        var objects = await ObjectPlan.OfAsync(reader, sink.Name, cancellation);
+        return objects.AddTo(
+            await new TargetPlanner(database, adopts) { Objects = objects.Before }.PlanAsync(tables, cancellation));
     }
 
     ITargetWatch? ICutoverTarget.NewWatch(TargetContext context, IReadOnlyList<JournalTable> tables) =>

@@ -5,6 +5,7 @@ using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using MongoDB.Bson;
@@ -139,7 +140,7 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITarg
     }
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
-        IReadOnlyList<DescribedTable> tables, bool adopts, CancellationToken cancellation)
+        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
     {
         using var source = await MongoServer.OpenAsync(capture, cancellation);
         using var target = await MongoConnection.OpenAsync(new MongoSettings(sink, flavor), cancellation);

@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.MySql.Config;
+using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
 using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
@@ -45,6 +47,12 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
 
     internal override string DatabaseOf(ConnectorConfig capture) =>
         Regex.Unescape(capture.Given.GetValueOrDefault(Databases, ""));
+
+    internal override bool CarriesCodeTo(TargetScheme target) => target.Name is "mysql" or "mariadb";
+
+    internal override async Task<ICatalogSession> OpenCatalogAsync(
+        ConnectorConfig capture, CancellationToken cancellation) => new MySqlCatalogSession(
+        await Server.OpenAsync(new MySqlKind(Name, connectorClass: "").ContextOf(capture), cancellation));
 
     internal override string? SpecialValuesOf(DataType type) =>
         type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp

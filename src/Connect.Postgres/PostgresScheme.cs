@@ -1,8 +1,10 @@
 using System.Text.Json;
 using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Copying;
 using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -30,7 +32,7 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
 
     internal override bool OmitsUnchangedValues => true;
 
-    internal override bool CarriesCode => true;
+    internal override bool CarriesCodeTo(TargetScheme target) => target.Name == Name;
 
     internal override bool HasEventTriggers => true;
 
@@ -67,6 +69,10 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
     }
 
     internal override string DatabaseOf(ConnectorConfig capture) => capture.Given["database.dbname"];
+
+    internal override async Task<ICatalogSession> OpenCatalogAsync(
+        ConnectorConfig capture, CancellationToken cancellation) => new PostgresCatalogSession(
+        await SqlSession.OpenAsync(PostgresEndpoint.Of(capture), "millrace objects", timeoutSeconds: 0, cancellation));
 
     internal override string? SpecialValuesOf(DataType type) => type.Kind switch
     {

@@ -1,5 +1,7 @@
+using Millrace.Connect.Jdbc.Objects;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
+using Millrace.Connect.Jdbc.Target;
 using Millrace.Pipelines.Cutover;
 
 namespace Millrace.Connect.Jdbc.Cutover;
@@ -21,6 +23,7 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         new OmittedTables(database, context),
 
         // All other objects.
+        new ObjectStep(database, context, new StoredTexts(database, prefix: "")),
 
         // The foreign keys that the pipeline's login cannot turn off.
         SuspensionOf(database, context),

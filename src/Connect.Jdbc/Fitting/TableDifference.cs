@@ -100,6 +100,7 @@ internal sealed class TableDifference
         {
             Parts = [.. kept, .. early],
             Partitions = Parts.Partitions(present),
+            HasRowSecurity = present.HasRowSecurity || Wanted.HasRowSecurity,
             PartitionKey = hasNewPartitions ? Wanted.PartitionKey : present.PartitionKey,
         });
     }

@@ -22,6 +22,9 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     private readonly List<MigrationStep> _rehearsed = [];
     private readonly List<MigrationStep> _foreignKeys = [];
 
+    /// <summary>The statements that precede the tables. A refused one counts only if a table needs it.</summary>
+    public IReadOnlyList<string> Objects { get; init; } = [];
+
     private TargetChecks Checks => new(database, adopts, _plan.Findings);
 
     private bool IsPostgres => database.Settings.Url.Product == Product.Postgres;
@@ -118,6 +121,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     {
         var runner = new StepRunner(database, _ => { }, null, null);
         await runner.BeginAsync(cancellation);
+        foreach (var sql in IsPostgres ? Objects : [])
+            await runner.TryAsync(new MigrationStep(sql), cancellation);
         foreach (var step in steps.Take(MaxRehearsed))
         {
             if (await runner.TryAsync(step, cancellation) is not { } refusal

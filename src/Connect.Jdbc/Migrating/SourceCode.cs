@@ -22,7 +22,13 @@ internal sealed class SourceCode(Database database)
               WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e')))
         """;
 
+    private const string Function = "CREATE OR REPLACE FUNCTION ";
+
     private List<string>? _unsafe;
+
+    /// <summary>Whether any code needs consent in this session.</summary>
+    public async Task<bool> IsGuardedAsync(CancellationToken cancellation) =>
+        await FindAsync([Function], cancellation) is not null;
 
     /// <summary>Returns the first statement that needs consent; null if none does.</summary>
     public async Task<string?> FindAsync(IEnumerable<string> statements, CancellationToken cancellation)
@@ -32,7 +38,7 @@ internal sealed class SourceCode(Database database)
         _unsafe ??= (await new TargetDefinitions(database).QueryAsync(UnsafeFunctions, cancellation))
             .ConvertAll(row => $"{row[0]}(");
         return _unsafe.Count == 0 ? null : statements.FirstOrDefault(sql =>
-            sql.StartsWith("CREATE OR REPLACE FUNCTION ", StringComparison.Ordinal)
+            sql.StartsWith(Function, StringComparison.Ordinal)
             || _unsafe.Exists(call => Has(sql, call)));
     }
 

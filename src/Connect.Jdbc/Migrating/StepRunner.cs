@@ -28,6 +28,12 @@ internal sealed class StepRunner(
     public static string CodeProblem(string sql) =>
         $"code from the source would run with the rights of the target's superuser: {Brief(sql)}";
 
+    /// <summary>Npgsql would split a function at the semicolons of a body that has no quotation marks.</summary>
+    public static string AsOne(Database database, string sql) =>
+        database.Settings.Url.Product == Product.Postgres && sql.Contains("BEGIN ATOMIC", StringComparison.Ordinal)
+            ? $"DO {database.Dialect.Literal($"BEGIN EXECUTE {database.Dialect.Literal(sql)}; END")}"
+            : sql;
+
     /// <summary>A command for this pipeline, as a message names it.</summary>
     public string Command(string verb, string options) =>
         $"'millrace pipeline {verb} {database.Settings.Connector} {options}'";
@@ -62,10 +68,10 @@ internal sealed class StepRunner(
     public async Task<DbException?> TryAsync(MigrationStep step, CancellationToken cancellation)
     {
         var sql = step.Sql;
-        if (await database.TryAsync(sql, cancellation) is { } refusal)
+        if (await database.TryMigration(AsOne(database, sql), cancellation) is { } refusal)
         {
             if (step.Fallback is not { } other || other == sql
-                || await database.TryAsync(other, cancellation) is not null)
+                || await database.TryMigration(other, cancellation) is not null)
                 return refusal;
             if (step.IsFallbackReported)
                 found?.Invoke(new Finding("migration_incomplete", $"{Refusal(step, refusal)}. It is now NOT VALID, "

@@ -1,6 +1,7 @@
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Credentials.Certificates;
@@ -29,6 +30,13 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
         if (Keystore.ContextOf(driver.Stores.Own()) is { } own)
             builder.UseSslClientAuthenticationOptionsCallback(tls => tls.ClientCertificateContext = own);
         return builder;
+    }
+
+    /// <summary>Runs a statement as it is, and throws the driver's exceptions.</summary>
+    public async Task<CatalogResult> ReadCatalogAsync(string sql, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(sql, Connection) { AllResultTypesAreUnknown = true };
+        return await CatalogResult.OfAsync(command, cancellation);
     }
 
     public override async ValueTask DisposeAsync()

@@ -72,7 +72,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
               AND indexprs IS NULL
             """, cancellation);
         var facts = await QueryAsync($"""
-            SELECT relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules,
+            SELECT relkind IN ('r', 'p') AND NOT row_security_active(oid) AND NOT relhasrules,
               concat_ws(',', VARIADIC ARRAY(SELECT p FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) p
                 WHERE NOT CASE p WHEN 'DELETE' THEN has_table_privilege(oid, p)
                   ELSE has_any_column_privilege(oid, p) END)),
@@ -197,6 +197,13 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
         await base.ConnectAsync(cancellation);
+
+        // A cutover gives the database the source's search path.
+        SchemaOfStore = (await RunAsync("""
+            SELECT min(nspname::text) FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+            WHERE relname = 'millrace_pipelines' AND pg_has_role(relowner, 'USAGE')
+              AND to_regclass('millrace_pipelines') IS NULL
+            """, cancellation))[0][0];
         var types = await RunAsync("SELECT typname, format_type(oid, -1) FROM pg_type WHERE typtype = 'b' AND typname "
             + "IN ('geometry', 'geography', 'vector', 'halfvec', 'sparsevec', 'ltree')", cancellation);
         _dialect = new PostgresDialect(

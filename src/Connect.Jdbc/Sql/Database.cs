@@ -63,6 +63,12 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <summary>Receives the DDL that records have made necessary.</summary>
     public Action<string>? Altered { get; set; }
 
+    /// <summary>Runs the DDL of a migration. A pipeline sets one that moves dependent views out of the way.</summary>
+    public Func<string, CancellationToken, Task<DbException?>> TryMigration { get => field ?? TryAsync; set; }
+
+    /// <summary>The schema of the pipelines' table, if the search path no longer leads to it.</summary>
+    public string? SchemaOfStore { get; protected set; }
+
     /// <summary>Gives the columns of a pipeline's table their <see cref="Column.Origin"/>.</summary>
     public Func<Table, CancellationToken, Task<Table>> WithOriginsAsync { get; set; } =
         (table, _) => Task.FromResult(table);

@@ -10,7 +10,8 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Connect.Jdbc.Target;
 
 /// <summary>Copies tables in sessions of its own, and switches to their rows in the pipeline's session.</summary>
-internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, CopyOrder order) : ITableCopy
+internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, TargetObjects objects, CopyOrder order)
+    : ITableCopy
 {
     private readonly TargetSchema _schema = target.NewSchema();
 
@@ -35,6 +36,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
     {
         await _loaders.RegisterAsync(cancellation);
         await Stage.DropAllAsync(Database, cancellation);
+        await objects.BeforeCopyAsync(order, cancellation);
         var catalog = new TargetCatalog(Database);
         var present = await catalog.IdsAsync(order.Tables.Select(table => NameOf(table).Schema), cancellation);
         foreach (var table in order.Tables.OrderByDescending(table => table.Table.EstimatedRows))
@@ -61,7 +63,11 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
 
     public Task FinishAsync(CancellationToken cancellation) => sessions.RunAsync(FinishAllAsync, cancellation);
 
-    public ValueTask DisposeAsync() => _loaders.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        objects.IsCopying = false;
+        return _loaders.DisposeAsync();
+    }
 
     private bool LacksKey(DescribedTable table) =>
         table is { Row: not null, Key.Count: 0 } && !Database.Settings.TakesKeyless;
@@ -103,6 +109,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Cop
             await load.DropStageAsync(Database, cancellation);
         }
         await _schema.FinishAsync(cancellation);
+        await objects.AfterCopyAsync(order, cancellation);
         await Suspension.SuspendAsync(cancellation);
         target.ForgetCatalog();
     }

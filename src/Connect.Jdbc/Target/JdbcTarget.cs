@@ -11,6 +11,8 @@ namespace Millrace.Connect.Jdbc.Target;
 /// <summary>A relational database as a pipeline's target. Each call passes <see cref="TargetSessions"/>.</summary>
 internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) : ITarget
 {
+    private readonly TargetObjects _objects = new(target);
+
     public JournalPosition? Durable => target.Durable;
 
     public bool RefusesPartialRows => true;
@@ -37,11 +39,15 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         sessions.GetAsync(target.ClaimAsync, cancellation);
 
     public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
-        ApplyAsync(token => target.WriteAsync(changes, token), cancellation);
+        ApplyAsync(token => _objects.WriteAsync(changes, target.WriteAsync(changes, token), token), cancellation);
 
     public Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
-        ApplyAsync(token => target.CommitAsync(changes, position, state, token), cancellation);
+        ApplyAsync(async token =>
+        {
+            await _objects.WriteAsync(changes, target.CommitAsync(changes, position, state, token), token);
+            await _objects.AfterCommitAsync(position, token);
+        }, cancellation);
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
@@ -57,7 +63,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
-        var copy = new JdbcCopy(sessions, target, order);
+        var copy = new JdbcCopy(sessions, target, _objects, order);
         await sessions.RunAsync(copy.PrepareAsync, cancellation);
         return copy;
     }
@@ -77,7 +83,11 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         }
     }
 
-    public ValueTask DisposeAsync() => sessions.CloseAsync(sessions.All);
+    public ValueTask DisposeAsync()
+    {
+        _objects.Dispose();
+        return sessions.CloseAsync(sessions.All);
+    }
 
     /// <summary>The source's log does not mark a change of a type, so a row can precede that migration.</summary>
     private async Task ApplyAsync(Func<CancellationToken, Task> write, CancellationToken cancellation)

@@ -22,16 +22,17 @@ internal sealed class PipelineStore(Database database)
     /// <summary>A part fits Redshift's longest text, whatever its characters.</summary>
     private const int PartChars = 16_000;
 
-    private readonly TableName _name = new(database.Settings.Driver.DefaultSchema, "millrace_pipelines");
+    private TableName Table =>
+        new(database.Settings.Driver.DefaultSchema ?? database.SchemaOfStore, "millrace_pipelines");
 
     private SqlDialect Dialect => database.Dialect;
 
-    private string Name => Dialect.Quote(_name);
+    private string Name => Dialect.Quote(Table);
 
     private string Pipeline => Dialect.Literal(database.Settings.Connector);
 
     public async Task<bool> ExistsAsync(CancellationToken cancellation) =>
-        await database.DescribeAsync(_name, cancellation) is not null;
+        await database.DescribeAsync(Table, cancellation) is not null;
 
     /// <summary>Ends and fences all earlier sessions. It waits for a commit that is under way.</summary>
     public async Task ClaimAsync(CancellationToken cancellation)
@@ -120,12 +121,12 @@ internal sealed class PipelineStore(Database database)
     private async Task CreateAsync(CancellationToken cancellation)
     {
         var tables = new Tables(database, _ => { });
-        var sql = Dialect.CreateTable(_name,
+        var sql = Dialect.CreateTable(Table,
         [
             Column("pipeline", Schema.String, isKey: true), Column("item", Schema.String, isKey: true),
             Column("part", Schema.Int32, isKey: true), Column("task_session", Schema.String),
             Column("commits", Schema.Int64), Column("content", Schema.String),
         ], tables.Text);
-        await tables.ChangeAsync(_name, sql, _ => true, cancellation);
+        await tables.ChangeAsync(Table, sql, _ => true, cancellation);
     }
 }

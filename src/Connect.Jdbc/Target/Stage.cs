@@ -98,6 +98,10 @@ internal sealed class Stage
             index = isMySql ? "millrace_row bigint AUTO_INCREMENT PRIMARY KEY" : "CHECK (true)";
         await database.QueryAsync($"CREATE TABLE {dialect.Quote(name)} ({string.Join(", ", columns)}, "
             + $"{Replaces} smallint NULL, {index}){(isMySql ? " ENGINE=InnoDB" : "")}", cancellation);
+
+        // Default privileges may open it to roles from which the original hides its rows.
+        if (database.Settings.Url.Product == Product.Postgres)
+            await database.QueryAsync($"ALTER TABLE {dialect.Quote(name)} ENABLE ROW LEVEL SECURITY", cancellation);
         var table = await database.DescribeAsync(name, cancellation)
             ?? throw new SinkUnavailableException($"another session has dropped table {name}");
         return new StagedTable(table, layout.Table, key);

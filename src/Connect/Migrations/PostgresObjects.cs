@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Migrations;
@@ -13,7 +14,7 @@ internal sealed record NeededObject(string Identity, string Sql);
 /// </summary>
 /// <param name="objects">The rows of <see cref="Objects"/>.</param>
 /// <param name="needs">The rows of <see cref="Needs"/>.</param>
-internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerable<string?[]> needs)
+internal sealed partial class PostgresObjects(IEnumerable<string?[]> objects, IEnumerable<string?[]> needs)
 {
     /// <summary>Key (catalog:OID), identity and DDL of what a table can need.</summary>
     public const string Objects = """
@@ -72,6 +73,10 @@ internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerabl
     private readonly Dictionary<string, string?[]> _objects = objects.ToDictionary(row => row[0]!);
     private readonly ILookup<string, string?[]> _needs = needs.ToLookup(row => row[0]!);
 
+    private ILookup<string, string> FunctionsByName => field ??= _objects
+        .Where(it => it.Key.StartsWith("pg_proc:", StringComparison.Ordinal))
+        .ToLookup(it => Call().Match($"{it.Value[1]}").Value, it => it.Key, StringComparer.OrdinalIgnoreCase);
+
     /// <summary>The statements for all that a table and its partitions need.</summary>
     public List<string> StatementsFor(TableDefinition table) =>
     [
@@ -99,8 +104,24 @@ internal sealed class PostgresObjects(IEnumerable<string?[]> objects, IEnumerabl
             }
             foreach (var need in _needs[key])
                 Add(need[1]!);
-            if (_objects.TryGetValue(key, out var found) && found is [_, { } identity, { } sql])
-                needed.Add(new NeededObject(identity, sql.TrimEnd()));
+            if (_objects.GetValueOrDefault(key) is not [_, { } identity, { } sql])
+                return;
+            needed.Add(new NeededObject(identity, sql.TrimEnd()));
+            foreach (var called in key.StartsWith("pg_proc:", StringComparison.Ordinal) ? CalledIn(sql) : [])
+                Add(called);
         }
     }
+
+    /// <summary>
+    /// The catalog does not know what a function's body calls, so this goes by names. It leaves out the functions
+    /// that need a table, which may not exist yet.
+    /// </summary>
+    private IEnumerable<string> CalledIn(string function) => Call().Matches(function)
+        .SelectMany(call => FunctionsByName[call.Value])
+        .Where(key => _needs[key].Any(need => need[2] == "t") || !_needs[key].Any(need => MayBeTable(need[1]!)));
+
+    private bool MayBeTable(string key) => key.Split(':')[0] is "pg_class" or "pg_type" && !_objects.ContainsKey(key);
+
+    [GeneratedRegex(@"\b\w+(?=""?\s*\()")]
+    private static partial Regex Call();
 }

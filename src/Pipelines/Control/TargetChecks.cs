@@ -35,7 +35,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         var possible = tables.Where(it => it.Obstacle is null && (it.HasKey || pair.HasDefinitions))
             .Select(it => it.Published).ToList();
         var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
-        var plan = planner is null ? new() : await planner.PlanAsync(sink, capture, possible, adopts, cancellation);
+        var plan = planner is null ? new()
+            : await planner.PlanAsync(sink, capture, possible, pair.Source, adopts, cancellation);
         if (!pair.CopiesSchema)
             plan.Findings.AddRange(Caveats(tables));
         if (planner is null && !adopts)

@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -35,7 +36,11 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
     public ICopySource Source =>
         field ??= ((ICapturePlugin)connectors.Plugins.Of(capture.Given)).CopySourceOf(capture, _ => { });
 
-    public TargetContext Context => new(config, capture, connectors.BootstrapServers) { Notes = _state.NotesOf(Name) };
+    public TargetContext Context => new(config, capture, connectors.BootstrapServers)
+    {
+        Notes = _state.NotesOf(Name),
+        Source = connectors.Plugins.SourceOf(capture),
+    };
 
     public StoredPipeline Stored => new(connectors, Name);
 

@@ -36,7 +36,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
 
     private bool FollowsMigrations => Source.HasDefinitions && Target.IsRelational;
 
-    private bool RunsSourceCode => Source.CarriesCode && Source.Name == Target.Name;
+    private bool RunsSourceCode => Source.CarriesCodeTo(Target);
 
     /// <summary>Whether a sink gives different names to equally named tables of different schemas.</summary>
     public static bool NamesSchemas(IReadOnlyDictionary<string, string> sink) =>
@@ -80,7 +80,10 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         if (CopiesCollections)
             properties[PipelineSettings.DropsProperty] = "false";
         if (RunsSourceCode)
+        {
             properties[CodeEnabled] = "false";
+            properties[PipelineSettings.ObjectsProperty] = "true";
+        }
         if (AppliesCascades)
             properties["cascades.enabled"] = "true";
 

@@ -73,6 +73,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             IsActive = mark is not null,
             Log = notice => output.Log(notice.From("connector", name)),
             Found = Progress.Find,
+            Withdraw = Progress.Forget,
+            Source = plugins.SourceOf(source),
             Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
             Repaired = (table, rows) =>
                 Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed", NoticeLevel.Info),

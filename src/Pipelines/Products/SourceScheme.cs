@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Pipelines.Filters;
 using Millrace.Schemas.Types;
 
@@ -25,8 +26,8 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether an update may lack the large values that it has not changed.</summary>
     internal virtual bool OmitsUnchangedValues => false;
 
-    /// <summary>Whether a table's definition can bring functions, which a target of this product would run.</summary>
-    internal virtual bool CarriesCode => false;
+    /// <summary>Whether a target gets functions, triggers or views from it, which it would run.</summary>
+    internal virtual bool CarriesCodeTo(TargetScheme target) => false;
 
     /// <summary>Whether the log lacks DDL, whose place a trigger can mark.</summary>
     internal virtual bool HasEventTriggers => false;
@@ -47,6 +48,10 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     internal virtual Dictionary<string, string> PropertiesOf(string prefix) => [];
 
     internal abstract string DatabaseOf(ConnectorConfig capture);
+
+    /// <summary>Connects for a target that copies the views, routines and other objects.</summary>
+    internal virtual Task<ICatalogSession> OpenCatalogAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        throw new NotSupportedException();
 
     /// <summary>The values of a type that only a relational copy of the definitions can hold; null for none.</summary>
     internal virtual string? SpecialValuesOf(DataType type) => null;

@@ -8,6 +8,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 {
     public const string CaptureProperty = "pipeline.source";
     public const string JobsProperty = "pipeline.jobs";
+    public const string ObjectsProperty = "pipeline.objects";
     public const string OnErrorProperty = "pipeline.on.error";
     public const string AdoptProperty = "pipeline.adopt";
     public const string DropsProperty = "pipeline.drops";
@@ -23,6 +24,9 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public string? Capture => sink.GetValueOrDefault(CaptureProperty);
 
     public int Jobs => (int)(Number(JobsProperty, 1, MaxJobs) ?? DefaultJobs);
+
+    /// <summary>Whether the target gets views, functions and the like before the cutover.</summary>
+    public bool FollowsObjects => IsChosen(ObjectsProperty, standard: "false", other: "true");
 
     public bool SetsAside => IsChosen(OnErrorProperty, standard: "stop", other: "set-aside");
 

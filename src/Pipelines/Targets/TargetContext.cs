@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Products;
 
 namespace Millrace.Pipelines.Targets;
 
@@ -28,6 +29,12 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
 
     /// <summary>Receives a warning for the status. The pipeline keeps it until the next copy of all tables.</summary>
     public Action<Finding> Found { get; init; } = _ => { };
+
+    /// <summary>Removes the warnings that no longer hold.</summary>
+    public Action<Func<Finding, bool>> Withdraw { get; init; } = _ => { };
+
+    /// <summary>The source's product; null for a session that neither copies nor compares.</summary>
+    public SourceScheme? Source { get; init; }
 
     /// <summary>Receives each DDL statement that has run, for the history and the audit log.</summary>
     public Action<string> Altered { get; init; } = _ => { };

@@ -93,7 +93,7 @@ internal static class SinkConfig
             is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _]
             or ["pipeline", "source" or "from" or "to" or "stage" or "rows" or "estimates" or "statements" or "indexed"
                 or "problem" or "definition" or "released" or "jobs" or "adopt" or "drops"]
-            or ["pipeline", "on", "error"] or ["pipeline", "verify", "every.ms"])
+            or ["pipeline", "objects"] or ["pipeline", "on", "error"] or ["pipeline", "verify", "every.ms"])
             values[key] = text;
         else if (KafkaProperties.IsNeedless(overridden ?? key)
             || (overridden is not null && !KafkaProperties.IsAboutSecurity(overridden)))

@@ -1,0 +1,35 @@
+using Millrace.Pipelines.Cutover;
+
+namespace Millrace.Connect.Jdbc.Objects.Model;
+
+/// <summary>The objects of a source and its target, by their keys. Most come after those that they need.</summary>
+internal sealed class ObjectCatalogs(IEnumerable<DatabaseObject> wanted, IEnumerable<DatabaseObject> present)
+{
+    public OrderedDictionary<string, DatabaseObject> Wanted { get; } = ByKey(wanted);
+
+    public OrderedDictionary<string, DatabaseObject> Present { get; } = ByKey(present);
+
+    /// <summary>The source's roles that the target lacks, by their names.</summary>
+    public Dictionary<string, Difference> MissingRoles { get; init; } = [];
+
+    /// <summary>Says that the source may have more, which its login cannot see.</summary>
+    public Difference? Unseen { get; init; }
+
+    /// <summary>Why the objects have no statements; null if they have them.</summary>
+    public string? OnlyNamed { get; init; }
+
+    /// <summary>What a cutover's report is to say about things that are not compared.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>No object comes in an earlier phase than what it needs.</summary>
+    private static OrderedDictionary<string, DatabaseObject> ByKey(IEnumerable<DatabaseObject> objects)
+    {
+        var all = new OrderedDictionary<string, DatabaseObject>();
+        foreach (var it in objects)
+        {
+            var phases = it.Needs.Where(all.ContainsKey).Select(key => all[key].Phase).Append(it.Phase);
+            all.TryAdd(it.Key, it with { Phase = phases.Max() });
+        }
+        return all;
+    }
+}

@@ -1,0 +1,184 @@
+using System.Data.Common;
+using Millrace.Base;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Objects.Model;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Objects;
+
+/// <summary>
+/// Keeps a passive target's objects as the source has them. No log has their changes, so it polls a fingerprint.
+/// Owned by the pipeline's session, which calls it between transactions.
+/// 1. While rows flow, the catalogs are read beside them, and a failure to read stops no row.
+/// 2. A reading is applied only once the target has all rows from before it, and if no table has changed since.
+/// </summary>
+internal sealed class ObjectFollower(
+    Database database, TargetContext context, Func<ObjectReader> newReader, IOriginStore store) : IDisposable
+{
+    private const int PollMs = 2000;
+    private const int FailuresBeforeWarning = 3;
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(10);
+    private static readonly ExponentialBackoff Retries = new(FirstMs: PollMs, MaxMs: 600_000);
+
+    private CancellationTokenSource? _stop;
+    private Task<Reading>? _watching;
+
+    /// <summary>The fingerprint that the target has; null if it may differ.</summary>
+    private string? _applied;
+
+    /// <summary>The same for the objects that tables can need.</summary>
+    private string? _prepared;
+
+    /// <summary>How many readings in a row have left something to do.</summary>
+    private int _unfinished;
+
+    private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Called when a table's definition changes.</summary>
+    public void Invalidate()
+    {
+        Dispose();
+        _applied = null;
+    }
+
+    /// <summary>Returns whether it has changed the target.</summary>
+    /// <param name="currentAtMs">The time up to which the target has all rows.</param>
+    public async Task<bool> FollowAsync(long currentAtMs, CancellationToken cancellation)
+    {
+        if (_watching is null)
+        {
+            var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+            var retryAtMs = _unfinished == 0 ? long.MaxValue : NowMs + Retries.DelayMs(_unfinished - 1);
+            _stop = new CancellationTokenSource();
+            _watching = WatchAsync(ledger, _applied, retryAtMs, _stop.Token);
+        }
+        if (!_watching.IsCompleted || (await _watching) is var reading && reading.AtMs > currentAtMs)
+            return false;
+        Dispose();
+        return await ApplyAsync(reading, ObjectPhase.Following, cancellation);
+    }
+
+    /// <summary>Reads and applies at once. Returns whether it has changed the target.</summary>
+    public async Task<bool> ReconcileAsync(ObjectPhase phase, Action advanced, CancellationToken cancellation)
+    {
+        Invalidate();
+        var (reader, ledger) = (newReader(), await ObjectLedger.ReadAsync(store, cancellation));
+        reader.Advanced = advanced;
+        Reading? reading;
+        try
+        {
+            await using var session = await reader.OpenSourceAsync(cancellation);
+            var known = phase == ObjectPhase.BeforeTables ? _prepared : null;
+            reading = await ReadAsync(reader, session, ledger, known, cancellation);
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        {
+            context.Log($"The source's objects are copied later: {e.Message.As("problem")}");
+            return false;
+        }
+        return reading is not null && await ApplyAsync(reading, phase, cancellation);
+    }
+
+    /// <summary>Ends the polling, without waiting for a server. The next call begins it again.</summary>
+    public void Dispose()
+    {
+        if (_stop is { } stop)
+            _ = stop.CancelAsync().ContinueWith(_ => stop.Dispose(), TaskScheduler.Default);
+        (_stop, _watching) = (null, null);
+    }
+
+    private static async Task<Reading?> ReadAsync(ObjectReader reader, ICatalogSession session, ObjectLedger ledger,
+        string? known, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(PollTimeout);
+        var fingerprint = await reader.FingerprintAsync(session, timeout.Token);
+        if (fingerprint == known)
+            return null;
+        var hasObjects = fingerprint.Length > 0 || ledger.Objects.Count > 0;
+        return new(fingerprint, ledger.Encode(), hasObjects ? await reader.ReadAsync(cancellation) : null, NowMs);
+    }
+
+    /// <summary>Returns the next reading that is worth applying. It uses no state of the session.</summary>
+    private async Task<Reading> WatchAsync(
+        ObjectLedger ledger, string? known, long retryAtMs, CancellationToken cancellation)
+    {
+        var reader = newReader();
+        for (var failures = 0; ; failures++)
+        {
+            await Task.Delay(Retries.Delay(Math.Min(failures, FailuresBeforeWarning)), cancellation);
+            try
+            {
+                await using var session = await reader.OpenSourceAsync(cancellation);
+                for (; ; await Task.Delay(PollMs, cancellation))
+                {
+                    var unchanged = NowMs < retryAtMs && failures <= FailuresBeforeWarning ? known : null;
+                    if (await ReadAsync(reader, session, ledger, unchanged, cancellation) is { } reading)
+                        return reading;
+                    failures = 0;
+                }
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+            {
+                if (failures == FailuresBeforeWarning)
+                    context.Found(ObjectDifference.Warning($"views and functions are not followed: {e.Message}",
+                        "the rows are not affected. Remove the cause, and the pipeline tries again"));
+            }
+        }
+    }
+
+    private async Task<bool> ApplyAsync(Reading reading, ObjectPhase phase, CancellationToken cancellation)
+    {
+        var editor = new ObjectEditor(database, context);
+        var (warnings, isFinished) = (new List<Finding>(), true);
+        if (reading.Catalogs is { } catalogs)
+        {
+            if (await TryReconcileAsync(editor, reading.Ledger, catalogs, phase, cancellation) is not { } ledger)
+                return false;
+            warnings.AddRange(new ObjectDifference(catalogs, ledger).Warnings(database.Settings.Connector));
+            warnings.AddRange(editor.Refusals.Values.Select(refusal => ObjectDifference.Warning(
+                refusal, "the rows are not affected. Remove the cause, and the pipeline tries again")));
+            isFinished = warnings.Count == 0 && !ledger.AwaitsReading;
+        }
+        _prepared = reading.Fingerprint;
+        if (phase == ObjectPhase.Following)
+        {
+            var attempts = reading.Fingerprint == _applied ? _unfinished + 1 : 1;
+            (_applied, _unfinished) = (reading.Fingerprint, isFinished ? 0 : attempts);
+            context.Withdraw(it => it.Name == ObjectDifference.FindingName && !warnings.Contains(it));
+            warnings.ForEach(context.Found);
+        }
+        return phase == ObjectPhase.BeforeTables ? editor.HasAdvanced : editor.Statements > 0;
+    }
+
+    /// <summary>Returns null if a cutover has changed the target since the reading, or another session is in the way.
+    /// </summary>
+    private async Task<ObjectLedger?> TryReconcileAsync(
+        ObjectEditor editor, string read, ObjectCatalogs catalogs, ObjectPhase phase, CancellationToken cancellation)
+    {
+        try
+        {
+            await editor.BeginAsync(isUrgent: true, cancellation);
+            if (await ObjectLedger.ReadAsync(store, cancellation) is var stored && stored.Encode() == read)
+            {
+                if (!stored.IsActive)
+                    await new Reconciliation(database, editor, store, catalogs, stored) { Phase = phase }
+                        .RunAsync(cancellation);
+                await database.AbortAsync(cancellation);
+                return stored;
+            }
+        }
+        catch (SinkUnavailableException e) when (e.InnerException is DbException { SqlState: "55P03" or "40P01" })
+        {
+            context.Log($"The source's objects are copied later: {e.Message.As("problem")}");
+        }
+        await database.AbortAsync(cancellation);
+        return null;
+    }
+
+    /// <param name="Ledger">The target's ledger before the reading.</param>
+    /// <param name="Catalogs">Null if neither database has anything to follow.</param>
+    private sealed record Reading(string Fingerprint, string Ledger, ObjectCatalogs? Catalogs, long AtMs);
+}

@@ -1,0 +1,108 @@
+using Millrace.Base;
+using Millrace.Connect.Jdbc.Objects.Model;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Cutover;
+
+namespace Millrace.Connect.Jdbc.Objects;
+
+/// <summary>The cutover's step for all that a dump of the schema shows. Between products it only names.</summary>
+internal sealed class ObjectStep(Database database, CutoverContext context, IOriginStore store) : ICutoverStep
+{
+    private const int ReadAttempts = 3;
+
+    private readonly ObjectReader? _reader = ObjectReaders.Of(database, context.Target.Source, context.Target.Capture);
+
+    public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
+    {
+        Invariant.That(context.Target.Source is not null, "a cutover knows its source's product");
+        if (_reader is null)
+            return [];
+        var catalogs = await ReadAsync(_reader, cancellation);
+        return _reader.CanCopy
+            ? new ObjectDifference(catalogs, await ObjectLedger.ReadAsync(store, cancellation)).All()
+            : [.. Untranslated(catalogs)];
+    }
+
+    public Task PrepareAsync(CancellationToken cancellation) => ReconcileAsync(ObjectPhase.Cutover, cancellation);
+
+    public Task CompleteAsync(CancellationToken cancellation)
+    {
+        if (_reader is null && context.Target.Source?.HasDocuments == false)
+            context.Report("not copied and not compared: the source's views, triggers, routines and grants");
+        return ReconcileAsync(ObjectPhase.Completion, cancellation);
+    }
+
+    public Task ActivateAsync(CancellationToken cancellation) => ReconcileAsync(ObjectPhase.Activation, cancellation);
+
+    public async Task DeactivateAsync(CancellationToken cancellation)
+    {
+        if (_reader is not { CanCopy: true })
+            return;
+        var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
+        await editor.BeginAsync(isUrgent: false, cancellation);
+        var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+        var passive = new Reconciliation(database, editor, store, catalogs, ledger with { IsActive = false })
+        { Phase = ObjectPhase.Following };
+        await passive.DeactivateAsync(cancellation);
+        if ((editor.Refusals.Values.FirstOrDefault() ?? (ledger.IsActive ? catalogs.OnlyNamed : null)) is { } problem)
+        {
+            await database.AbortAsync(cancellation);
+            throw new ConnectorException($"cannot turn off what would act on copied rows: {problem}",
+                "remove the cause, and repeat the command");
+        }
+        await passive.CommitAsync(cancellation);
+    }
+
+    private static async Task<ObjectCatalogs> ReadAsync(ObjectReader reader, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await reader.ReadAsync(cancellation);
+            }
+            catch (IOException) when (attempt < ReadAttempts)
+            {
+                // A migration may have been in the way.
+            }
+        }
+    }
+
+    private IEnumerable<Difference> Untranslated(ObjectCatalogs catalogs) => catalogs.Wanted.Values
+        .Where(it => it.IsReprinted || it.Kind == Kinds.RowSecurity)
+        .Select(it => new Difference(it.Kind, it.Name, $"it is not translated for {database.Dialect.Product}"))
+        .Append(catalogs.Unseen).OfType<Difference>().Distinct();
+
+    private async Task ReconcileAsync(ObjectPhase phase, CancellationToken cancellation)
+    {
+        if (_reader is not { CanCopy: true })
+            return;
+        var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
+        await editor.BeginAsync(isUrgent: false, cancellation);
+        var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+        if (phase == ObjectPhase.Activation && catalogs.OnlyNamed is null)
+        {
+            // MySQL commits each statement, and the pipeline must not undo one.
+            ledger = ledger with { IsActive = true };
+            await ledger.WriteAsync(store, cancellation);
+        }
+        if (phase == ObjectPhase.Completion)
+            await EmptyAsync(catalogs, editor, cancellation);
+        await new Reconciliation(database, editor, store, catalogs, ledger) { Phase = phase }.RunAsync(cancellation);
+        foreach (var refusal in editor.Refusals.Values)
+            context.Target.Found(ObjectDifference.Warning(refusal, "remove the cause, and run the cutover again"));
+        if (phase == ObjectPhase.Completion && catalogs.Note is { } note)
+            context.Report(note);
+    }
+
+    /// <summary>Empties the materialized views, so that each is refreshed or else stays a difference.</summary>
+    private static async Task EmptyAsync(ObjectCatalogs catalogs, ObjectEditor editor, CancellationToken cancellation)
+    {
+        foreach (var contents in catalogs.Wanted.Values.Where(it => it is { Kind: Kinds.Contents, Obstacle: null }))
+        {
+            if (catalogs.Present.Remove(contents.Key))
+                await editor.TryAsync(contents, contents.Drop, cancellation);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Objects;
+using Millrace.Connect.Jdbc.Objects.Model;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Says when, among the writes and copies of a pipeline's session, the objects beside the tables follow.
+/// </summary>
+internal sealed class TargetObjects : IDisposable
+{
+    private readonly TargetWriter _target;
+    private readonly Blockers _blockers;
+
+    /// <summary>Null between products, and for a pipeline of an earlier release.</summary>
+    private readonly ObjectFollower? _follower;
+
+    public TargetObjects(TargetWriter target)
+    {
+        _target = target;
+        var (context, store) = (target.Context, new StoredTexts(Database, prefix: ""));
+        _blockers = new Blockers(Database, store, context.Altered);
+        if (Database.Settings.Url.Product == Product.Postgres)
+            Database.TryMigration = _blockers.TryAsync;
+        if (new PipelineSettings(context.Config.Given).FollowsObjects && NewReader() is { CanCopy: true })
+            _follower = new ObjectFollower(Database, context, () => NewReader()!, store);
+
+        ObjectReader? NewReader() => ObjectReaders.Of(Database, context.Source, context.Capture);
+    }
+
+    /// <summary>Whether a copy's sessions may hold the locks that DDL needs.</summary>
+    public bool IsCopying { get; set; }
+
+    private Database Database => _target.Database;
+
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, Task writing, CancellationToken cancellation)
+    {
+        if (_follower is not null && changes.Any(change => change.Migration is not null))
+            _follower.Invalidate();
+        try
+        {
+            await writing;
+        }
+        catch (Exception e) when (e is TableRefusedException { IsExpected: false } or ConnectorException
+            && _follower is not null && changes.Count > 0)
+        {
+            // A check may call a function that the source has just replaced, or a table take the name of a view.
+            await Database.AbortAsync(cancellation);
+            if (await _follower.ReconcileAsync(ObjectPhase.BeforeTables, () => { }, cancellation))
+                throw new SinkUnavailableException("a transaction is written again with the source's new objects", e);
+            throw;
+        }
+    }
+
+    public async Task AfterCommitAsync(JournalPosition position, CancellationToken cancellation)
+    {
+        _blockers.Forget();
+        if (_follower is not null && !IsCopying && !_target.Context.IsActive
+            && await _follower.FollowAsync(position.CurrentAtMs, cancellation))
+            _target.ForgetCatalog();
+    }
+
+    public Task BeforeCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        IsCopying = true;
+        return ReconcileAsync(ObjectPhase.BeforeTables, order, cancellation);
+    }
+
+    /// <summary>A first copy ends with all objects. After a later one, the rows do not wait for them.</summary>
+    public async Task AfterCopyAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        if (order.Incomplete.IsSupersetOf(order.Current))
+            await ReconcileAsync(ObjectPhase.Following, order, cancellation);
+        foreach (var table in order.Tables.Select(it => it.Table.Names))
+        {
+            await Statistics.AnalyzeAsync(Database, _target.NameOf(table), cancellation);
+            order.Progress.Advance(table.FullName, 0);
+        }
+    }
+
+    public void Dispose() => _follower?.Dispose();
+
+    private Task ReconcileAsync(ObjectPhase phase, CopyOrder order, CancellationToken cancellation) =>
+        _follower?.ReconcileAsync(phase, () => order.Progress.Advance(table: "", 0), cancellation)
+        ?? Task.CompletedTask;
+}

@@ -1,0 +1,32 @@
+using System.Data.Common;
+
+namespace Millrace.Connect.Copying;
+
+/// <summary>A connection that reads a database's catalog. It throws its driver's exceptions.</summary>
+internal interface ICatalogSession : IAsyncDisposable
+{
+    Task<CatalogResult> QueryAsync(string sql, CancellationToken cancellation);
+
+    /// <summary>Whether the server has refused a statement, and the session is still usable.</summary>
+    bool IsRefusal(Exception error);
+}
+
+/// <param name="Columns">Only PostgreSQL names them. A statement without a result has none.</param>
+internal sealed record CatalogResult(IReadOnlyList<string> Columns, List<string?[]> Rows)
+{
+    /// <summary>Runs a command whose values are all text, and returns its last result.</summary>
+    public static async Task<CatalogResult> OfAsync(DbCommand command, CancellationToken cancellation)
+    {
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        CatalogResult result;
+        do
+        {
+            var places = Enumerable.Range(0, reader.FieldCount);
+            result = new([.. places.Select(reader.GetName)], []);
+            while (await reader.ReadAsync(cancellation))
+                result.Rows.Add([.. places.Select(at => reader.IsDBNull(at) ? null : reader.GetString(at))]);
+        }
+        while (await reader.NextResultAsync(cancellation));
+        return result;
+    }
+}
