@@ -18,6 +18,7 @@ internal sealed class ObjectFollower(
     Database database, TargetContext context, Func<ObjectReader> newReader, IOriginStore store) : IDisposable
 {
     private const int PollMs = 2000;
+    private const int RestPerReading = 3;
     private const int FailuresBeforeWarning = 3;
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(10);
     private static readonly ExponentialBackoff Retries = new(FirstMs: PollMs, MaxMs: 600_000);
@@ -34,6 +35,9 @@ internal sealed class ObjectFollower(
     /// <summary>How many readings in a row have left something to do.</summary>
     private int _unfinished;
 
+    /// <summary>A large schema whose objects change all the time must not keep its databases busy.</summary>
+    private long _restsUntilMs;
+
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Called when a table's definition changes.</summary>
@@ -47,6 +51,8 @@ internal sealed class ObjectFollower(
     /// <param name="currentAtMs">The time up to which the target has all rows.</param>
     public async Task<bool> FollowAsync(long currentAtMs, CancellationToken cancellation)
     {
+        if (NowMs < _restsUntilMs)
+            return false;
         if (_watching is null)
         {
             var ledger = await ObjectLedger.ReadAsync(store, cancellation);
@@ -57,6 +63,7 @@ internal sealed class ObjectFollower(
         if (!_watching.IsCompleted || (await _watching) is var reading && reading.AtMs > currentAtMs)
             return false;
         Dispose();
+        _restsUntilMs = reading.AtMs + RestPerReading * reading.DurationMs;
         return await ApplyAsync(reading, ObjectPhase.Following, cancellation);
     }
 
@@ -98,7 +105,9 @@ internal sealed class ObjectFollower(
         if (fingerprint == known)
             return null;
         var hasObjects = fingerprint.Length > 0 || ledger.Objects.Count > 0;
-        return new(fingerprint, ledger.Encode(), hasObjects ? await reader.ReadAsync(cancellation) : null, NowMs);
+        var beganAtMs = NowMs;
+        var catalogs = hasObjects ? await reader.ReadAsync(cancellation) : null;
+        return new(fingerprint, ledger.Encode(), catalogs, NowMs, NowMs - beganAtMs);
     }
 
     /// <summary>Returns the next reading that is worth applying. It uses no state of the session.</summary>
@@ -109,9 +118,11 @@ internal sealed class ObjectFollower(
         for (var failures = 0; ; failures++)
         {
             await Task.Delay(Retries.Delay(Math.Min(failures, FailuresBeforeWarning)), cancellation);
+            var isConnected = false; // The capture reports a source that is down.
             try
             {
                 await using var session = await reader.OpenSourceAsync(cancellation);
+                isConnected = true;
                 for (; ; await Task.Delay(PollMs, cancellation))
                 {
                     var unchanged = NowMs < retryAtMs && failures <= FailuresBeforeWarning ? known : null;
@@ -122,7 +133,7 @@ internal sealed class ObjectFollower(
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
             {
-                if (failures == FailuresBeforeWarning)
+                if (isConnected && failures >= FailuresBeforeWarning)
                     context.Found(ObjectDifference.Warning($"views and functions are not followed: {e.Message}",
                         "the rows are not affected. Remove the cause, and the pipeline tries again"));
             }
@@ -180,5 +191,6 @@ internal sealed class ObjectFollower(
 
     /// <param name="Ledger">The target's ledger before the reading.</param>
     /// <param name="Catalogs">Null if neither database has anything to follow.</param>
-    private sealed record Reading(string Fingerprint, string Ledger, ObjectCatalogs? Catalogs, long AtMs);
+    private sealed record Reading(
+        string Fingerprint, string Ledger, ObjectCatalogs? Catalogs, long AtMs, long DurationMs);
 }

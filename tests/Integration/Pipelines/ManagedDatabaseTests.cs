@@ -51,7 +51,7 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
             """INSERT INTO large VALUES (2, NULL); DELETE FROM "it's" WHERE number = 1""");
         await pipeline.UntilEqualAsync(withDdl: false);
 
-        await pipeline.CommandAsync(0, "cutover");
+        await pipeline.CommandAsync(0, "cutover", "--accept", "public.large.refuse,public.child.own");
         await AssertRestoredAsync();
 
         await pipeline.CommandAsync(0, "cutover", "--undo");

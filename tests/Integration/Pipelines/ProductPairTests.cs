@@ -186,7 +186,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
 
     private async Task CreateSourceAsync(string product)
     {
-        await CreateAsync(product, $"GRANT SELECT ON {_name}.* TO {_name}; "
+        await CreateAsync(product, $"GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, EXECUTE ON {_name}.* TO {_name}; "
             + $"GRANT RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {_name}");
         await (await binlogs.GetAsync(product)).ScriptAsync(MySqlShop, _name);
     }

@@ -192,7 +192,7 @@ public sealed class TableRuleTests(PipelineServers servers) : IClassFixture<Pipe
             ? $"CREATE ROLE {_name} LOGIN REPLICATION; GRANT SET ON PARAMETER session_replication_role TO {_name}; "
                 + $"ALTER DATABASE {_name} OWNER TO {_name}; ALTER DATABASE {_name}_copy OWNER TO {_name}"
             : $"CREATE USER {_name}; GRANT ALL ON {_name}_copy.* TO {_name}; "
-                + $"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {_name}");
+                + $"GRANT SELECT, TRIGGER, EVENT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {_name}");
         await source.RunAsync(AsOwner(contents));
         return new TestPipeline(await servers.MillraceAsync(), _name, source, target)
         {

@@ -226,8 +226,9 @@ internal sealed partial class DumpObjects(
         yield return whole with { Definition = Normalized(entry.Create) };
         var name = $"{Quote(entry.Schema)}.{Quote(entry.Tag)}";
         var refresh = $"REFRESH MATERIALIZED VIEW {name}";
+        var fill = $"SET LOCAL TimeZone TO DEFAULT; {refresh}; ANALYZE {name}";
         if (populated.Contains(entry.Address))
-            yield return whole.Attribute(Kinds.Contents, $"{refresh}; ANALYZE {name}", $"{refresh} WITH NO DATA")
+            yield return whole.Attribute(Kinds.Contents, fill, $"{refresh} WITH NO DATA")
                 with { Phase = ObjectPhase.Completion };
     }
 
