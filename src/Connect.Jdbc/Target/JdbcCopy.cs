@@ -54,6 +54,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
             target.Context.Found(WithoutKey(table.Table.Names.FullName));
         foreach (var caveat in TableCaveats.OfEngines(order.Tables))
             target.Context.Found(caveat);
+        var keyless = _loads.Where(load => load.Table is { Row: not null, Key.Count: 0 }).Select(it => it.FullName);
+        if (keyless.Any() && !order.View.Position.Covers(await order.View.EndAsync(cancellation)))
+            target.Context.Found(TableCaveats.OfOverlap(keyless));
     }
 
     public Task StageAsync(CancellationToken cancellation) =>

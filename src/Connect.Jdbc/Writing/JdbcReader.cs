@@ -24,7 +24,8 @@ internal sealed class JdbcReader(Database database) : ISinkReader
     {
         try
         {
-            if (BatchPlanner.OperationOf(_settings, record) is null or Operation.Truncate)
+            if (BatchPlanner.OperationOf(_settings, record) is null or Operation.Truncate
+                || RecordField.IsKeyless(_settings, record))
                 return default;
             var key = RecordField.KeyOf(RecordField.KeysOf(_settings, record), record);
             return !_settings.Names.UsesSource ? key

@@ -34,19 +34,26 @@ internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config
         if (await command.ExecuteScalarAsync(cancellation) is not uint[] { Length: > 0 } lost)
             return;
         var tables = await new Catalog(sql).TablesAsync(lost, cancellation);
-        if (await new ReplicaIdentities(config).SetAsync(sql, tables, cancellation))
-            return;
+        try
+        {
+            if (await new ReplicaIdentities(config).SetAsync(sql, tables, cancellation))
+                return;
+        }
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable)
+        {
+            return; // The next check tries again.
+        }
         var planner = await new Publication(sql, config).PlannerAsync(tables, tables, cancellation);
         if (planner.Unidentified.Select(member => member.Table).ToList() is [_, ..] names)
             throw new IOException($"{TableChecks.Names(names)} has no replica identity, and leaves the publication");
     }
 
     /// <summary>Says for each postponed table why it is not followed.</summary>
-    /// <param name="obstacles">Those of all these tables.</param>
+    /// <param name="obstacles">Those of all these tables; at least one.</param>
     public IEnumerable<Finding> HintsOf(IEnumerable<TableDescription> postponed, List<Finding> obstacles)
     {
         var command = $"'millrace pipeline alter {config[CaptureProperties.TopicPrefix]} --set-replica-identity'";
-        foreach (var table in obstacles.Count == 0 ? [] : postponed)
+        foreach (var table in postponed)
         {
             var own = obstacles.Find(it => it.Problem.Contains(table.FullName, StringComparison.Ordinal))
                 ?? obstacles[0];

@@ -27,6 +27,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     private const int BackoffFactor = 10;
 
     private const int FirstWithSchemas = 15;
+    private const string Retried = "none needed: the connector retries";
 
     /// <summary>Every DDL statement that matters here writes or deletes one of these catalog rows.</summary>
     private const string VersionSql = """
@@ -91,8 +92,8 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             progress.Found(TableSelection.Postponed);
         _postponed = [.. left.Select(t => t.Oid)];
         var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
-        var hints = filter.IsOfPipeline ? new IdentityWatch(sql, config).HintsOf(left, found)
-            : TableSelection.Hints(found);
+        var hints = filter.IsOfPipeline && found.Exists(f => f.Cure != Retried)
+            ? new IdentityWatch(sql, config).HintsOf(left, found) : TableSelection.Hints(found);
         progress.Findings.Replace(
             f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f), [.. hints, .. choice], log);
     }
@@ -125,7 +126,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             return
             [
                 new Finding("publication", $"{names} could not be published: {refused?.Problem ?? e.Message}",
-                    refused?.Remedy ?? "none needed: the connector retries"),
+                    refused?.Remedy ?? Retried),
             ];
         }
     }

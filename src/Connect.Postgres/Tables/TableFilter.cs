@@ -100,7 +100,9 @@ internal sealed partial class TableFilter
         // A pipeline excludes a table within its include list, which still matches the names of its partitions.
         if (ViaRoot && IsOfPipeline && table is { IsPartition: true, Lineage: [.., var root] })
             return IsListed(root.Schema, root.Name) && !Excludes(table.Schema, table.Name);
-        if (IsOfPipeline && !table.IsPartition)
+
+        // The same holds for INHERITS children. A pipeline of an earlier release keeps those that it has.
+        if (_naming is not null && !table.IsPartition)
             return IsListed(table.Schema, table.Name);
         foreach (var (_, schema, name) in table.Lineage.Prepend(new ParentTable(table.Oid, table.Schema, table.Name)))
         {

@@ -26,6 +26,11 @@ internal static class TableCaveats
         $"no log has the changes of these unlogged tables, so their copies become outdated: {NameList.Of(names)}",
         "none is needed: the cutover copies them again");
 
+    public static Finding OfOverlap(IEnumerable<string> names) => Hint("keyless_overlap",
+        "the copy began under writes and without a lock, so these tables without a key may get a row twice: "
+        + NameList.Of(names),
+        "grant RELOAD or LOCK TABLES to the source's user, and run the command pipeline verify with --repair");
+
     public static Finding OfSystem(string keeper, IEnumerable<string> names) => Hint("system_tables",
         $"these tables belong to {keeper}, and are left out: {NameList.Of(names)}",
         "none is needed. To copy one, name it in --tables, beside *");

@@ -60,12 +60,14 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
     {
         const string Rows = """
             SET sql_mode = '';
-            INSERT INTO log SELECT v.* FROM (SELECT 1, 'a', '{"b":1.0,"a":2}', 0.1, 0.1e0 + 0.2e0, '0000-00-00', 1.23
+            INSERT INTO log (n, word, doc, f, d, day, m)
+            SELECT v.* FROM (SELECT 1, 'a', '{"b":1.0,"a":2}', 0.1, 0.1e0 + 0.2e0, '0000-00-00', 1.23
               UNION ALL SELECT 1, 'A', '{"b":1.0,"a":2}', 0.1, 0.1e0 + 0.2e0, '0000-00-00', 1.23
               UNION ALL SELECT 2, 'a ', NULL, NULL, NULL, NULL, NULL) v, (SELECT 1 UNION SELECT 2) twice
             """;
         await using var pipeline = await NewAsync(product, product, $"""
-            CREATE TABLE log (n int, word varchar(5), doc json, f float, d double, day date, m float(5,2)); {Rows};
+            CREATE TABLE log (n int, word varchar(5), doc json, f float, d double, day date INVISIBLE, m float(5,2));
+            {Rows};
             CREATE TABLE shelf (id int PRIMARY KEY, room int NOT NULL); INSERT INTO shelf VALUES (1, 1);
             CREATE TABLE a (k int, id int AUTO_INCREMENT, PRIMARY KEY (k, id)) ENGINE=MyISAM ROW_FORMAT=FIXED;
             CREATE TABLE `größe` (n int UNIQUE); INSERT INTO `größe` VALUES (1), (2);
