@@ -82,9 +82,12 @@ internal sealed partial class DriverSettings
         Set("Application Name", _url.Take("ApplicationName") ?? "millrace");
         Set("Timeout", Seconds("connectTimeout") ?? Seconds("loginTimeout"));
         Set("Command Timeout", Seconds("socketTimeout") ?? "0");
-        Set("Tcp Keepalive", "true");
-        Set("Tcp Keepalive Time", "30");
-        Set("Tcp Keepalive Interval", "10");
+        if (Socket is null)
+        {
+            Set("Tcp Keepalive", "true");
+            Set("Tcp Keepalive Time", "30");
+            Set("Tcp Keepalive Interval", "10");
+        }
         DefaultSchema = _url.Take("currentSchema")?.Split(',')[0].Trim() is { Length: > 0 } schema
             ? schema is ['"', .. var exact, '"'] ? exact : schema.ToLowerInvariant() : null;
     }

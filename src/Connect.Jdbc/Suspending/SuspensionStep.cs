@@ -52,7 +52,8 @@ internal sealed class SuspensionStep(Database database, IEnumerable<TableName> t
             ChangesBehavior = false,
             Statement = ValidationOf(reaction),
         },
-        _ => new(reaction.Kind, reaction.FullName, "it is suspended until the cutover")
+        // With a kind of its own, it does not hide what another step finds about the same object.
+        _ => new($"suspended {reaction.Kind}", reaction.FullName, "it does not act until the cutover")
         {
             Repair = CutoverRepair.Activate,
             Statement = reaction.Restore(),

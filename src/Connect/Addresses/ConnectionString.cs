@@ -101,7 +101,8 @@ public sealed class ConnectionString
         var server = IsSocket(host) ? new HostPort(host, number)
             : host.AsSpan().ContainsAny("/?@") ? null : HostPort.Parse(host, number);
         return hasPort && server is { } found ? found : throw new ConnectorException(
-            "must name each server, as HOST or HOST:PORT", "correct it. Write a / or ? in the password as %2F or %3F");
+            hasPort ? "must name each server, as HOST or HOST:PORT" : "has a port that is no number from 1 to 65535",
+            "correct it. Write a / or ? in the password as %2F or %3F");
     }
 
     private static string TextOf(HostPort server)

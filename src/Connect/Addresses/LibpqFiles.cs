@@ -24,8 +24,12 @@ internal static partial class LibpqFiles
         var lines = LinesOf(path).ConvertAll(line => (line.Number, Entry().Match(line.Text.TrimStart()).Groups));
         foreach (var server in connection.Servers())
         {
-            if (lines.Find(line => Matches(line.Groups["field"].Captures, server)) is (var number and > 0, var entry))
-                return Checked(Unescaped(entry["password"].Value), path, number);
+            if (lines.Find(line => Matches(line.Groups["field"].Captures, server))
+                is not (var number and > 0, var entry))
+                continue;
+            if (entry["password"].Value is [.., ' ' or '\t'])
+                warn($"the password in line {number} of {path} ends in white space, which counts as a part of it");
+            return Checked(Unescaped(entry["password"].Value), path, number);
         }
         foreach (var (number, _) in lines.Where(line => !line.Groups[0].Success))
             warn($"line {number} of {path} is not HOST:PORT:DATABASE:USER:PASSWORD");
@@ -51,7 +55,7 @@ internal static partial class LibpqFiles
             is { Success: true, Groups: [_, { Value: not ParameterNames.Service } key, var value] }
                 ? new(key.Value, Checked(value.Value, path, number)) { Origin = $"line {number} of {path}" }
                 : throw new ConnectorException($"needs {path}, whose line {number} cannot be used",
-                    "write each line of a service as NAME=VALUE. LDAP and nested services are not supported");
+                    "write each line of a service as NAME=VALUE, without quotation marks, LDAP or another service");
     }
 
     private static List<(int Number, string Text)> LinesOf(string path)
@@ -76,7 +80,7 @@ internal static partial class LibpqFiles
     [GeneratedRegex(@"\A((?<field>(\\.|[^\\:])*):){4}(?<password>(\\.|[^:])*)")]
     private static partial Regex Entry();
 
-    [GeneratedRegex(@"\A(\w+)(?:=|\s+=\s*)(.*)")]
+    [GeneratedRegex(@"\A(?!(?!password)\w+\s*=\s*['""])(\w+)(?:=|\s+=\s*)(.*)")]
     private static partial Regex Setting();
 
     [GeneratedRegex(@"\\(.)")]

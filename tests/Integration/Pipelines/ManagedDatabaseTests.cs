@@ -51,7 +51,9 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
             """INSERT INTO large VALUES (2, NULL); DELETE FROM "it's" WHERE number = 1""");
         await pipeline.UntilEqualAsync(withDdl: false);
 
-        await pipeline.CommandAsync(0, "cutover", "--accept", "public.large.refuse,public.child.own");
+        var accepted = (await pipeline.CommandAsync(1, "cutover")).Split("--accept ")[^1].Split('\'')[0];
+        Assert.NotEqual(own, await pipeline.Target.LinesAsync(Own));
+        await pipeline.CommandAsync(0, "cutover", "--accept", accepted);
         await AssertRestoredAsync();
 
         await pipeline.CommandAsync(0, "cutover", "--undo");

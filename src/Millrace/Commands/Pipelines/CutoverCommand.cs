@@ -3,6 +3,7 @@ using System.Text.Json;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Records;
+using Millrace.Connect.Addresses;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Verifying;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
@@ -46,8 +47,8 @@ internal sealed class CutoverCommand
             WaitMs = (long?)rest.Value(_wait)?.TotalMilliseconds,
             AwaitsConfirmation = rest.Value(_wait) is not null && (rest.Value(_ask) || IsOnTerminal),
             Reverse = rest.Value(_reverse),
-            ReverseSource = rest.Value(_source),
-            ReverseTarget = rest.Value(_target),
+            ReverseSource = Completed(ConnectionString.Source, rest.Value(_source)),
+            ReverseTarget = Completed(ConnectionString.Target, rest.Value(_target)),
         };
         var isPlain = request is { Accept: [], WaitMs: null, Reverse: false, ReverseSource: null, ReverseTarget: null };
         if (rest.Value(_ask) && request.WaitMs is null)

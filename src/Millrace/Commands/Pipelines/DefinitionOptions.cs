@@ -162,13 +162,20 @@ internal sealed partial class DefinitionOptions
     }
 
     /// <summary>Adds what the user's variables and files say, because a server reads none of its own.</summary>
-    private static string? Completed(string role, string? url, string? password)
+    public static string? Completed(string role, string? url, string? password = null)
     {
         var defaults = new LibpqDefaults(Terminal.Variable, line => Console.Error.WriteLine($"warning: {line}"))
         {
             HasPassword = password is not null,
         };
-        return url is null ? null : ConnectionString.Read(role, url, defaults)?.Url ?? url;
+        try
+        {
+            return url is null ? null : ConnectionString.Read(role, url, defaults)?.Url ?? url;
+        }
+        catch (ConnectorException wrong)
+        {
+            throw new UsageException(wrong.Message);
+        }
     }
 
     private static long BytesOf(string size) => ByteSize.TryParse(size, out var bytes) ? bytes
@@ -182,9 +189,13 @@ internal sealed partial class DefinitionOptions
 
     private static string? Password(string role, string? url, string? file)
     {
-        if (file is not null)
-            return File.ReadAllText(file).TrimEnd('\r', '\n');
-        return url is null ? null : Terminal.Variable(VariableOf(role));
+        if (file is null)
+            return url is null ? null : Terminal.Variable(VariableOf(role));
+        var password = File.ReadAllText(file).TrimEnd('\r', '\n');
+        if (password is "" or [.., ' ' or '\t'])
+            Console.Error.WriteLine($"warning: {file} "
+                + (password is "" ? "is empty" : "ends in white space, which counts as a part of the password"));
+        return password;
     }
 
     [GeneratedRegex(@"(?<!\\),")]
