@@ -22,11 +22,11 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         new LargeObjects(database, context),
         new OmittedTables(database, context),
 
+        // What the pipeline's login cannot turn off. It is deactivated after the source's own triggers are gone.
+        SuspensionOf(database, context),
+
         // All other objects.
         new ObjectStep(database, context, new StoredTexts(database, prefix: "")),
-
-        // The foreign keys that the pipeline's login cannot turn off.
-        SuspensionOf(database, context),
 
         // The counters.
         new CounterStep(database, context),

@@ -52,10 +52,12 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
         var builder = BuilderOf(Settings.Driver);
 
         // Npgsql would take a missing password or certificate from the server's own variables and home directory.
-        if (Settings.IsPipeline && Settings.Driver.Stores.Keystore?.Location.IsSet != true)
+        // The pipeline of an earlier release may rely on that.
+        var isIsolated = Settings is { IsPipeline: true, IsReleased: false };
+        if (isIsolated && Settings.Driver.Stores.Keystore?.Location.IsSet != true)
             builder.UseSslClientAuthenticationOptionsCallback(
                 tls => (tls.ClientCertificates, tls.ClientCertificateContext) = (null, null));
-        if (Settings.Login.HasToken || (Settings.IsPipeline && Settings.Driver.Password.Length == 0))
+        if (Settings.Login.HasToken || (isIsolated && Settings.Driver.Password.Length == 0))
         {
             builder.ConnectionStringBuilder.Password = null;
             builder.UsePasswordProvider(_ => throw new NotSupportedException(), async (_, token) =>

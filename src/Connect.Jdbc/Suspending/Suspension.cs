@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
@@ -19,9 +20,16 @@ internal sealed class Suspension(Database database, IEnumerable<TableName> table
 
     private string Pipeline => database.Dialect.Literal(database.Settings.Connector);
 
-    /// <summary>Names what the user may not suspend. It changes nothing.</summary>
-    public async Task<IEnumerable<Finding>> CheckAsync(CancellationToken cancellation) =>
-        IsNeeded ? (await LiveAsync(cancellation)).Where(it => !it.IsAllowed).Select(Forbidden) : [];
+    /// <summary>Names what would be suspended, and what the user may not suspend. It changes nothing.</summary>
+    public async Task<IEnumerable<Finding>> CheckAsync(CancellationToken cancellation)
+    {
+        if (!IsNeeded || await LiveAsync(cancellation) is not [_, ..] live)
+            return [];
+        var warning = new Finding("suspended_for_all",
+            $"in the target, these act for no session until the cutover: {NameList.Of(live.Select(it => $"{it}"))}",
+            "none is needed unless others write these tables. A user who may set session_replication_role leaves them");
+        return live.Where(it => !it.IsAllowed).Select(Forbidden).Append(warning with { Severity = Severity.Hint });
+    }
 
     /// <summary>Joins an open transaction. Returns whether anything would have acted.</summary>
     public async Task<bool> SuspendAsync(CancellationToken cancellation)

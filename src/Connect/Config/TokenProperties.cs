@@ -8,9 +8,10 @@ namespace Millrace.Connect.Config;
 /// <param name="TlsMode">In any driver's spelling.</param>
 internal sealed record TokenRecipient(string Host, string TlsMode, bool HasSecret)
 {
-    public bool IsVerified => TlsMode.StartsWith("verify", StringComparison.OrdinalIgnoreCase);
+    public bool IsVerified => TlsMode is "verify-full" or "verify_identity" or "VerifyFull";
 
-    public bool IsEncrypted => IsVerified || TlsMode.StartsWith("require", StringComparison.OrdinalIgnoreCase);
+    public bool IsEncrypted => TlsMode.StartsWith("verify", StringComparison.OrdinalIgnoreCase)
+        || TlsMode.StartsWith("require", StringComparison.OrdinalIgnoreCase);
 }
 
 /// <summary>The properties of a token login, which the sources and the sink of PostgreSQL and MySQL share.</summary>
@@ -87,7 +88,7 @@ internal static class TokenProperties
         var isOfCloud = domains.Any(it => recipient.Host.TrimEnd('.').EndsWith(it, StringComparison.OrdinalIgnoreCase));
         return recipient.HasSecret || (isOfCloud && recipient.IsVerified) ? null
             : "needs the cloud's key or secret as the password: the server's own credentials go only to a host in "
-                + $"{string.Join(" or ", domains)} whose certificate is verified";
+                + $"{string.Join(" or ", domains)} whose certificate and name are verified";
     }
 
     private static string RegionOf(string host) =>

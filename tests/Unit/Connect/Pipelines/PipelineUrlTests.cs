@@ -65,6 +65,20 @@ public sealed class PipelineUrlTests
         }
     }
 
+    /// <summary>Through a socket, a database may admit the server's own user without a password.</summary>
+    [Theory]
+    [InlineData("host=/run/own user=app dbname=shop")]
+    [InlineData("mysql://app@/shop?socket=/run/own")]
+    public void ASocketNeedsThePermissionForItsFile(string text)
+    {
+        DatabaseUrl[] urls = [DatabaseUrl.OfSource(Plugins.All, text), DatabaseUrl.OfTarget(Plugins.All, text)];
+        foreach (var url in urls)
+        {
+            var login = url.Scheme.LoginOf(url).With([new("connector.class", Plugins.All.ClassOf(url.Scheme))]);
+            Assert.Equal("/files/run/own", Assert.Single(ConnectorNeeds.Of(login, Plugins.All)).Needed.Name);
+        }
+    }
+
     [Fact]
     public void ADefinitionIsReadBackFromItsMaskedConnector()
     {
