@@ -36,8 +36,9 @@ internal sealed class CutoverPhase : IAsyncDisposable
         var found = new List<Difference>();
         await RunAsync(async step => found.AddRange(await step.DifferencesAsync(cancellation)));
 
-        // Two steps may see one object. The one that can repair it speaks for both.
-        return [.. found.OrderBy(it => it.Repair == CutoverRepair.None).DistinctBy(it => (it.Kind, it.Name))];
+        // Two steps may see one object. A harmless difference must not hide another.
+        return [.. found.OrderBy(it => !it.ChangesBehavior).ThenBy(it => it.Repair == CutoverRepair.None)
+            .DistinctBy(it => (it.Kind, it.Name))];
     }
 
     public async Task RunAsync(Func<ICutoverStep, Task> call)
