@@ -74,6 +74,9 @@ internal sealed class JdbcSettings
     /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
     public bool IsPipeline => _config.Given.ContainsKey(PipelineSettings.CaptureProperty);
 
+    /// <summary>Without the source's policies, row security would hide all rows from the target's readers.</summary>
+    public bool CopiesRowSecurity => new PipelineSettings(_config.Given).FollowsObjects;
+
     /// <summary>Whether rows without a key are found by their values, which needs each change exactly once.</summary>
     public bool TakesKeyless => IsPipeline && FollowsMigrations && Url.Product is Product.Postgres or Product.MySql;
 

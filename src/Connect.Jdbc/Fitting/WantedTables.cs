@@ -83,6 +83,7 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
         {
             Parts = [.. creation.Table.AllParts.Where(part => HasParent(part)
                 && (creation.Product == dialect.Product || part is not { IsTrait: true, Parent: null }))],
+            HasRowSecurity = creation.Table.HasRowSecurity && database.Settings.CopiesRowSecurity,
             Columns = (creation.Table.Ancestors ?? []).All(names.ContainsKey) ? creation.Table.Columns
                 : [.. creation.Table.Columns.Select(column => column with { IsInherited = false })],
         };

@@ -127,10 +127,9 @@ internal sealed class Migrator(
                 throw Repeated(run);
             labels.Clear();
         }
-
-        // A plain sink copies no policies, so row security would hide all rows from its readers.
-        var placed = pipeline?.Relocated(run.Migration)
-            ?? run.Migration with { After = run.Migration.After is { } it ? it with { HasRowSecurity = false } : null };
+        var placed = pipeline?.Relocated(run.Migration) ?? run.Migration;
+        if (placed.After is { } after && !database.Settings.CopiesRowSecurity)
+            placed = placed with { After = after with { HasRowSecurity = false } };
         var steps = await StepsAsync(
             run, new PostgresPlan(placed, run.Name, existing, database.Dialect), existing, cancellation);
         await InTransactionAsync(run, [.. labels.Select(sql => new MigrationStep(sql)), .. steps], cancellation);

@@ -124,8 +124,10 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     private static bool MayChangeDetails(Migration migration) => MySqlStatements.MayChangeDetails(migration)
         || migration.Added.Any(column => column.NotNull || column.Default is not null)
         || migration.Kept.Any(it => DetailsOf(it.Old) != DetailsOf(it.New))
-        || !(migration.Before?.Parts ?? []).Select(it => it.Id).SequenceEqual(
-            migration.Table.AllParts.Select(it => it.Id));
+        || !PartIdsOf(migration.Before).SequenceEqual(PartIdsOf(migration.After));
+
+    private static IEnumerable<string> PartIdsOf(TableDefinition? table) =>
+        (table?.Parts ?? []).Where(part => !part.IsTrait).Select(part => part.Id);
 
     private static (string, bool, string?) DetailsOf(ColumnDefinition column) =>
         (column.Type, column.NotNull, column.Default);

@@ -199,7 +199,7 @@ internal sealed class TargetWriter
         var partition = 1 + BinaryPrimitives.ReadUInt16BigEndian((Durable?.Journal ?? default).ToByteArray());
         if (_migrator is null || _rows.Convert(table, change, partition) is not { } record)
             return;
-        if (Database.Settings.TakesKeyless)
+        if (Database.Settings.TakesKeyless && !Database.Settings.SkippedMigrations.Contains(record.Id))
             migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
         await _rows.FlushAsync(cancellation);
         var name = NameOf(table);

@@ -168,9 +168,9 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         after is { Key.Count: 0, KeyId: null } && before?.KeyIds.All(id => after.Find(id) is not null) == true
             ? after.NamesOf(before.KeyIds) : after.Key;
 
-    /// <summary>A state that an earlier release has stored lacks all but the parts, and their modes.</summary>
+    /// <summary>A state that an earlier release has stored has only the parts, without traits and modes.</summary>
     private static bool HasSameDetails(TableDefinition one, TableDefinition other) => one.Uses is null
-        ? one.AllParts.SequenceEqual(other.AllParts.Select(part => part with { Mode = null }))
+        ? one.AllParts.SequenceEqual(other.AllParts.Where(it => !it.IsTrait).Select(it => it with { Mode = null }))
         : one.AllParts.SequenceEqual(other.AllParts) && one.Uses.SequenceEqual(other.Uses ?? [])
             && (one.DomainRules ?? []).SequenceEqual(other.DomainRules ?? [])
             && one.HasRowSecurity == other.HasRowSecurity;

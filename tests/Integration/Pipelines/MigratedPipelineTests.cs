@@ -145,8 +145,9 @@ public sealed class MigratedPipelineTests(PipelineServers servers, BinlogServers
             "ALTER TYPE e RENAME TO old; CREATE TYPE e AS ENUM ('b', 'a'); "
             + "ALTER TABLE t ALTER v TYPE e USING v::text::e; DROP TYPE old");
         await pipeline.UntilStatusAsync("REPLICA IDENTITY");
-        await pipeline.UntilAsync(async status => status.Contains("copied public.t", StringComparison.Ordinal)
-            && await pipeline.Target.LinesAsync("SELECT enum_range(NULL::e)") is ["{b,a}"], () => "the new enum");
+        await pipeline.UntilAsync(async _ => await pipeline.Target.LinesAsync(
+            "SELECT enumlabel FROM pg_enum WHERE enumsortorder = 1") is ["b"], () => "only the new enum");
+        await pipeline.UntilStatusAsync("\"state\":\"following\",\"source\"");
 
         await pipeline.Target.RunAsync("ALTER TABLE t DROP v");
         await pipeline.Source.RunAsync("UPDATE t SET v = 'a'");
