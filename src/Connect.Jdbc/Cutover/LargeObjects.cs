@@ -35,6 +35,7 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
         """;
 
     private readonly StoredTexts _store = new(database, prefix: "");
+    private readonly LargeObjectRights _rights = new(database, context.View);
 
     private delegate Task<List<string?[]>> Query(string sql, CancellationToken cancellation);
 
@@ -50,30 +51,46 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
             return [new(Kind, Name, $"the source has {wanted.Count}, and {database.Dialect.Product} cannot have them")];
         var (_, foreign) = await PresentAsync(cancellation);
         var taken = await DifferingAsync(Readable(wanted).Intersect(foreign), cancellation);
-        List<Difference> found = [new(Kind, Name, "no log has their changes") { Repair = CutoverRepair.Always }];
+        var copied = Readable(wanted).Except(foreign).ToHashSet();
+        var mayDiffer = !context.Target.IsActive || await DifferingAsync(copied, cancellation) is [_, ..];
+        List<Difference> found = mayDiffer ? [UnloggedRows.Unlogged(context, Kind, Name)] : [];
         if (wanted.Keys.Except(Readable(wanted)).ToList() is [var hidden, ..] all)
-            found.Add(new(Kind, Name, $"the source's user may not read {all.Count}, such as {hidden}"));
+            found.Add(new(Kind, $"{Name}.unreadable", $"the source's user may not read {all.Count}, such as {hidden}"));
         if (taken is [var first, ..])
-            found.Add(new(Kind, Name, $"the target has others under {taken.Count} of their OIDs, such as {first}"));
+            found.Add(new(Kind, $"{Name}.taken", $"the target uses {taken.Count} of their OIDs, such as {first}"));
+        if (await _rights.MissingAsync(copied, cancellation) is [var example, ..] missing)
+            found.Add(new(Kind, $"{Name}.rights", $"the target lacks {missing.Count} of their owners and grants")
+            {
+                Repair = missing.TrueForAll(it => it.IsPossible) ? CutoverRepair.Complete : CutoverRepair.None,
+                Statement = example.Sql,
+            });
         return found;
     }
 
-    public Task PrepareAsync(CancellationToken cancellation) => CompleteAsync(cancellation);
+    /// <summary>No comparison has shown yet that the application does not use the target, so this only adds.</summary>
+    public Task PrepareAsync(CancellationToken cancellation) => UpdateAsync(replaces: false, cancellation);
 
-    public async Task CompleteAsync(CancellationToken cancellation)
+    public Task CompleteAsync(CancellationToken cancellation) => UpdateAsync(replaces: true, cancellation);
+
+    private async Task UpdateAsync(bool replaces, CancellationToken cancellation)
     {
-        if (!HasSource || !IsPossible)
+        if (!HasSource || !IsPossible || context.Target.IsActive)
             return;
         var wanted = await WantedAsync(cancellation);
         var (copied, foreign) = await PresentAsync(cancellation);
-        if (wanted.Count + copied.Count == 0 || !UnloggedRows.MayReplace(context, Kind))
+        if (wanted.Count + copied.Count == 0)
             return;
-        foreach (var gone in copied.Except(wanted.Keys).Chunk(CopiedAtOnce))
+        foreach (var gone in replaces ? copied.Except(wanted.Keys).Chunk(CopiedAtOnce) : [])
             await UnlinkAsync(gone, cancellation);
-        await _store.WriteOriginAsync(Kind, string.Join(',', wanted.Keys.Except(foreign)), cancellation);
-        var differing = await DifferingAsync(Readable(wanted).Except(foreign), cancellation);
+        var kept = replaces ? [] : copied;
+        await _store.WriteOriginAsync(Kind, string.Join(',', wanted.Keys.Except(foreign).Union(kept)), cancellation);
+        var due = Readable(wanted).Except(foreign).Except(kept).ToHashSet();
+        var differing = await DifferingAsync(due, cancellation);
         foreach (var some in differing.Chunk(CopiedAtOnce))
             await CopyAsync(some, cancellation);
+        var rights = (await _rights.MissingAsync(due, cancellation)).Where(it => it.IsPossible).Select(it => it.Sql);
+        foreach (var some in rights.Chunk(CopiedAtOnce))
+            await database.TryAsync(string.Join(';', some), cancellation); // What is refused stays a difference.
         if (differing.Count > 0)
             context.Report($"large objects copied: {differing.Count}");
     }

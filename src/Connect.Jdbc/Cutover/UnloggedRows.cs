@@ -16,26 +16,19 @@ internal sealed class UnloggedRows(Database database, CutoverContext context) : 
     private readonly List<ViewTable> _unlogged =
         [.. context.Tables.Where(it => it.Creation?.Table.IsUnlogged == true).Select(it => it.Table)];
 
-    /// <summary>Warns and returns false if the application may have written to the target already.</summary>
-    public static bool MayReplace(CutoverContext context, string subject)
-    {
-        if (context.Target.IsActive)
-            context.Target.Found(new Finding("target_active", $"{subject} are not copied again to an activated target",
-                $"unless you have switched, run 'millrace pipeline cutover {context.Target.Config.Name} --undo' first")
-            { Severity = Severity.Hint });
-        return !context.Target.IsActive;
-    }
+    /// <summary>An activated target gets no copy, because the application may have written to it already.</summary>
+    public static Difference Unlogged(CutoverContext context, string kind, string name) => context.Target.IsActive
+        ? new(kind, name, "no log has the changes since the target was activated. Unless you have switched, run "
+            + $"'millrace pipeline cutover {context.Target.Config.Name} --undo' first")
+        : new(kind, name, "no log has the changes") { Repair = CutoverRepair.Always };
 
     public Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<Difference>>(_unlogged.ConvertAll(table =>
-            new Difference("unlogged table", table.Names.FullName, "no log has its changes")
-            {
-                Repair = CutoverRepair.Always,
-            }));
+        Task.FromResult<IReadOnlyList<Difference>>(
+            _unlogged.ConvertAll(table => Unlogged(context, "unlogged table", table.Names.FullName)));
 
     public async Task CompleteAsync(CancellationToken cancellation)
     {
-        if (_unlogged.Count == 0 || !MayReplace(context, "unlogged tables"))
+        if (_unlogged.Count == 0 || context.Target.IsActive)
             return;
         var target = context.Target;
         var tables = new Tables(database, target.Log) { MustExist = _ => true };

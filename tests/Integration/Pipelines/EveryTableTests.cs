@@ -164,13 +164,18 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
         await pipeline.Source.RunAsync("ALTER TABLE cache ADD n int; UPDATE cache SET n = 1",
             "CREATE UNLOGGED TABLE fresh AS SELECT 1 AS n");
         await pipeline.UntilStatusAsync("\"public.fresh\"");
-        Assert.Contains("are left out: auth.users", await pipeline.CommandAsync(1, "cutover"));
+        await pipeline.Source.RunAsync("SELECT lo_from_bytea(7, 'theirs'); GRANT SELECT ON LARGE OBJECT 7 TO PUBLIC");
+        await pipeline.Target.RunAsync("SELECT lo_from_bytea(7, 'ours')");
+        var refusal = await pipeline.CommandAsync(1, "cutover");
+        Assert.Contains("are left out: auth.users", refusal);
+        Assert.Contains("pg_largeobject.taken", refusal);
+        await pipeline.Target.RunAsync("SELECT lo_unlink(7)");
         await pipeline.Source.RunAsync("SELECT lo_put(body, 500000, 'y') FROM doc WHERE id = 600000",
             "SELECT lo_unlink(body) FROM doc WHERE id = 0; DELETE FROM doc WHERE id = 0");
         await pipeline.CommandAsync(0, "cutover", "--accept", "auth");
 
         await pipeline.Source.RunAsync("SELECT lo_unlink(body) FROM audit; DROP TABLE audit, auth.users");
-        const string Objects = $"SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata; {Traits}";
+        const string Objects = $"SELECT oid, md5(lo_get(oid)), lomacl IS NULL FROM pg_largeobject_metadata; {Traits}";
         Assert.Equal(await pipeline.Source.LinesAsync(Objects), await pipeline.Target.LinesAsync(Objects));
         Assert.Equal(await pipeline.Source.ContentsAsync(true), await pipeline.Target.ContentsAsync(true));
     }
