@@ -21,11 +21,11 @@ public sealed class MySqlObjectTests
     [
         "CREATE TABLE orders (id int PRIMARY KEY, n int); CREATE TABLE log (id int PRIMARY KEY)",
         "SET sql_mode = 'PIPES_AS_CONCAT'; CREATE FUNCTION label(n int) RETURNS char(9) DETERMINISTIC RETURN 'é' || n",
-        "CREATE PROCEDURE place(id int) BEGIN DO '?'; INSERT INTO shop.orders VALUES (id, 1); END",
+        "CREATE PROCEDURE place(id int) BEGIN DO '?'; INSERT INTO mart.orders VALUES (id, 1); END",
         "CREATE VIEW labels AS SELECT label(n) AS label FROM orders; CREATE VIEW above AS SELECT * FROM labels",
         "CREATE TRIGGER doubled BEFORE INSERT ON orders FOR EACH ROW SET NEW.n = NEW.n * 2",
         "CREATE TRIGGER raised BEFORE INSERT ON orders FOR EACH ROW PRECEDES doubled SET NEW.n = NEW.n + 1",
-        "CREATE TRIGGER shop.logged AFTER INSERT ON shop.orders FOR EACH ROW INSERT INTO shop.log VALUES (NEW.id)",
+        "CREATE TRIGGER mart.logged AFTER INSERT ON mart.orders FOR EACH ROW INSERT INTO mart.log VALUES (NEW.id)",
         "SET time_zone = '+09:00'; CREATE EVENT tidy ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM log",
         "CALL place(1); CREATE USER web; GRANT SELECT ON above TO web",
     ];
@@ -39,13 +39,13 @@ public sealed class MySqlObjectTests
         await using var first = await PrivateMySql.StartWithBinlogAsync(from);
         await using var second = from == to ? null : await PrivateMySql.StartWithBinlogAsync(to);
         await using var server = await MillraceServer.Start();
-        var source = await TestDatabase.CreateAsync(first, "shop");
+        var source = await TestDatabase.CreateAsync(first, "mart");
         var target = await TestDatabase.CreateAsync(second ?? first, "copy");
-        await source.RunAsync([.. Application, "CREATE USER old; GRANT ALL ON shop.* TO old; "
+        await source.RunAsync([.. Application, "CREATE USER old; GRANT ALL ON mart.* TO old; "
             + "GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO old"]);
         await target.RunAsync("CREATE USER IF NOT EXISTS web, fresh; GRANT ALL ON copy.* TO fresh WITH GRANT OPTION; "
             + "GRANT SELECT ON mysql.* TO fresh");
-        await using var pipeline = new TestPipeline(server, "shop", source, target)
+        await using var pipeline = new TestPipeline(server, "mart", source, target)
         {
             SourceUrl = source.Url.Replace("root@", "old@"),
             TargetUrl = target.Url.Replace("root@", "fresh@"),
