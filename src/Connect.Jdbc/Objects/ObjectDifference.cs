@@ -119,7 +119,7 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
         var detail = present is null ? Difference.Missing : Contrast(wanted, present);
 
         // The missing role is the difference that the user accepts.
-        var isOfRole = wanted.Kind != Kinds.Policy && wanted.Roles.Any(catalogs.MissingRoles.ContainsKey);
+        var isOfRole = !wanted.IsReprinted && wanted.Roles.Any(catalogs.MissingRoles.ContainsKey);
         return new Difference(wanted.Kind, wanted.Name, obstacle is null ? detail : $"{detail}: {obstacle}")
         {
             ChangesBehavior = !wanted.IsCosmetic && !isOfRole,

@@ -102,7 +102,7 @@ internal sealed class ObjectFollower(
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(PollTimeout);
         var fingerprint = await reader.FingerprintAsync(session, timeout.Token);
-        if (fingerprint == known)
+        if (fingerprint == known || fingerprint == ledger.CompletedAt)
             return null;
         var hasObjects = fingerprint.Length > 0 || ledger.Objects.Count > 0;
         var beganAtMs = NowMs;

@@ -19,6 +19,11 @@ internal sealed record ObjectLedger(Dictionary<string, Reprint> Objects, bool Is
 {
     private const string Item = "objects";
 
+    /// <summary>
+    /// The source's fingerprint at a cutover. While it has that, the application may be changing the target's objects.
+    /// </summary>
+    public string? CompletedAt { get; init; }
+
     [JsonIgnore]
     public bool AwaitsReading => Objects.Values.Any(it => it is { Given: not null, Printed: null });
 

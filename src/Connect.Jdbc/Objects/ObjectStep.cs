@@ -40,10 +40,11 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         if (_reader is not { CanCopy: true })
             return;
         var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
+        RequireRestorable(catalogs);
         await editor.BeginAsync(isUrgent: false, cancellation);
         var ledger = await ObjectLedger.ReadAsync(store, cancellation);
-        var passive = new Reconciliation(database, editor, store, catalogs, ledger with { IsActive = false })
-        { Phase = ObjectPhase.Following };
+        var following = ledger with { IsActive = false, CompletedAt = null };
+        var passive = new Reconciliation(database, editor, store, catalogs, following) { Phase = ObjectPhase.Cutover };
         await passive.DeactivateAsync(cancellation);
         if ((editor.Refusals.Values.FirstOrDefault() ?? (ledger.IsActive ? catalogs.OnlyNamed : null)) is { } problem)
         {
@@ -52,6 +53,15 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
                 "remove the cause, and repeat the command");
         }
         await passive.CommitAsync(cancellation);
+    }
+
+    private static void RequireRestorable(ObjectCatalogs catalogs)
+    {
+        if (catalogs.Wanted.Values.FirstOrDefault(it =>
+            it is { Phase: ObjectPhase.Activation, Obstacle: not null } && catalogs.Present.ContainsKey(it.Key))
+            is { } lost)
+            throw new ConnectorException($"the {lost.Kind} {lost.Name} would act on copied rows, and could not be "
+                + $"created again once it is dropped: {lost.Obstacle}", "remove the cause, and repeat the command");
     }
 
     private static async Task<ObjectCatalogs> ReadAsync(ObjectReader reader, CancellationToken cancellation)
@@ -76,7 +86,8 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
 
     private async Task ReconcileAsync(ObjectPhase phase, CancellationToken cancellation)
     {
-        if (_reader is not { CanCopy: true })
+        // After a switch, the target's objects are the newer ones.
+        if (_reader is not { CanCopy: true } || (context.Target.IsActive && phase != ObjectPhase.Activation))
             return;
         var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
         await editor.BeginAsync(isUrgent: false, cancellation);
@@ -87,22 +98,35 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
             ledger = ledger with { IsActive = true };
             await ledger.WriteAsync(store, cancellation);
         }
+        List<string> outdated = [];
         if (phase == ObjectPhase.Completion)
-            await EmptyAsync(catalogs, editor, cancellation);
+        {
+            await using var source = await _reader.OpenSourceAsync(cancellation);
+            ledger = ledger with { CompletedAt = await _reader.FingerprintAsync(source, cancellation) };
+            outdated = await EmptyAsync(catalogs, editor, cancellation);
+        }
         await new Reconciliation(database, editor, store, catalogs, ledger) { Phase = phase }.RunAsync(cancellation);
+        if (outdated.Find(editor.Refusals.ContainsKey) is { } key)
+            throw new ConnectorException(editor.Refusals[key], "remove the cause, and run the cutover again");
         foreach (var refusal in editor.Refusals.Values)
             context.Target.Found(ObjectDifference.Warning(refusal, "remove the cause, and run the cutover again"));
         if (phase == ObjectPhase.Completion && catalogs.Note is { } note)
             context.Report(note);
     }
 
-    /// <summary>Empties the materialized views, so that each is refreshed or else stays a difference.</summary>
-    private static async Task EmptyAsync(ObjectCatalogs catalogs, ObjectEditor editor, CancellationToken cancellation)
+    /// <summary>
+    /// Empties the materialized views, so that each is refreshed or else stays a difference. Returns the keys of the
+    /// contents that remain, which no difference would show to be outdated.
+    /// </summary>
+    private static async Task<List<string>> EmptyAsync(
+        ObjectCatalogs catalogs, ObjectEditor editor, CancellationToken cancellation)
     {
+        var remaining = new List<string>();
         foreach (var contents in catalogs.Wanted.Values.Where(it => it is { Kind: Kinds.Contents, Obstacle: null }))
         {
-            if (catalogs.Present.Remove(contents.Key))
-                await editor.TryAsync(contents, contents.Drop, cancellation);
+            if (catalogs.Present.Remove(contents.Key) && !await editor.TryAsync(contents, contents.Drop, cancellation))
+                remaining.Add(contents.Key);
         }
+        return remaining;
     }
 }

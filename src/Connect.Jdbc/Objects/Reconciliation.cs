@@ -60,7 +60,7 @@ internal sealed class Reconciliation(
 
     private async Task PassAsync(CancellationToken cancellation)
     {
-        await DropAllAsync(it => _difference.IsStale(it) && MayDrop(it), cancellation);
+        await DropAllAsync(it => _difference.IsStale(it) && IsInScope(it) && MayDrop(it), cancellation);
         foreach (var wanted in catalogs.Wanted.Values)
         {
             if (!IsDue(wanted) || !_difference.Differs(wanted) || _difference.AwaitedBy(wanted).Any())
@@ -83,12 +83,15 @@ internal sealed class Reconciliation(
         || (Phase == ObjectPhase.Following && present is { IsOfTables: false, Kind: not Kinds.RowSecurity }
             && present.Phase <= Phase);
 
+    /// <summary>An activation also restores an old database, whose other objects must stay as they are.</summary>
+    private bool IsInScope(DatabaseObject it) => Phase != ObjectPhase.Activation || it.Phase == Phase;
+
     private bool IsDue(DatabaseObject wanted)
     {
         var isLeftToTables = wanted.IsOfTables && Phase < ObjectPhase.Cutover
             && !(IsEmpty && wanted.Phase == ObjectPhase.BeforeTables);
         var isReached = wanted.Phase <= Phase || (ledger.IsActive && wanted.Phase == ObjectPhase.Activation);
-        return isReached && !isLeftToTables && _difference.ObstacleOf(wanted) is null;
+        return isReached && IsInScope(wanted) && !isLeftToTables && _difference.ObstacleOf(wanted) is null;
     }
 
     private async Task DropAllAsync(Func<DatabaseObject, bool> selects, CancellationToken cancellation)

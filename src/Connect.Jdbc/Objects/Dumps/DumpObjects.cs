@@ -110,7 +110,13 @@ internal sealed partial class DumpObjects(
         objects[0] = _heads[entry.Id] = head;
         var hasOwnOwner = head.Parent is null && !ReferenceEquals(first, Public);
         if (hasOwnOwner && roles.OwnerOf(head, entry) is { } owner)
+        {
             objects.Insert(1, owner);
+
+            // It would run with the rights of the login, who owns all tables.
+            if (head.Definition.Has(" SECURITY DEFINER"))
+                objects[0] = head with { Roles = owner.Roles };
+        }
         var isIgnored = head.IsIgnored || _heads.GetValueOrDefault(parent?.Id ?? 0)?.IsIgnored == true;
         return objects.ConvertAll(it => isIgnored && it.IsOfTables ? it with { IsIgnored = true } : it);
     }
