@@ -143,6 +143,13 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchema
         return await TargetWriter.ReadCheckpointAsync(database, cancellation);
     }
 
+    async Task<string?> ITargetFactory.WithheldAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(config, cancellation);
+        return !await new PipelineStore(database).ExistsAsync(cancellation) ? null
+            : (await ObjectLedger.ReadAsync(new StoredTexts(database, prefix: ""), cancellation)).Withheld;
+    }
+
     async Task ITargetFactory.ForgetAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);

@@ -24,6 +24,9 @@ internal sealed record ObjectLedger(Dictionary<string, Reprint> Objects, bool Is
     /// </summary>
     public string? CompletedAt { get; init; }
 
+    /// <summary>Lists what only an activation gives the target; null if nothing.</summary>
+    public string? Withheld { get; init; }
+
     [JsonIgnore]
     public bool AwaitsReading => Objects.Values.Any(it => it is { Given: not null, Printed: null });
 

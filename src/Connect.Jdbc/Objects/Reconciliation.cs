@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
@@ -50,7 +51,9 @@ internal sealed class Reconciliation(
 
     public async Task CommitAsync(CancellationToken cancellation)
     {
-        await ledger.WriteAsync(store, cancellation);
+        var withheld = NameList.Of(
+            _difference.Unequal.Where(it => it.Phase == ObjectPhase.Activation).Select(it => $"{it.Kind} {it.Name}"));
+        await (ledger with { Withheld = withheld.Length == 0 ? null : withheld }).WriteAsync(store, cancellation);
         if (database.IsInTransaction)
             await database.EndAsync(cancellation);
         _committed = editor.Statements;

@@ -114,6 +114,9 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         var plugin = (SinkPlugin)connectors.Plugins.Of(sink.Given);
         if (plugin.Sink is ITargetFactory target)
         {
+            if (await target.WithheldAsync(sink, cancellation) is { } withheld)
+                Warnings.Add($"the target stays passive, so it lacks: {withheld}. Before an application writes to it, "
+                    + "restore those, or repeat replicate with --adopt and run a cutover");
             await target.ForgetAsync(sink, cancellation);
         }
         else if (capture is not null)

@@ -16,6 +16,10 @@ internal interface ITargetFactory
     Task<Checkpoint?> ReadCheckpointAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<Checkpoint?>(null);
 
+    /// <summary>Says what the target lacks for want of a cutover; null if nothing.</summary>
+    Task<string?> WithheldAsync(ConnectorConfig config, CancellationToken cancellation) =>
+        Task.FromResult<string?>(null);
+
     /// <summary>Fences a pipeline's sessions, and removes its checkpoint and what its copies have staged.</summary>
     Task ForgetAsync(ConnectorConfig config, CancellationToken cancellation) => Task.CompletedTask;
 }

@@ -100,6 +100,7 @@ public sealed class PostgresObjectTests(PipelineServers servers) : IClassFixture
         await pipeline.CommandAsync(0, "cutover", "--undo");
         await MigrateAsync(pipeline, "INSERT INTO k DEFAULT VALUES; INSERT INTO n VALUES (3, 'c')");
         await pipeline.UntilEqualAsync(withDdl: false);
+        Assert.Contains("enabled trigger public.k.hit", await pipeline.CommandAsync(0, "delete"));
     }
 
     [Fact]
