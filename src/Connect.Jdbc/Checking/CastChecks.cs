@@ -42,8 +42,18 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
             .. _problems.Select(it => new Finding("cast_not_possible",
                 $"the cast rule \"{it.Key}\" is not possible: {it.Value}", "correct or remove it")),
             .. counts.Findings(),
+            .. tables.SelectMany(table => ChangedLinks(table.Creation.Table)),
         ];
     }
+
+    /// <summary>The other functions change only values that the parent's key could not have either.</summary>
+    private static IEnumerable<Finding> ChangedLinks(TableDefinition table) =>
+        from column in table.Columns
+        where column.Cast?.Function is CastFunction.RightTrim or CastFunction.EmptyStringToNull
+            && table.AllParts.Any(part => part.Parent is not null && part.Columns?.Contains(column.Id) == true)
+        select new Finding("cast_of_foreign_key", $"a cast rule changes {table.FullName}.{column.Name}, but no key "
+            + "that it refers to, so a row may lose its parent", "to keep its values, give it a rule with keep default")
+        { Severity = Severity.Hint };
 
     /// <summary>MySQL parses a statement before it looks for its table.</summary>
     private async Task<bool> HasTypeAsync(string given, CancellationToken cancellation)

@@ -9,8 +9,8 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Connect.Jdbc.Cutover;
 
 /// <summary>
-/// Names what tables lose in another product, and activates their <see cref="FillTrigger"/>. An application that has
-/// made its own tables has chosen what they lack, so their differences do not change its behavior.
+/// Names what tables lose in another product, and activates their <see cref="FillTrigger"/>. A table of the user's
+/// is judged like any other, because a deleted pipeline may have made it.
 /// </summary>
 internal sealed class TranslationStep(Database database, CutoverContext context) : ICutoverStep
 {
@@ -25,10 +25,18 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
         {
             if (table.Present is not { } present)
                 continue;
-            differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table)))
-                .Select(it => table.Difference.IsUsers ? it with { ChangesBehavior = false } : it));
+            differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table))));
         }
-        return [.. differences, .. OfCollations(tables.FindAll(table => !table.Difference.IsUsers))];
+        differences.AddRange(OfCollations(tables));
+        return [.. differences, .. await FreeSequences.FindAsync(database, tables, cancellation)];
+    }
+
+    public async Task CompleteAsync(CancellationToken cancellation)
+    {
+        var tables = await new CastColumns(database).ReadAsync(context.Tables, cancellation);
+        var sequences = await FreeSequences.FindAsync(database, tables, cancellation);
+        foreach (var sql in sequences.Select(sequence => sequence.Statement).OfType<string>())
+            await database.QueryAsync(sql, cancellation);
     }
 
     public async Task ActivateAsync(CancellationToken cancellation)
@@ -121,7 +129,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
                 yield return new("column", NameOf(table, column.Name), "only the source sets it ON UPDATE");
             else if (table.Difference.IsUsers && stored is { Default: null, IsCounted: false }
                 && table.Difference.Wanted.Find(column.Name)?.Default is not null)
-                yield return new("default", NameOf(table, column.Name), Difference.Missing);
+                yield return new("default", NameOf(table, column.Name), Difference.Missing) { ChangesBehavior = false };
             else if (HasLabels(column) && ColumnTypes.IsText(stored?.Type ?? ""))
                 yield return new("column", NameOf(table, column.Name), "it takes any text, and is sorted as text")
                 { ChangesBehavior = false };

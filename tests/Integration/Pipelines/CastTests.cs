@@ -61,12 +61,13 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
               n int unsigned, raw binary(16), body blob, doc text, day date, code varchar(9), r float, d double);
             INSERT INTO topic VALUES (MD5('a'), 1, '2020-01-01 10:00:00.5', 4000000000, UNHEX(MD5('a')), 'é',
               '{"a":1}', '2020-01-02', 'x', 0.1, 0.1);
-            CREATE TABLE post (id int PRIMARY KEY, up int); INSERT INTO post VALUES (1, NULL), (2, 1)
+            CREATE TABLE post (id int PRIMARY KEY AUTO_INCREMENT, up int); INSERT INTO post VALUES (1, NULL), (2, 1)
             """);
         await pipeline.Target.RunAsync("CREATE TABLE topic (token uuid PRIMARY KEY, public boolean, at timestamptz, "
             + "n int NOT NULL DEFAULT 7, raw uuid, body text, doc jsonb, day timestamp, code char(2), r float8, "
             + $"d real); ALTER TABLE topic OWNER TO {_name}", $"SET LOCAL ROLE {_name}; "
-            + "CREATE TABLE post (id int PRIMARY KEY, up int REFERENCES post ON DELETE CASCADE)");
+            + "CREATE TABLE post (id int PRIMARY KEY, up int REFERENCES post ON DELETE CASCADE); "
+            + "CREATE SEQUENCE post_id_seq; CREATE SEQUENCE ids");
         var columns = await pipeline.Target.LinesAsync(Columns);
         Assert.Contains($"do not fit integer: 1 in {_name}.topic.n", await RefusedAsync(pipeline));
 
@@ -74,7 +75,9 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
         await pipeline.ReplicateAsync();
         await pipeline.Target.RunAsync("UPDATE topic SET raw = gen_random_uuid(), body = 'e'");
         Assert.Contains("differs in raw, body\n", await pipeline.CommandAsync(0, "verify", "--repair"));
-        await pipeline.CommandAsync(0, "cutover");
+        Assert.Contains("may repeat copied ids",
+            await pipeline.CommandAsync(0, "cutover", "--accept", "case-sensitivity,public.ids"));
+        Assert.Equal(["3"], await pipeline.Target.LinesAsync("SELECT nextval('post_id_seq')"));
         await pipeline.CommandAsync(0, "cutover", "--undo");
         Assert.Equal(columns, await pipeline.Target.LinesAsync(Columns));
         Assert.Equal(["t|t|2020-01-01 10:00:00.5|é|1|2020-01-02 00:00:00|x |0.1|0.1"], await pipeline.Target.LinesAsync(
