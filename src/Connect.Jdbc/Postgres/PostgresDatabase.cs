@@ -167,7 +167,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
     protected override string VersionQuery(TableName name) => $"""
         SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
-          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {OidOf(name)} AND {IsUsersTrigger} ORDER BY 1),
+          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger
+            WHERE tgrelid = {OidOf(name)} AND {IsUsersTrigger} ORDER BY 1),
           ARRAY(SELECT oid || ev_enabled::text FROM pg_rewrite WHERE ev_class = {OidOf(name)} ORDER BY 1),
           ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {OidOf(name)} AND indisunique ORDER BY 1)))
         FROM pg_attribute WHERE attrelid = {OidOf(name)} AND attnum > 0 AND NOT attisdropped

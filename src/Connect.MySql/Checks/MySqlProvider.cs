@@ -13,12 +13,12 @@ internal sealed class MySqlProvider(Server server)
 
     private const int SecondsPerHour = 3600, SecondsPerDay = 86_400;
 
-    private Service _service;
+    private Cloud _cloud;
 
     /// <summary>Null if RDS does not show its setting to this user.</summary>
     private long? _rdsHours;
 
-    private enum Service
+    private enum Cloud
     {
         None,
         Rds,
@@ -27,33 +27,33 @@ internal sealed class MySqlProvider(Server server)
         Azure,
     }
 
-    public string EnableBinlog => _service switch
+    public string EnableBinlog => _cloud switch
     {
-        Service.Rds => "turn on the automated backups of the RDS instance, with a retention period of at least 1 day",
-        Service.Aurora => $"{Set("binlog_format", "ROW")}, and reboot the writer",
-        Service.CloudSql => "enable point-in-time recovery: gcloud sql instances patch INSTANCE --enable-bin-log",
+        Cloud.Rds => "turn on the automated backups of the RDS instance, with a retention period of at least 1 day",
+        Cloud.Aurora => $"{Set("binlog_format", "ROW")}, and reboot the writer",
+        Cloud.CloudSql => "enable point-in-time recovery: gcloud sql instances patch INSTANCE --enable-bin-log",
         _ => "add log_bin to its configuration file and restart it",
     };
 
     public async Task RecognizeAsync(CancellationToken cancellation)
     {
         _rdsHours = await RdsHoursAsync(cancellation);
-        _service = server.Setting("version").Split('-') switch
+        _cloud = server.Setting("version").Split('-') switch
         {
-            _ when server.Setting("aurora_version").Length > 0 => Service.Aurora,
-            _ when _rdsHours is not null || server.Setting("basedir").Split('/') is ["", "rdsdbbin", ..] => Service.Rds,
-            var words when words.Contains("google") => Service.CloudSql,
-            var words when words.Contains("azure") || server.Setting("aad_auth_only").Length > 0 => Service.Azure,
-            _ => Service.None,
+            _ when server.Setting("aurora_version").Length > 0 => Cloud.Aurora,
+            _ when _rdsHours is not null || server.Setting("basedir").Split('/') is ["", "rdsdbbin", ..] => Cloud.Rds,
+            var words when words.Contains("google") => Cloud.CloudSql,
+            var words when words.Contains("azure") || server.Setting("aad_auth_only").Length > 0 => Cloud.Azure,
+            _ => Cloud.None,
         };
     }
 
-    public string Set(string name, string value) => _service switch
+    public string Set(string name, string value) => _cloud switch
     {
-        Service.Rds => $"set {name} to {value} in the DB parameter group of the RDS instance",
-        Service.Aurora => $"set {name} to {value} in the DB cluster parameter group",
-        Service.CloudSql => $"set the database flag {name} of the Cloud SQL instance to {value}",
-        Service.Azure => $"set the server parameter {name} to {value} in the Azure portal",
+        Cloud.Rds => $"set {name} to {value} in the DB parameter group of the RDS instance",
+        Cloud.Aurora => $"set {name} to {value} in the DB cluster parameter group",
+        Cloud.CloudSql => $"set the database flag {name} of the Cloud SQL instance to {value}",
+        Cloud.Azure => $"set the server parameter {name} to {value} in the Azure portal",
         _ when server.IsMariaDb => $"SET GLOBAL {name} = {value}; -- and put it into the server's configuration file",
         _ => $"SET PERSIST {name} = {value};",
     };
@@ -61,14 +61,14 @@ internal sealed class MySqlProvider(Server server)
     /// <summary>An expiry of 0 means never to MySQL, but at once to RDS and Azure.</summary>
     public Finding? CheckRetention()
     {
-        var isRds = _service is Service.Rds or Service.Aurora;
+        var isRds = _cloud is Cloud.Rds or Cloud.Aurora;
         var seconds = isRds ? _rdsHours * SecondsPerHour
             : server.Setting(Expiry) is { Length: > 0 } kept ? Server.Number(kept) : null;
         return seconds switch
         {
             null when isRds => Hint("binlog_retention", "RDS keeps no binlog by default, and the user may not read "
                 + "its setting in mysql.rds_configuration"),
-            0 when isRds || _service == Service.Azure => Hint(SourceScheme.LogNotKept,
+            0 when isRds || _cloud == Cloud.Azure => Hint(SourceScheme.LogNotKept,
                 "the service deletes each binlog file as soon as it can, so a short stop or a snapshot causes a gap"),
             > 0 and < SecondsPerDay => Hint(
                 "binlog_retention", $"the binlog is kept for {seconds} s, so a longer stop or snapshot causes a gap"),

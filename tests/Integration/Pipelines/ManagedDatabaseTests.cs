@@ -28,7 +28,7 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
         """;
 
     private const string Constraints = "SELECT conrelid::regclass, conname, pg_get_constraintdef(oid) "
-        + "FROM pg_constraint WHERE oid >= 16384 AND contype IN ('c', 'f') AND conname <> 'own'";
+        + "FROM pg_constraint WHERE oid >= 16384 AND contype IN ('c', 'f') AND confrelid::regclass::text !~ 'large'";
 
     private const string Own = "SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'own' "
         + "UNION SELECT tgenabled::text FROM pg_trigger WHERE tgname = 'refuse'";
