@@ -40,8 +40,10 @@ internal sealed partial class PostgresObjectReader(Database target, SourceScheme
         await database.OpenAsync(cancellation);
         var copy = new CatalogTransaction(database.ReadCatalogAsync, Advanced, cancellation);
         await copy.BeginAsync();
+        var copied = columns.DistinctBy(it => it.Oid).Where(it => Selection.Includes(it.FullName)
+            && (!schemas.Contains(it.Schema) || Selection.Names(it.FullName, bySchema: true))).ToList();
         schemas.UnionWith(await ForeignSchemasAsync(copy, []));
-        schemas.ExceptWith(columns.Where(it => Selection.Includes(it.FullName)).Select(it => it.Schema));
+        schemas.ExceptWith(copied.Select(it => it.Schema));
         Selector selectOwn = (entry, found) => found.IsFormerType ? found with { IsOfTables = true }
             : IsForeign(entry, schemas) ? null : found;
         var major = Math.Max(source.Major, copy.Major);
