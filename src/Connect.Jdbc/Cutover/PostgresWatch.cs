@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Target;
 using Millrace.Connect.Jdbc.Writing;
@@ -46,8 +47,9 @@ internal sealed class PostgresWatch(
             return;
         _isStarted = true;
         var name = NameOf(database);
+        var function = Qualified(database, name);
         await new PipelineStore(database).RemoveAsync(Item, cancellation);
-        if (!await TryAsync(database, await FunctionAsync(database, cancellation), cancellation))
+        if (!await TryAsync(database, await FunctionAsync(database, function, cancellation), cancellation))
             return;
         var own = database.Owner[..database.Owner.LastIndexOf('-')];
         foreach (var (number, table) in tables.Index())
@@ -55,7 +57,8 @@ internal sealed class PostgresWatch(
             foreach (var part in await database.QueryAsync(PartsOf(database, table), cancellation))
                 await TryAsync(database, $"""
                     CREATE TRIGGER {name} AFTER INSERT OR UPDATE OR DELETE OR TRUNCATE ON {part[0]} FOR EACH STATEMENT
-                    WHEN (current_setting('application_name') NOT LIKE '{own}%') EXECUTE FUNCTION {name}('{number}');
+                    WHEN (current_setting('application_name') NOT LIKE '{own}%')
+                    EXECUTE FUNCTION {function}('{number}');
                     ALTER TABLE {part[0]} ENABLE ALWAYS TRIGGER {name}
                     """, cancellation);
         }
@@ -79,7 +82,7 @@ internal sealed class PostgresWatch(
         {
             writers.Clear();
             found(new Finding("watch_left", "an open transaction in the target keeps the cutover's trigger in place",
-                $"end it, and run DROP FUNCTION {NameOf(database)} CASCADE;"));
+                $"end it, and run DROP FUNCTION {Qualified(database, NameOf(database))} CASCADE;"));
         }
         _isStarted = false;
         var written = (await new PipelineStore(database).ReadAsync(Item, cancellation)).Split(',').ToHashSet();
@@ -101,10 +104,15 @@ internal sealed class PostgresWatch(
         return $"SELECT to_regclass({name}) UNION SELECT relid FROM pg_partition_tree(to_regclass({name}))";
     }
 
-    private static async Task<string> FunctionAsync(Database database, CancellationToken cancellation)
+    /// <summary>The target may have got a search path that lacks the schema of the pipeline's table.</summary>
+    private static string Qualified(Database database, string name) =>
+        database.Dialect.Quote(new TableName(database.Settings.Driver.DefaultSchema ?? database.SchemaOfStore, name));
+
+    private static async Task<string> FunctionAsync(Database database, string function, CancellationToken cancellation)
     {
+        var store = database.Dialect.Literal(Qualified(database, "millrace_pipelines"));
         var schema = await database.QueryAsync(
-            "SELECT relnamespace::regnamespace FROM pg_class WHERE oid = 'millrace_pipelines'::regclass", cancellation);
+            $"SELECT relnamespace::regnamespace FROM pg_class WHERE oid = {store}::regclass", cancellation);
         var body = $"""
             BEGIN
               INSERT INTO {schema[0][0]}.millrace_pipelines (pipeline, item, part, task_session, commits, content)
@@ -114,9 +122,9 @@ internal sealed class PostgresWatch(
             EXCEPTION WHEN undefined_table OR serialization_failure THEN RETURN NULL;
             END
             """;
-        return $"CREATE FUNCTION {NameOf(database)}() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER "
+        return $"CREATE FUNCTION {function}() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER "
             + $"SET search_path = pg_catalog, pg_temp AS {database.Dialect.Literal(body)}; "
-            + $"REVOKE ALL ON FUNCTION {NameOf(database)} FROM PUBLIC";
+            + $"REVOKE ALL ON FUNCTION {function} FROM PUBLIC";
     }
 
     private static async Task<bool> TryAsync(Database database, string sql, CancellationToken cancellation)

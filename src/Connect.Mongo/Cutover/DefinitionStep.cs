@@ -15,7 +15,8 @@ internal sealed class DefinitionStep(DatabasePair databases) : ICutoverStep
             await RunAsync(CutoverRepair.Prepare, cancellation);
     }
 
-    public Task CompleteAsync(CancellationToken cancellation) => PrepareAsync(cancellation);
+    public Task CompleteAsync(CancellationToken cancellation) =>
+        databases.Context.Target.IsActive ? Task.CompletedTask : PrepareAsync(cancellation);
 
     public Task ActivateAsync(CancellationToken cancellation) => RunAsync(CutoverRepair.Activate, cancellation);
 

@@ -19,7 +19,7 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
         {
             var mayReplace = await MayReplaceAsync(pair, cancellation);
             var detail = mayReplace ? "it has no change stream, so each cutover copies it after the writers' end"
-                : "the target's has documents that no cutover has copied. If you drop it there, it is copied again";
+                : "the target's may have documents of its own. If you drop it there, it is copied again";
             found.Add(new(Kind, pair.FullName, detail)
             {
                 Repair = !mayReplace ? CutoverRepair.None
@@ -65,6 +65,8 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
     /// <summary>Further documents are the user's, or those of an application that has moved already.</summary>
     private async Task<bool> MayReplaceAsync(CollectionPair pair, CancellationToken cancellation)
     {
+        if (Context.IsActive && pair.Present is not null)
+            return false;
         var isKnown = long.TryParse(await Context.Notes.ReadAsync(NoteOf(pair), cancellation), out var copied);
         return (!isKnown && new PipelineSettings(Context.Config.Given).Adopts)
             || await CountAsync(databases.Target, pair.Name, cancellation) <= copied;

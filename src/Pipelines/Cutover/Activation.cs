@@ -15,7 +15,8 @@ internal sealed class Activation(OpenPipeline pipeline, CutoverReport report)
     {
         if (await pipeline.ReadMarkAsync(cancellation) is { } held)
             return held;
-        var mark = new CutoverMark(Guid.NewGuid(), CutoverStage.Activated);
+        var isSafe = await pipeline.MayBeInUseAsync(cancellation);
+        var mark = new CutoverMark(Guid.NewGuid(), CutoverStage.Activated) { IsSafe = isSafe };
         await pipeline.RestartAsync(mark, cancellation);
         return mark;
     }
@@ -30,13 +31,10 @@ internal sealed class Activation(OpenPipeline pipeline, CutoverReport report)
 
     public async Task UndoAsync(CancellationToken cancellation)
     {
-        if (await pipeline.ReadMarkAsync(cancellation) is not { } mark)
-            return;
-        if (mark.Stage is CutoverStage.Reversed or CutoverStage.Standby)
+        if (await pipeline.ReadMarkAsync(cancellation) is { Stage: CutoverStage.Reversed or CutoverStage.Standby } mark)
             throw mark.RefusalOf(pipeline.Name);
-        mark = mark with { IsSafe = false };
-        await pipeline.WriteMarkAsync(mark, cancellation);
-        await TakeBackAsync(mark, cancellation);
+        await pipeline.SetSafeAsync(false, cancellation);
+        await RollBackAsync(cancellation);
     }
 
     private async Task TakeBackAsync(CutoverMark mark, CancellationToken cancellation)
@@ -47,6 +45,8 @@ internal sealed class Activation(OpenPipeline pipeline, CutoverReport report)
             await using var source = await CutoverPhase.OpenAsync(opposite, report, cancellation);
             await source.RunAsync(step => step.ActivateAsync(cancellation));
             await source.RunAsync(step => step.FinishAsync(cancellation));
+            report.Add((await source.DifferencesAsync(cancellation)).Where(it => it.Repair == CutoverRepair.Activate)
+                .Select(it => $"warning: {it.Kind} {it.Name} is still off in the source. Fix: run {it.Statement}"));
         }
         mark = mark with { Stage = CutoverStage.Activated, Opposite = null };
         await pipeline.WriteMarkAsync(mark, cancellation);

@@ -34,11 +34,16 @@ internal sealed class CutoverPhase : IAsyncDisposable
     public async Task<List<Difference>> DifferencesAsync(CancellationToken cancellation)
     {
         var found = new List<Difference>();
-        await RunAsync(async step => found.AddRange(await step.DifferencesAsync(cancellation)));
+        foreach (var step in Steps)
+        {
+            // Two steps may see one object, but one step may also have several differences under one name.
+            var earlier = found.Select(KeyOf).ToHashSet();
+            var own = await step.DifferencesAsync(cancellation);
+            found.AddRange(own.Where(difference => !earlier.Contains(KeyOf(difference))));
+        }
+        return found;
 
-        // Two steps may see one object. A harmless difference must not hide another.
-        return [.. found.OrderBy(it => !it.ChangesBehavior).ThenBy(it => it.Repair == CutoverRepair.None)
-            .DistinctBy(it => (it.Kind, it.Name))];
+        static Difference KeyOf(Difference difference) => difference with { Detail = "", Statement = null };
     }
 
     public async Task RunAsync(Func<ICutoverStep, Task> call)
@@ -82,7 +87,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
         {
             Altered = report.AddStatement,
             Found = report.AddWarning,
-            IsActive = await pipeline.ReadMarkAsync(cancellation) is { IsSafe: true },
+            IsActive = await pipeline.MayBeInUseAsync(cancellation),
         };
         var tables = await _view.DescribeAsync(_view.Tables, cancellation);
         _session = await target.OpenCutoverAsync(

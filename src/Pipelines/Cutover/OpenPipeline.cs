@@ -17,6 +17,9 @@ namespace Millrace.Pipelines.Cutover;
 internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig config, ConnectorConfig capture)
     : IDisposable
 {
+    /// <summary>Has the time of the target's last change before a cutover called it safe.</summary>
+    private const string SafeNote = "safe";
+
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A cluster reports a restart a moment after it.</summary>
@@ -46,6 +49,8 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
 
     public PipelineReports Reports => new PipelineStates(connectors).ReportsOf(Name);
 
+    private long ChangedAtMs => Math.Max(Reports.Run.ChangedAtMs, Reports.Run.CopyBeganAtMs);
+
     public static async Task<OpenPipeline> OpenAsync(
         IConnectors connectors, string name, CancellationToken cancellation)
     {
@@ -65,6 +70,18 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
         new PipelineWait(connectors, Name).AwaitJournalAsync(Journal, cancellation);
 
     public Task<CutoverMark?> ReadMarkAsync(CancellationToken cancellation) => _state.MarkOfAsync(Name, cancellation);
+
+    /// <summary>Whether the target was called safe, and no later change has shown that to be a rehearsal.</summary>
+    public async Task<bool> MayBeInUseAsync(CancellationToken cancellation) =>
+        await ReadMarkAsync(cancellation) is { } mark ? mark.IsSafe
+        : long.TryParse(await Context.Notes.ReadAsync(SafeNote, cancellation), out var thenMs) && ChangedAtMs <= thenMs;
+
+    public async Task SetSafeAsync(bool isSafe, CancellationToken cancellation)
+    {
+        if (await ReadMarkAsync(cancellation) is { } mark)
+            await WriteMarkAsync(mark with { IsSafe = isSafe }, cancellation);
+        await Context.Notes.WriteAsync(SafeNote, isSafe ? $"{ChangedAtMs}" : "", cancellation);
+    }
 
     /// <summary>Only later sessions read it.</summary>
     public Task WriteMarkAsync(CutoverMark? mark, CancellationToken cancellation) =>

@@ -20,6 +20,9 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
     private readonly CutoverReport _report = new(pipeline.Name, request);
     private Reversal? _reversal;
 
+    /// <summary>An application that has moved may have migrated the target, so its objects are only judged.</summary>
+    private bool _mayBeInUse;
+
     private Activation Activation => new(pipeline, _report);
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -46,14 +49,18 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         if (await scope.ObstacleAsync(_report, cancellation) is { } leftOut)
             return _report.Refused(leftOut);
 
+        _mayBeInUse = await pipeline.MayBeInUseAsync(cancellation);
+        if (_mayBeInUse)
+            _report.Add("note: the target was called safe before, so its objects stay as they are. If that was a "
+                + $"rehearsal, first run 'millrace pipeline cutover {pipeline.Name} --undo'");
+        string? obstacle;
         var setup = request.Reverse ? new ReverseSetup(pipeline, request, _report) : null;
         try
         {
             if (setup is not null)
                 _reversal = new Reversal(pipeline, await setup.RunAsync(cancellation), _report);
             _report.Add(await scope.WarningsAsync(cancellation));
-            return await SwitchAsync(cancellation) is { } obstacle ? _report.Refused(obstacle)
-                : _report.Safe(scope.Conclusion);
+            obstacle = await SwitchAsync(cancellation);
         }
         finally
         {
@@ -62,6 +69,7 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
             if (setup is not null)
                 await setup.RemoveUnusedAsync();
         }
+        return obstacle is null ? _report.Safe(scope.Conclusion) : _report.Refused(obstacle);
     }
 
     private async Task<string?> SwitchAsync(CancellationToken cancellation)
@@ -83,7 +91,8 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
     {
         await using var phase = await CutoverPhase.OpenAsync(pipeline, _report, cancellation);
         await pipeline.CatchUpAsync(cancellation);
-        await phase.RunAsync(step => step.PrepareAsync(cancellation));
+        if (!_mayBeInUse)
+            await phase.RunAsync(step => step.PrepareAsync(cancellation));
         _report.Judge(await phase.DifferencesAsync(cancellation), CutoverRepair.Prepare);
         return phase.Tables;
     }
@@ -134,13 +143,14 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
             return obstacle;
         if (_reversal is null)
         {
-            if (await pipeline.ReadMarkAsync(cancellation) is { } mark)
-                await pipeline.WriteMarkAsync(mark with { IsSafe = true }, cancellation);
+            await pipeline.SetSafeAsync(true, cancellation);
             return null;
         }
 
         // Making the old database passive may be a migration, so only rows count after it.
         var reversing = await _reversal.TurnAsync(await Activation.HoldAsync(cancellation), cancellation);
+        if (request.Accept.Count > 0 && await _reversal.FindTriggerAsync(cancellation) is { } trigger)
+            return $"on the way back, {trigger.Problem}. Drop it in the old database, or leave out --reverse";
         if ((await writes.CountAsync(cancellation)).Rows != quiet.Rows)
             return Written;
         await _reversal.StartAsync(reversing, cancellation);
@@ -152,8 +162,9 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         await using var phase = await CutoverPhase.OpenAsync(pipeline, _report, cancellation);
         await phase.RunAsync(step => step.CompleteAsync(cancellation));
         var differences = await phase.DifferencesAsync(cancellation);
-        _report.Judge(differences, CutoverRepair.Complete);
-        if (_report.Obstacle is not null || !differences.Exists(it => it.Repair == CutoverRepair.Activate))
+        _report.Judge(differences, _mayBeInUse ? CutoverRepair.Activate : CutoverRepair.Complete);
+        if (_mayBeInUse || _report.Obstacle is not null
+            || !differences.Exists(it => it.Repair == CutoverRepair.Activate))
             return _report.Obstacle;
         await Activation.HoldAsync(cancellation);
         await phase.RunAsync(step => step.ActivateAsync(cancellation));

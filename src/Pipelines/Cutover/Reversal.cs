@@ -1,5 +1,7 @@
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
@@ -23,6 +25,7 @@ internal sealed class Reversal(OpenPipeline pipeline, string name, CutoverReport
         await pipeline.PauseAsync();
 
         // What an earlier run has stored describes the tables of that time.
+        await opposite.SetSafeAsync(false, cancellation);
         var factory = (ITargetFactory)opposite.Sink;
         await factory.ForgetAsync(opposite.Context.Config, cancellation);
         await using var target = await factory.OpenTargetAsync(opposite.Context with { IsActive = true }, cancellation)
@@ -35,6 +38,17 @@ internal sealed class Reversal(OpenPipeline pipeline, string name, CutoverReport
             await StateAtAsync(opposite, position, cancellation), (known, table) => known.Meet(table.Names));
         await target.CommitAsync([], position, StoredJson.Write(state), cancellation);
         return mark;
+    }
+
+    /// <summary>The turn leaves a trigger on that the user has accepted as missing in the new database.</summary>
+    public async Task<Finding?> FindTriggerAsync(CancellationToken cancellation)
+    {
+        using var opposite = await OpenPipeline.OpenAsync(pipeline.Connectors, name, cancellation);
+        var (config, capture, _) = opposite.Context;
+        var tables = await new SourceSurvey(pipeline.Connectors.Plugins, capture).TablesAsync(cancellation);
+        var plan = await new TargetChecks(pipeline.Connectors, opposite.Stored.Pair, config)
+            .PlanAsync(capture, tables, adopts: true, cancellation);
+        return plan.Findings.Find(finding => finding.Name == "target_trigger");
     }
 
     public async Task StartAsync(CutoverMark reversing, CancellationToken cancellation)

@@ -124,7 +124,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         }
 
         return changes.Count == 0 ? report
-            : report with { Written = report.Written + changes.Count, EvidenceAtMs = NowMs };
+            : report with { Written = report.Written + changes.Count, EvidenceAtMs = NowMs, ChangedAtMs = NowMs };
     });
 
     public void BeginStaging(IEnumerable<ViewTable> tables, JournalPosition position) => Update(report =>

@@ -47,6 +47,9 @@ internal sealed record RunReport
     /// <summary>The time of the latest sign that changes pass from the source to the target in this session.</summary>
     public long EvidenceAtMs { get; init; }
 
+    /// <summary>When the target last got a change from the journal.</summary>
+    public long ChangedAtMs { get; init; }
+
     public long CopyBeganAtMs { get; init; }
 
     public bool HasCopied { get; init; }

@@ -48,6 +48,21 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         await pipeline.UntilEqualAsync(withDdl: false);
     }
 
+    [Fact]
+    public async Task ARepeatedCutoverDoesNotRevertTheTargetsOwnMigrations()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql");
+        await pipeline.Source.RunAsync("DROP TABLE players");
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.CommandAsync(0, "cutover");
+        await pipeline.Target.RunAsync("DROP INDEX by_name");
+        Assert.Contains("differs: index public.teams.by_name", await pipeline.CommandAsync(1, "cutover"));
+
+        await pipeline.Source.RunAsync("DELETE FROM teams");
+        await pipeline.CommandAsync(0, "cutover");
+        await pipeline.UntilEqualAsync();
+    }
+
     [Theory]
     [InlineData("UPDATE players SET n = 7 WHERE id = 5000", "key 5000 of table public.players differs")]
     [InlineData("UPDATE teams SET name = 'z' WHERE id = 2", "key 2 of table public.teams differs", Explicit = true)]
