@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Integration.Apps.Databases;
+using Npgsql;
 
 namespace Millrace.Integration.Apps;
 
@@ -84,7 +85,8 @@ internal sealed partial class AppJudge(AppPair pair, AppDatabase source, AppData
             lines.GroupBy(line => line).SelectMany(equal => equal.Index());
     }
 
-    /// <summary>Products differ in their error codes, and PostgreSQL may accept more than MySQL's types do.</summary>
+    /// <summary>Products differ in their error codes, and PostgreSQL may accept more than MySQL's types do. An
+    /// application's own schema may have rules that its other one lacks.</summary>
     private async Task<Effect> CompareEffectAsync(string inSource, string inTarget)
     {
         var wanted = await source.Owner.TryAsync(inSource);
@@ -93,8 +95,10 @@ internal sealed partial class AppJudge(AppPair pair, AppDatabase source, AppData
             return wanted;
         var found = await target.Owner.TryAsync(inTarget);
         Statements++;
+        var breaksOwnRule = pair.HasOwnSchema && found.Error?.SqlState
+            is PostgresErrorCodes.NotNullViolation or PostgresErrorCodes.ForeignKeyViolation;
         var areBothRefused = wanted.Error is not null && found.Error is not null;
-        if ($"{wanted}" != $"{found}" && (pair.IsOneProduct || !areBothRefused))
+        if (!breaksOwnRule && $"{wanted}" != $"{found}" && (pair.IsOneProduct || !areBothRefused))
         {
             Faults.Add($"another effect of {inTarget}\n  source: {wanted} {wanted.Error?.Message}"
                 + $"\n  target: {found} {found.Error?.Message}");

@@ -98,7 +98,7 @@ internal sealed class Move(AppFolder app, AppPair pair, AppOptions options, AppD
         {
             await MigrateAsync(Path.GetFileName(file), await File.ReadAllTextAsync(file));
             if (mover is not null)
-                await mover.AttendAsync();
+                await mover.AttendMigrationAsync();
         }
         foreach (var table in _workload.Tables)
             await _workload.WriteAsync(table);

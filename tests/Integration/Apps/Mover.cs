@@ -40,8 +40,15 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
     public Task CatchUpAsync() => Poll.Until(
         async () => await AttendAsync() && await AttendAsync(waits: true), () => $"It does not catch up: {_status}");
 
+    /// <summary>Looks at the pipeline after a migration, which gives a copy a new reason to wait.</summary>
+    public Task AttendMigrationAsync()
+    {
+        _retrying.Reset();
+        return AttendAsync();
+    }
+
     /// <summary>Runs the command that a stopped pipeline names. Returns whether the pipeline is healthy.</summary>
-    public async Task<bool> AttendAsync(bool waits = false)
+    private async Task<bool> AttendAsync(bool waits = false)
     {
         await ReadStatusAsync(waits);
         if (!_status.NeedsUser)
@@ -97,7 +104,7 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
             _retrying.Start();
         else
             _retrying.Reset();
-        Assert.True(_retrying.Elapsed < MaxRetrying, $"It keeps retrying: {_status.Message}");
+        Assert.True(_retrying.Elapsed < MaxRetrying, $"It keeps retrying: {_status.Message}\n{_status}");
     }
 
     /// <summary>Watches the status meanwhile, because a command waits for a pipeline that retries.</summary>

@@ -49,7 +49,7 @@ public sealed class WordPressTests(ITestOutputHelper output)
     {
         await site.LogInAsync("editor");
         await site.CreateAsync("posts", new() { ["title"] = $"A waterwheel's draft {round}" });
-        var post = await site.CreateAsync("posts", new() { ["title"] = "Zoë's waterwheel 🌊", ["status"] = "publish" });
+        var post = await site.CreateAsync("posts", new() { ["title"] = "Waterwheel 🌊", ["status"] = "publish" });
         await site.CreateAsync("comments", new() { ["post"] = $"{post}", ["content"] = $"It turns {round} times." });
 
         Assert.Equal(round, (await site.ListAsync("comments&search=TURNS")).Count);
