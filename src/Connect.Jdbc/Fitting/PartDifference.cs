@@ -9,6 +9,9 @@ namespace Millrace.Connect.Jdbc.Fitting;
 /// <param name="isTranslated">Whether the wanted statements are not as the target's catalog prints them.</param>
 internal sealed class PartDifference(TableDefinition wanted, FollowedTable former, bool isTranslated)
 {
+    /// <summary>The source's own parts, before any translation.</summary>
+    public required IEnumerable<PartDefinition> Originals { get; init; }
+
     private bool IsMySql => wanted.Options is not null;
 
     /// <summary>Whether a table needs a wanted part before its rows, as AUTO_INCREMENT needs its index.</summary>
@@ -24,7 +27,7 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
     public List<string> Names(TableDefinition present) =>
     [
         .. wanted.AllParts.SelectMany(goal => present.AllParts
-            .Where(part => isTranslated && Matches(present, part, goal)).DefaultIfEmpty(goal))
+            .Where(part => MayBeRenamed(goal) && Matches(present, part, goal)).DefaultIfEmpty(goal))
             .Select(part => part.BareName).Distinct(),
     ];
 
@@ -150,6 +153,11 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
         var isAlike = goal.IsPlain && HasColumns(present, part, goal)
             && (isTranslated || IsUnvalidated(part) == IsUnvalidated(goal))
             && Reference(part.Parent) == Reference(goal.Parent);
-        return isAlike && (isTranslated || (part.IsPlain && !IsOurs(part)));
+        var standsIn = part.IsPlain && !IsOurs(part);
+        return isAlike && (MayBeRenamed(goal) || standsIn || (isTranslated && HasName(part, goal)));
     }
+
+    /// <summary>An index that MySQL and MariaDB share keeps its name, which hints and migrations use.</summary>
+    private bool MayBeRenamed(PartDefinition goal) => isTranslated
+        && !(IsMySql && goal.Kind == "INDEX" && !IsPrimary(goal) && Originals.Any(part => part.Sql == goal.Sql));
 }

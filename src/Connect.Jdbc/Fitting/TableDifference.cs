@@ -30,7 +30,7 @@ internal sealed class TableDifference
         if (IsUsers)
             Wanted = Wanted with { Parts = [.. Wanted.AllParts.Where(part => part.Role != PartRole.Check)] };
         _columns = new ColumnDifference(creation, Former, Wanted, dialect) { IsUsers = IsUsers };
-        Parts = new PartDifference(Wanted, former, table.IsTranslated);
+        Parts = new PartDifference(Wanted, former, table.IsTranslated) { Originals = _source.AllParts };
     }
 
     public WantedTable Table { get; }
