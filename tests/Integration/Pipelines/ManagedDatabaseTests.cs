@@ -97,8 +97,10 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
         await pipeline.Source.RunAsync($"ALTER ROLE filed PASSWORD 'a:{Password}'; INSERT INTO t VALUES (1)");
         await postgres.RequirePasswordAsync("filed", "scram-sha-256");
         var home = postgres.SocketDirectory;
-        await File.WriteAllTextAsync($"{home}/.pg_service.conf", "[other]\nport=1\n[old]\r\nhost=127.0.0.1\r\n");
-        await File.WriteAllTextAsync($"{home}/.pgpass", $"*:1:*:*:wrong\n127.0.0.1:*:*:filed:a\\:{Password}\n");
+        await File.WriteAllTextAsync($"{home}/.pg_service.conf", "[other]\nport=1\n[old]\r\nhost=127.0.0.1\r\n",
+            TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync($"{home}/.pgpass", $"*:1:*:*:wrong\n127.0.0.1:*:*:filed:a\\:{Password}\n",
+            TestContext.Current.CancellationToken);
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode($"{home}/.pgpass", UnixFileMode.UserRead);
         await using var server = await MillraceServer.StartWithEnvironment($"PGPASSWORD=a:{Password}");
@@ -167,7 +169,7 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
         await mongo.Database.Client.GetDatabase("admin").RunCommandAsync<BsonDocument>("""
             {configureFailPoint: "failCommand", mode: "alwaysOn",
              data: {failCommands: ["killSessions"], errorCode: 8000}}
-            """);
+            """, cancellationToken: TestContext.Current.CancellationToken);
         await using var pipeline = await NewAsync("atlas", "CREATE TABLE t (id int PRIMARY KEY)");
         pipeline.TargetUrl = $"mongodb://127.0.0.1:{mongo.Port}/copy";
         await pipeline.ReplicateAsync();
