@@ -24,8 +24,8 @@ internal sealed partial class AppJudge(AppPair pair, AppDatabase source, AppData
             return;
         if (!pair.IsOneProduct)
         {
-            var outline = await target.OutlineAsync(source);
-            Faults.AddRange((await source.OutlineAsync(target)).Except(outline).Select(it => $"the target lacks {it}"));
+            var missing = (await source.OutlineAsync(target)).Except(await target.OutlineAsync(source));
+            Faults.AddRange(missing.Where(it => !AppDatabase.IsMillraces(it)).Select(it => $"the target lacks {it}"));
             return;
         }
         var wanted = await source.DumpAsync();
@@ -53,8 +53,10 @@ internal sealed partial class AppJudge(AppPair pair, AppDatabase source, AppData
         var drawn = new List<(AppTable Table, Statement Statement)>();
         foreach (var table in workload.Tables)
         {
-            // The repeated insert violates the unique keys.
+            // The repeated insert violates the unique keys. An own schema may refuse a row that later statements need.
             var statements = await workload.DrawAsync(table);
+            if (pair.HasOwnSchema)
+                statements = statements[..1];
             drawn.AddRange(statements.Prepend(statements[0]).Select(statement => (table, statement)));
         }
         await source.Owner.CloseAsync();

@@ -35,6 +35,8 @@ internal abstract partial class AppDatabase(string product, int port, string nam
     /// <summary>Returns table, columns, parent and the parent's columns of each foreign key.</summary>
     protected abstract string ReferencesQuery { get; }
 
+    public static bool IsMillraces(string text) => text.Contains("millrace", StringComparison.Ordinal);
+
     public abstract string Quote(string identifier);
 
     /// <summary>Writes a value that has the form of <see cref="RowsAsync"/>.</summary>
@@ -77,8 +79,6 @@ internal abstract partial class AppDatabase(string product, int port, string nam
         await Owner.DisposeAsync();
         await Admin.DisposeAsync();
     }
-
-    protected static bool IsMillraces(string text) => text.Contains("millrace", StringComparison.Ordinal);
 
     /// <summary>Returns null, or the errors of a client that has failed.</summary>
     protected static async Task<string?> TryClientAsync(string script, string program, string[] arguments)
