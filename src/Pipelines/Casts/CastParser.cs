@@ -15,13 +15,6 @@ internal sealed partial class CastParser(string text)
 
     private static readonly string[] TypeWords = ["varying", "precision", "with time zone", "without time zone"];
 
-    /// <summary>pgloader's names for conversions that follow from the two types, and so need no function.</summary>
-    private static readonly string[] Implied =
-    [
-        "bits-to-boolean", "byte-vector-to-bytea", "varbinary-to-string", "set-to-enum-array", "convert-mysql-point",
-        "convert-mysql-linestring",
-    ];
-
     private readonly List<Match> _tokens = [.. Token().Matches(text).AsEnumerable()];
     private int _at;
 
@@ -77,7 +70,7 @@ internal sealed partial class CastParser(string text)
     {
         var all = Enum.GetValues<CastFunction>()[1..];
         var function = Array.Find(all, it => Accept(CastRule.NameOf(it)));
-        return function != CastFunction.None || Array.Exists(Implied, Accept) ? function
+        return function != CastFunction.None || ColumnCast.ImpliedFunctions.Any(Accept) ? function
             : throw Expected($"one of {string.Join(", ", all.Select(CastRule.NameOf))}");
     }
 

@@ -17,7 +17,7 @@ namespace Millrace.Pipelines.Cutover;
 /// </summary>
 internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request, CutoverReport report)
 {
-    private const string Suffix = "-back", FileReference = "${file:";
+    private const string Suffix = "-back";
     private const int MaxStemLength = 35;
 
     private readonly IConnectors _connectors = pipeline.Connectors;
@@ -58,8 +58,9 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     private static bool IsAt(string listed, string place) => listed == place || listed.Split('.', 2)[^1] == place;
 
     private static string? FileOf(UrlScheme scheme, IReadOnlyDictionary<string, string> shown) =>
-        shown.GetValueOrDefault(scheme.PasswordProperties[0]) is [.., '}'] text
-        && text.StartsWith(FileReference, StringComparison.Ordinal) ? text[FileReference.Length..^1] : null;
+        shown.GetValueOrDefault(scheme.PasswordProperties[0]) is { } text
+        && ConfigReferences.In(text).FirstOrDefault(it => it.Text == text) is { Provider: "file" } file
+            ? file.Name + (file.Key is null ? "" : $":{file.Key}") : null;
 
     private async Task CheckPausedAsync(OpenPipeline opposite, CancellationToken cancellation)
     {

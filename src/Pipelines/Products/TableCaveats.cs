@@ -19,7 +19,7 @@ internal static class TableCaveats
         where table.Engine is not null
         group table.FullName by table.Engine into names
         select Hint(Engines, $"these tables use {names.Key}, so a copy that is made while they are written may not be "
-            + $"consistent, and MySQL and MariaDB get them as InnoDB: {NameList.Of(names)}",
+            + $"consistent, and the target gets them as tables with transactions: {NameList.Of(names)}",
             "after the copy, run the command pipeline verify with --repair");
 
     public static Finding OfUnlogged(IEnumerable<string> names) => Hint("table_unlogged",

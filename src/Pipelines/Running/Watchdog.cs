@@ -1,3 +1,5 @@
+using Millrace.Base;
+
 namespace Millrace.Pipelines.Running;
 
 /// <summary>
@@ -14,7 +16,10 @@ internal sealed class Watchdog(RunProgress progress)
 
     /// <summary>Doubles each time that it is reached, so that a source with long transactions is still copied.
     /// </summary>
-    private TimeSpan _sourceLimit = TimeSpan.FromMinutes(10);
+    private static readonly ExponentialBackoff SourceLimits =
+        new(FirstMs: 10 * TimeSpan.MillisecondsPerMinute, MaxMs: TimeSpan.MillisecondsPerDay);
+
+    private int _reachedLimits;
 
     /// <summary>The session's parts, once it has connected.</summary>
     public RunParts? Watched { get; set; }
@@ -62,10 +67,11 @@ internal sealed class Watchdog(RunProgress progress)
         if (activity is null)
             return null;
         var (what, silence) = progress.Step;
-        var limit = $"{_sourceLimit.TotalMinutes} minutes";
-        if (silence < _sourceLimit)
+        var allowed = SourceLimits.Delay(_reachedLimits);
+        var limit = $"{allowed.TotalMinutes} minutes";
+        if (silence < allowed)
             return $"{activity}; the copy begins again after {limit} without progress";
-        _sourceLimit *= 2;
+        _reachedLimits++;
         throw new TimeoutException($"the pipeline has waited {limit} for {what}: {activity}");
     }
 

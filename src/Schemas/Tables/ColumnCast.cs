@@ -5,6 +5,13 @@ namespace Millrace.Schemas.Tables;
 /// <summary>What a cast rule does to a column in a database of another product. A target stores it.</summary>
 internal sealed record ColumnCast
 {
+    /// <summary>pgloader's names for conversions that follow from the two types, and so need no function.</summary>
+    public static readonly IReadOnlyList<string> ImpliedFunctions =
+    [
+        "bits-to-boolean", "byte-vector-to-bytea", "varbinary-to-string", "set-to-enum-array", "convert-mysql-point",
+        "convert-mysql-linestring",
+    ];
+
     /// <summary>The type in the target, as the user wrote it; null for the usual one.</summary>
     public string? Type { get; init; }
 
