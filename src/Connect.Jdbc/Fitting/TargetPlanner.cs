@@ -6,6 +6,7 @@ using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Pipelines.Control;
 using Millrace.Schemas.Tables;
+using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Fitting;
 
@@ -128,8 +129,17 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             if (await runner.TryAsync(step, cancellation) is not { } refusal
                 || (step.IsOptional && StepRunner.IsDuplicate(refusal)))
                 continue;
-            Checks.Refuse("target_ddl", StepRunner.Refusal(step, refusal), "let the target's user create objects in "
-                + "its database and schemas, create the object yourself, or leave the table out with --exclude");
+            var isUnknownInFunction = refusal is PostgresException
+            {
+                InternalQuery: not null,
+                SqlState: PostgresErrorCodes.UndefinedFunction or PostgresErrorCodes.UndefinedObject
+                    or PostgresErrorCodes.UndefinedTable,
+            };
+            Checks.Refuse("target_ddl", StepRunner.Refusal(step, refusal), isUnknownInFunction
+                ? "a function uses that name. Give the target the source's search path with ALTER DATABASE ... SET "
+                    + "search_path, create the object yourself, or leave the table out with --exclude"
+                : "let the target's user create objects in its database and schemas, create the object yourself, "
+                    + "or leave the table out with --exclude");
             break;
         }
         await database.AbortAsync(cancellation);

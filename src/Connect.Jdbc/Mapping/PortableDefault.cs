@@ -46,6 +46,9 @@ internal sealed partial record PortableDefault(DefaultForm Form, string Text = "
             escape.Value[1] switch { 'n' => "\n", 'r' => "\r", '0' => "\0", 'Z' => "\u001A", var other => $"{other}" };
     }
 
+    /// <summary>The first label of MySQL's enum; null for any other type.</summary>
+    public static PortableDefault? OfEnum(string product, string type) => Of(product, FirstLabel().Match(type).Value);
+
     /// <summary>Returns null if a column of this type cannot have it. Equal values get equal text.</summary>
     public string? SqlFor(DataType type, SqlDialect dialect)
     {
@@ -78,7 +81,8 @@ internal sealed partial record PortableDefault(DefaultForm Form, string Text = "
     private string? ConstantSql(DataType type, SqlDialect dialect, bool isPostgres) => type.Kind switch
     {
         LogicalKind.Boolean => NumberOf() is { } number ? number == 0 ? "'0'" : "'1'" : null,
-        _ when type.IsNumeric => NumberOf() is null ? null : $"'{Shortest(Text)}'",
+        LogicalKind.Float => NumberOf() is { } number ? $"'{number.ToString(CultureInfo.InvariantCulture)}'" : null,
+        _ when type.IsNumeric => NumberOf() is null ? null : $"'{Shortest(LeadingZeros().Replace(Text, ""))}'",
         LogicalKind.Bytes => BytesSql(Convert.ToHexString(Encoding.UTF8.GetBytes(Text)), isPostgres),
         LogicalKind.Bits when type.Label?.Split('(', ')') is [_, var size, _] && Text.All(bit => bit is '0' or '1') =>
             $"b'{Text.PadLeft(int.Parse(size, CultureInfo.InvariantCulture), '0')}'",
@@ -124,6 +128,12 @@ internal sealed partial record PortableDefault(DefaultForm Form, string Text = "
 
     [GeneratedRegex(@"\.0*\z|(?<=\.\d*[1-9])0+\z")]
     private static partial Regex EndingZeros();
+
+    [GeneratedRegex(@"\A0+(?=\d)")]
+    private static partial Regex LeadingZeros();
+
+    [GeneratedRegex(@"(?<=\Aenum\()'([^'\\]|\\.|'')*'")]
+    private static partial Regex FirstLabel();
 
     [GeneratedRegex(@"\A\{?[\w,-]*\}?\z")]
     private static partial Regex PlainMembers();

@@ -33,6 +33,9 @@ internal sealed partial class Translation
     /// </summary>
     private string? DefaultOf(string product, TableDefinition table, ColumnDefinition column, DataType type)
     {
+        // MySQL gives a NOT NULL enum its first label, also in strict mode.
+        if (IsPostgres && column is { Default: null, NotNull: true, Uses: null, Cast: not { DropsDefault: true } })
+            return PortableDefault.OfEnum(product, column.Type)?.SqlFor(type, _dialect);
         if (!HasDefault(product, column))
             return null;
         var portable = PortableDefault.Of(product, column.Default);

@@ -27,8 +27,11 @@ internal sealed class TargetDefinitions(Database database)
         var tables = new Dictionary<TableName, TableDefinition>();
         foreach (var name in names)
         {
-            if ((await database.VersionAsync(name, cancellation)).Length > 0)
-                tables[name] = MySqlDefinitions.Parse("", name.Name, await ShowAsync(name, cancellation));
+            if ((await database.VersionAsync(name, cancellation)).Length == 0)
+                continue;
+            var created = await MySqlDefaults.ExactAsync(name.Schema, name.Name, await ShowAsync(name, cancellation),
+                sql => database.QueryAsync(sql, cancellation));
+            tables[name] = MySqlDefinitions.Parse("", name.Name, created);
         }
         return tables;
     }

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
+using Millrace.Connect.Migrations;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
@@ -60,6 +61,8 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
                 && CatalogReader.IsChangedLater(table)))
             {
                 _renamed = new RenamedTables(_server, _catalog, _position);
+                if (JournalProperties.HasJournal(_server.Context.Config.All))
+                    await CorrectDefaultsAsync(cancellation);
                 return;
             }
         }
@@ -182,6 +185,24 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         && a.Columns.Count == b.Columns.Count && a.Columns.Zip(b.Columns).All(pair =>
             pair.First.Labels.SequenceEqual(pair.Second.Labels)
             && pair.First == pair.Second with { Labels = pair.First.Labels, Default = pair.First.Default });
+
+    /// <summary>Runs before a reader locks a table, so that it cannot wait behind DDL that waits for one.</summary>
+    private async Task CorrectDefaultsAsync(CancellationToken cancellation)
+    {
+        const int UnknownColumn = 1054;
+        foreach (var (name, created) in _definitions.Statements.Where(it => _definitions.IsCaptured(it.Key)).ToList())
+        {
+            try
+            {
+                _definitions.Statements[name] = await MySqlDefaults.ExactAsync(
+                    name.Database, name.Table, created, sql => _server.QueryAsync(sql, cancellation));
+            }
+            catch (MySqlServerException e) when (CatalogReader.IsAboutTable(e) || e.Code == UnknownColumn)
+            {
+                // Reading the table reports it.
+            }
+        }
+    }
 
     private DeclaredTable Definition(SourceTable table) =>
         _catalog.Find(new TableName(table.Schema, table.Name)) is { Unknown: null } definition ? definition

@@ -134,7 +134,7 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             ALTER DATABASE CHARACTER SET utf8mb4;
             CREATE TABLE u (id int PRIMARY KEY AUTO_INCREMENT, email varchar(50) UNIQUE, s varchar(9) DEFAULT 'new',
               at timestamp NOT NULL DEFAULT '2000-01-01' ON UPDATE now(), day date NOT NULL DEFAULT '2000-01-01',
-              e enum('a', 'b') NOT NULL, salt varbinary(3) DEFAULT 'a', body text DEFAULT ('word'), doc json,
+              e enum('a', 'b') NOT NULL, salt varbinary(3) DEFAULT 0xFF, body text DEFAULT ('word'), doc json,
               low varchar(50) AS (concat(lower(email), '''s')) STORED, zero date DEFAULT 0,
               n int DEFAULT (1 + 2) CHECK (n > 0), FULLTEXT (body), KEY opening (body(20)));
             INSERT INTO u (email, e) VALUES ('Ann', ''), ('Cy', 'b')

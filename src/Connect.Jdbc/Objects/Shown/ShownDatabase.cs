@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Objects.Model;
+using Millrace.Connect.Migrations;
 
 namespace Millrace.Connect.Jdbc.Objects.Shown;
 
@@ -145,7 +146,8 @@ internal sealed partial class ShownDatabase(
         var rows = await TryAsync($"SHOW CREATE {listed.Kind} {Dialect.Quote(listed.Name)}");
         return rows is not [var row] ? listed : listed.Kind switch
         {
-            Kinds.Table or Kinds.Sequence => listed with { Sql = row[1] },
+            Kinds.Table => listed with { Sql = await MySqlDefaults.ExactAsync(name, listed.Name, row[1]!, TryAsync) },
+            Kinds.Sequence => listed with { Sql = row[1] },
             Kinds.View => From(1),
             Kinds.Event => From(3) with { SqlMode = row[1], TimeZone = row[2] },
             _ => From(2) with { SqlMode = row[1] },
