@@ -4,7 +4,8 @@ FROM debian:12-slim
 ARG TARGETARCH
 COPY millrace_*_${TARGETARCH}.deb /tmp/millrace.deb
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates etcd-server libicu72 /tmp/millrace.deb \
+ && apt-get install -y --no-install-recommends ca-certificates etcd-server libicu72 postgresql-client \
+      /tmp/millrace.deb \
  && rm -rf /var/lib/apt/lists/* /tmp/millrace.deb
 ENV KAFKA_LISTENERS=PLAINTEXT://:9092 MILLRACE_HTTP_LISTENERS=0.0.0.0:8083
 USER millrace

@@ -36,7 +36,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED"
         + (WritesAsReplica ? $"; {AsReplica}" : "")
-        + (Settings.IsPipeline ? $"; SET LOCAL application_name = '{Owner}'" : "");
+        + (Settings.IsPipeline ? string.Concat(OwnSettings.Select(it => $"; SET LOCAL {it.Name} = '{it.Value}'")) : "");
+
+    /// <summary>A pipeline's copies and indexes may take longer than the application's statements may.</summary>
+    private (string Name, string Value)[] OwnSettings => [("application_name", Owner), ("statement_timeout", "0")];
 
     /// <summary>The session_replication_role that this session's writes have or imitate, as an expression.</summary>
     private string Role => Settings.IsPipeline ? "'replica'" : "current_setting('session_replication_role')";
@@ -190,10 +193,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             """;
     }
 
-    /// <summary>The name lasts for the request, so it does not stay in a pooler's session.</summary>
+    /// <summary>The settings last for the request, so they do not stay in a pooler's session.</summary>
     protected override string Labeled(string sql) =>
         !Settings.IsPipeline || IsInTransaction || sql.Split([' ', ';'], 2)[0] is "BEGIN" or "COMMIT" or "ROLLBACK"
-            ? sql : $"{TextSettings.Local(("application_name", Owner))}; {sql}";
+            ? sql : $"{TextSettings.Local(OwnSettings)}; {sql}";
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {

@@ -45,7 +45,7 @@ internal sealed class PostgresProvider(string? role)
         Neon => $"ask Neon's support to set {setting} to {value}",
         Supabase =>
             $"run supabase --experimental --project-ref PROJECT postgres-config update --config {setting}={value}",
-        _ => $"set {setting} to {value} in the service's advanced configuration",
+        _ => $"set {setting} to {value} in the service's configuration, or ask its support to",
     };
 
     private string? SetAndRestart(string setting, string value) =>

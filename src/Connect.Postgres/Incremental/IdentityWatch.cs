@@ -17,11 +17,9 @@ namespace Millrace.Connect.Postgres.Incremental;
 internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config)
 {
     /// <summary>A table that a migration has locked may be about to get its next key.</summary>
-    private const string LostSql = """
+    private const string LostSql = $"""
         SELECT ARRAY(SELECT coalesce(pg_partition_root(c.oid)::oid, c.oid) FROM pg_class c
-          WHERE c.oid = ANY ($1::oid[]) AND relkind = 'r' AND relreplident <> 'f'
-            AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND indisvalid
-              AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)
+          WHERE c.oid = ANY ($1::oid[]) AND {ReplicaIdentities.IsMissingSql}
             AND NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid)
               WHERE relation = c.oid AND mode ~ '^(Share|Exclusive|AccessExclusive)' AND usesysid IS NOT NULL))
         """;

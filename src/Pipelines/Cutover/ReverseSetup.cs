@@ -111,7 +111,11 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     private static void RequireNoError(PipelinePlan plan)
     {
         if (plan.Findings.Where(finding => finding.IsError).ToList() is [_, ..] errors)
-            throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {error.Fix}"));
+            throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {FixOf(error)}"));
+
+        // A cutover takes no cast rules for the way back.
+        static string FixOf(PipelineFinding error) => !error.Fix.Contains("--cast", StringComparison.Ordinal) ? error.Fix
+            : "alter those columns in the old database so that they take the new one's values, or remove --reverse";
     }
 
     private static PipelineException Impossible(params IEnumerable<string> reasons)

@@ -30,9 +30,9 @@ internal static partial class PipelineRoutes
     private static async Task<IResult> CutOverAsync(
         CutoverControl control, string name, JsonObject body, HttpContext context)
     {
-        if (CutoverOf(body) is not { } request || context.Request.Query.Keys.Any(key => key != "progress"))
-            return Refused((400, "The only parameter is progress. The body may have the list accept, wait_ms, the "
-                + "flags awaits_confirmation and reverse, and the URLs reverse_source and reverse_target"));
+        if (CutoverOf(body) is not { } request)
+            return Refused((400, "The body may have the list accept, wait_ms, the flags awaits_confirmation and "
+                + "reverse, and the URLs reverse_source and reverse_target"));
         var streams = Flag(context.Request, "progress");
         if (request.WaitMs is not null && !streams)
             return Refused((400, "wait_ms needs ?progress=true, which says when to stop the writers"));

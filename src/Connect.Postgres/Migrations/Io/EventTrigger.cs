@@ -1,20 +1,22 @@
+using System.Text;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Tables.Io;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Migrations.Io;
 
 /// <summary>
 /// Installs and removes the event triggers that write a <see cref="DdlNotice"/>. Their function runs with the rights of
-/// the statement's user, reads no table, and catches its errors, so it cannot make a statement fail.
+/// the statement's user, reads only catalogs, and catches its errors, so it cannot make a statement fail.
 /// </summary>
 internal sealed class EventTrigger(NpgsqlConnection sql, ConnectorConfig config)
 {
     private const string FindingName = "event_trigger";
 
     /// <summary>Only the locks show the ids of the session's subtransactions.</summary>
-    private const string Body = $"""
+    private const string Notice = $"""
         DECLARE dropped text;
         BEGIN
           IF tg_event = 'sql_drop' THEN
@@ -33,6 +35,34 @@ internal sealed class EventTrigger(NpgsqlConnection sql, ConnectorConfig config)
         """;
 
     private readonly bool _isWanted = config[PostgresProperties.EventTrigger];
+
+    private string Body => config[PostgresProperties.ReplicaIdentityAutosetMissing]
+        ? $"BEGIN {KeepIdentities}; {Notice}; END" : Notice;
+
+    /// <summary>
+    /// Gives an identity to the published tables that a statement has left without one, before the next can fail. It
+    /// takes no new lock. With generated columns or a list of columns, FULL can itself make writes fail.
+    /// </summary>
+    private string KeepIdentities => $"""
+        DECLARE lost regclass;
+        BEGIN
+          IF tg_event = 'ddl_command_end' AND tg_tag IN ('ALTER TABLE', 'CREATE TABLE', 'DROP INDEX') THEN
+            FOR lost IN SELECT c.oid FROM pg_locks JOIN pg_class c ON c.oid = relation
+              WHERE pid = pg_backend_pid() AND mode = 'AccessExclusiveLock' AND {ReplicaIdentities.IsMissingSql}
+                AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')
+                AND (SELECT bool_or(pubname = {TextOf(config[PostgresProperties.PublicationName])})
+                    AND every(to_jsonb(r) ->> 'prattrs' IS NULL)
+                  FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+                  WHERE prrelid = c.oid OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))
+            LOOP
+              -- Each ALTER runs this trigger too, which may have set the others.
+              CONTINUE WHEN (SELECT relreplident = 'f' FROM pg_class WHERE oid = lost);
+              EXECUTE format('ALTER TABLE ONLY %s REPLICA IDENTITY FULL', lost);
+            END LOOP;
+          END IF;
+        EXCEPTION WHEN OTHERS THEN NULL;
+        END
+        """;
 
     /// <summary>A slot's name has only letters, digits and underscores.</summary>
     private string Name => $"{config[PostgresProperties.SlotName]}_ddl";
@@ -86,8 +116,14 @@ internal sealed class EventTrigger(NpgsqlConnection sql, ConnectorConfig config)
     private static Finding Hint(string problem, string cure) =>
         new(FindingName, problem, cure) { Severity = Severity.Hint };
 
+    /// <summary>An expression for a text, which cannot end the quotation of the function's body.</summary>
+    private static string TextOf(string text) =>
+        $"convert_from(decode('{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}', 'hex'), 'UTF8')";
+
+    /// <summary>Wanted triggers count only if their function is up to date.</summary>
     private async Task<long> CountAsync(CancellationToken cancellation) => (long?)await RunAsync(
-        $"SELECT count(*) FROM pg_event_trigger WHERE evtname IN ('{Name}_end', '{Name}_drop')", cancellation) ?? 0;
+        $"SELECT count(*) FROM pg_event_trigger WHERE evtname IN ('{Name}_end', '{Name}_drop')"
+        + (_isWanted ? $" AND (SELECT prosrc FROM pg_proc WHERE oid = evtfoid) = $${Body}$$" : ""), cancellation) ?? 0;
 
     /// <summary>Returns why the statements cannot run; null if they have.</summary>
     private async Task<string?> TryAsync(string statements, string end, CancellationToken cancellation)

@@ -13,6 +13,13 @@ namespace Millrace.Connect.Postgres.Tables.Io;
 /// </summary>
 internal sealed partial class ReplicaIdentities
 {
+    /// <summary>Whether table c of pg_class has no identity.</summary>
+    public const string IsMissingSql = """
+        relkind = 'r' AND relreplident <> 'f'
+          AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND indisvalid
+            AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)
+        """;
+
     private readonly List<(UserPattern Table, string Identity)> _rules = [];
     private readonly bool _setsMissing;
 
