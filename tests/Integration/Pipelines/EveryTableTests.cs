@@ -128,6 +128,22 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
     }
 
     [Fact]
+    public async Task TheEventTriggerSetsAnIdentityWithinTheMigration()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql", """
+            CREATE TABLE f (id int PRIMARY KEY, a int NOT NULL); INSERT INTO f VALUES (1, 1), (2, 1);
+            CREATE TABLE parted (n int) PARTITION BY LIST (n); CREATE TABLE one PARTITION OF parted FOR VALUES IN (1)
+            """);
+        await pipeline.ReplicateAsync("--allow-drops", "--event-trigger", "--set-replica-identity");
+
+        await pipeline.Source.RunAsync(
+            "ALTER TABLE f DROP CONSTRAINT f_pkey; DELETE FROM f WHERE id = 2; ALTER TABLE f ADD PRIMARY KEY (a)",
+            "CREATE TABLE rest PARTITION OF parted DEFAULT; INSERT INTO parted VALUES (2); UPDATE parted SET n = 3");
+
+        await pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
     public async Task AParentKeepsItsRowsApartFromItsChildren()
     {
         await using var pipeline = await NewAsync("postgresql", "postgresql", """

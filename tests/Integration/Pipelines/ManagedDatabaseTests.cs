@@ -70,6 +70,25 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
     }
 
     [Fact]
+    public async Task TheTargetsTimeoutIsLiftedAndASubscriptionIsNamed()
+    {
+        await using var pipeline = await NewAsync("timed", """
+            CREATE FUNCTION unlimited() RETURNS boolean LANGUAGE sql
+              AS $$SELECT current_setting('statement_timeout') = '0'$$;
+            CREATE TABLE t (id int PRIMARY KEY CHECK (unlimited())); INSERT INTO t VALUES (1);
+            ALTER ROLE timed SET statement_timeout = '1h'; RESET ROLE;
+            CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION news WITH (connect = false, slot_name = NONE)
+            """);
+
+        await pipeline.ReplicateAsync("--no-topics");
+
+        Assert.Equal(["t"], await pipeline.Target.LinesAsync(
+            "SELECT convalidated FROM pg_constraint WHERE conrelid = 't'::regclass AND contype = 'c'"));
+        Assert.Contains("subscription feed", await pipeline.CommandAsync(1, "cutover"));
+        Assert.Contains("subscription feed", await pipeline.SendAsync(HttpMethod.Post, "pipelines/timed/cutover?x=1"));
+    }
+
+    [Fact]
     public async Task AReaderGetsItsProvidersFixesAndCanEndItsPipeline()
     {
         await using var pipeline = await NewAsync("reader", "RESET ROLE; CREATE TABLE t (id serial PRIMARY KEY)");
