@@ -16,6 +16,7 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
 {
     private const string Stopped = "stopped";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(30);
 
     private readonly long _startedAt = Stopwatch.GetTimestamp();
 
@@ -65,7 +66,7 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
             return status;
         using var timer = new PeriodicTimer(Interval);
         while (status.State is not (PipelineStatus.Failed or PipelineStatus.Paused or PipelineStatus.Following)
-            && Stopwatch.GetElapsedTime(_startedAt) < StartTimeout
+            && Stopwatch.GetElapsedTime(_startedAt) < (MayFailAgain(status) ? FailureTimeout : StartTimeout)
             && await timer.WaitForNextTickAsync(Embedded.Stopped))
             status = await StatusAsync(name);
         if (status.State == PipelineStatus.Following && status.History is [.., { Kind: "failure" }])
@@ -105,4 +106,8 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
 
     [GeneratedRegex(@"[""$`\\]")]
     private static partial Regex Special();
+
+    /// <summary>Whether the last run has failed, or its history is not read yet, and this one has met no error.
+    /// </summary>
+    private static bool MayFailAgain(PipelineStatus status) => status.History is [] or [.., { Kind: "failure" }];
 }
