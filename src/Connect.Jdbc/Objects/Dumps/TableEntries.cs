@@ -54,7 +54,7 @@ internal static partial class TableEntries
         {
             Definition = (isUnique ? "UNIQUE " : "") + Normalized(Split(statements[0], " USING ")[^1]),
             Create = statements[0],
-            Renaming = ($"ALTER{entry.Drop["DROP".Length..]} RENAME TO", Quote(entry.Tag)),
+            Renaming = ($"ALTER INDEX {Quote(entry.Schema)}.{Quote(entry.Tag)} RENAME TO", Quote(entry.Tag)),
             IsCosmetic = !isUnique,
         };
         return [index, .. statements.Skip(1).Select(sql => Option(index, sql))];
