@@ -23,6 +23,9 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
     private readonly List<JournalTable> _unread = [];
     private readonly List<string> _incomparable = [];
 
+    /// <summary>The source's last refusal for lack of a right.</summary>
+    private ConnectorException? _denied;
+
     /// <inheritdoc cref="IChecksumTarget.CompareAsync"/>
     public async Task<List<JournalTable>> RunAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
     {
@@ -44,6 +47,13 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
                 else if (await PairAsync(table, result, cancellation) is { } pair)
                     await (table.Key.Count > 0 ? ranges.CompareAsync(pair, cancellation)
                         : new KeylessComparison(pair, pass).RunAsync(cancellation));
+            }
+            catch (ConnectorException refused) when (refused == _denied && table.Key.Count > 0
+                && table.Creation?.Table.HasRowSecurity == true)
+            {
+                // Unlike a query, a scan accepts policies that hide no row.
+                if (!_unread.Contains(table.Table.Names))
+                    _unread.Add(table.Table.Names);
             }
             catch (ConnectorException refused)
             {
@@ -119,7 +129,11 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             }
             catch (Exception refused) when (source.IsOfOneTable(refused))
             {
-                throw new ConnectorException($"the source refuses a query: {refused.Message}", "verify again", refused);
+                var error =
+                    new ConnectorException($"the source refuses a query: {refused.Message}", "verify again", refused);
+                if (refused is Npgsql.PostgresException { SqlState: Npgsql.PostgresErrorCodes.InsufficientPrivilege })
+                    _denied = error;
+                throw error;
             }
         });
     }

@@ -17,8 +17,10 @@ namespace Millrace.Connect.Jdbc.Fitting;
 /// 2. Only what has come from the source is dropped, and data only with the user's consent.
 /// </summary>
 /// <param name="store">Holds texts in the target, and writes them in the open transaction if there is one.</param>
+/// <param name="otherWriter">Names another pipeline that has written a table of the target, if there is one.</param>
 internal sealed class TargetSchema(
-    Database database, TargetContext context, Func<JournalTable, TableName> nameOf, IOriginStore store)
+    Database database, TargetContext context, Func<JournalTable, TableName> nameOf, IOriginStore store,
+    Func<TableName, CancellationToken, Task<string?>> otherWriter)
 {
     private readonly SchemaEditor _editor = new(database, context);
     private readonly TargetDefinitions _catalog = new(database);
@@ -71,7 +73,7 @@ internal sealed class TargetSchema(
             .OrderBy(it => IsForeign(it) || !found.ContainsKey(it.Name)))
         {
             if (IsForeign(table) && (table.Definition is null || found.ContainsKey(table.Name)))
-                await RequireEmptyAsync(table, cancellation);
+                await RequireUnusedAsync(table, cancellation);
             await (_tables.TryGetValue(table.FullName, out var difference)
                 ? fitting.PrepareAsync(difference, known.GetValueOrDefault(table.Name), cancellation)
                 : PrepareFromRowAsync(table, known.GetValueOrDefault(table.Name), order.Missed, cancellation));
@@ -166,10 +168,16 @@ internal sealed class TargetSchema(
         TableName Qualified(TableName name) => name with { Schema = name.Schema ?? standard };
     }
 
-    private async Task RequireEmptyAsync(WantedTable table, CancellationToken cancellation)
+    private async Task RequireUnusedAsync(WantedTable table, CancellationToken cancellation)
     {
-        if (await database.DescribeAsync(table.Name, cancellation) is not null
-            && await database.HasRowsAsync(table.Name, cancellation))
+        if (await database.DescribeAsync(table.Name, cancellation) is null)
+            return;
+        if (await otherWriter(table.Name, cancellation) is { } other)
+            throw _editor.Refused(table.FullName,
+                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} is pipeline {other}'s",
+                $"give it another name with --rename, or use --adopt if {other} no longer writes it, or",
+                $"--exclude {NameList.Argument(table.FullName)}");
+        if (await database.HasRowsAsync(table.Name, cancellation))
             throw _editor.Refused(table.FullName,
                 $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already",
                 "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");

@@ -26,7 +26,7 @@ internal sealed record FollowedTable(TableDefinition Source, IReadOnlyList<strin
 /// </summary>
 internal sealed class FollowedTables(IOriginStore store)
 {
-    private const string Format = "1 ";
+    public const string Format = "1 ";
 
     public async Task<Dictionary<TableName, FollowedTable>> ReadAsync(
         IReadOnlyList<TableName> names, CancellationToken cancellation)

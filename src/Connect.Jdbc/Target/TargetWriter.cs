@@ -87,7 +87,7 @@ internal sealed class TargetWriter
     public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);
 
     public TargetSchema NewSchema() =>
-        new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions));
+        new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions), OtherWriterAsync);
 
     public TableName NameOf(JournalTable table) => _tables.NameOf(table);
 
@@ -165,6 +165,10 @@ internal sealed class TargetWriter
         ForgetCatalog();
     }
 
+    private async Task<string?> OtherWriterAsync(TableName table, CancellationToken cancellation) =>
+        await Store.OtherWithAsync($"{StoredTexts.Definitions}{await _streamed.QualifiedAsync(table, cancellation)}",
+            FollowedTables.Format, cancellation);
+
     private async Task CommitAsync(StoredPosition next, CancellationToken cancellation)
     {
         await _rows.CommitAsync(Store.Advance(PipelineStore.Position, 0, _commits, next.ToJson()), cancellation);
@@ -203,6 +207,12 @@ internal sealed class TargetWriter
             migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
         await _rows.FlushAsync(cancellation);
         var name = NameOf(table);
+        if (migration.Before is null && await OtherWriterAsync(name, cancellation) is { } other)
+            throw new TableRefusedException(table.FullName, $"the new table {table.FullName} is left to a copy")
+            {
+                IsOfMigration = true,
+                CopyReason = $"pipeline {other} has written a table of its name",
+            };
         if (!Database.HasTransactionalDdl)
             await PrepareImplicitCommitAsync(name, migration, cancellation);
         var suspension = new Suspension(Database, [name]);

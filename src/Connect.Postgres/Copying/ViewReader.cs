@@ -123,7 +123,7 @@ internal sealed class ViewReader(SnapshotContext context, string id, HeldSnapsho
         {
             try
             {
-                await Sql.QueryAsync($"{snapshot.BeginSql} SET LOCAL row_security = on; {settings}", cancellation);
+                await Sql.QueryAsync($"{snapshot.BeginSql} {settings}; SET LOCAL row_security = on", cancellation);
                 var rows = await Sql.QueryAsync(statement, cancellation);
                 var locked = await Sql.QueryAsync(LockedSql, cancellation);
                 _secured = locked.FindAll(table => table is [_, _, _, "t"]);

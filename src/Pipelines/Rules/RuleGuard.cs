@@ -21,7 +21,13 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
             var name = table.Table.Names.FullName;
             var migrations = MigrationsOf(name, order.Missed);
             foreach (var before in migrations.Select(it => it.Before).OfType<TableDefinition>())
-                RequireKept(before.FullName, name);
+            {
+                if (order.View.Tables.Any(other => other.Names.FullName == before.FullName))
+                    RequireOwnFilter(before.FullName, name);
+                else
+                    RequireKept(before.FullName, name);
+            }
+
             if (order.Incomplete.Contains(name) && !migrations.Exists(it => it.Before is null))
                 RequireNotRenamed(name, order);
             if (CollisionOf(table.Table.Names) is { } collision)
@@ -71,6 +77,16 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
 
     private static string Quoted(string argument) =>
         PlainArgument().IsMatch(argument) ? argument : $"\"{SpecialInShell().Replace(argument, @"\$0")}\"";
+
+    /// <summary>The rules of a name that is in use again cannot move, because its new table would escape them.
+    /// </summary>
+    private void RequireOwnFilter(string former, string table)
+    {
+        if (rules.All.GetValueOrDefault(former)?.Where is { } filter && !rules.IsFiltered(table))
+            throw new TableRefusedException(table, $"the source has renamed table {former} to {table}, which has no "
+                + $"row filter, and another table is now {former}")
+            { Remedy = Alter($"--where {Quoted($"{table}:{filter}")}") };
+    }
 
     /// <summary>After a gap, nothing tells a renamed table from a dropped and a new one.</summary>
     private void RequireNotRenamed(string table, CopyOrder order)

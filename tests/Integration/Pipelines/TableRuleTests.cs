@@ -87,6 +87,23 @@ public sealed class TableRuleTests(PipelineServers servers) : IClassFixture<Pipe
     }
 
     [Fact]
+    public async Task RulesStayWithTheNamesOfSwappedTables()
+    {
+        await using var pipeline = await PipelineAsync("postgresql", """
+            CREATE TABLE a (n int PRIMARY KEY); INSERT INTO a VALUES (1), (8);
+            CREATE TABLE b (n int PRIMARY KEY); INSERT INTO b VALUES (2), (9);
+            ALTER TABLE b ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY every ON b USING (true)
+            """);
+        await pipeline.ReplicateAsync("--where", "a:n < 5", "--rename", "a=live");
+
+        await pipeline.Source.RunAsync(
+            "ALTER TABLE a RENAME TO c; ALTER TABLE b RENAME TO a; ALTER TABLE c RENAME TO b");
+        await FixAsync(pipeline, "--where", "\"public.b:n < 5\"");
+        await RequireRowsAsync(pipeline, "a WHERE n < 5", "live");
+        await RequireRowsAsync(pipeline, "b WHERE n < 5", "b");
+    }
+
+    [Fact]
     public async Task WhatCannotBeRightIsRefusedAtOnce()
     {
         await using var pipeline = await PipelineAsync("postgresql", Shop);
