@@ -27,6 +27,7 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
 
         // All other objects.
         new ObjectStep(database, context, new StoredTexts(database, prefix: "")),
+        new PostgresServerStep(database, context),
         new ServerObjects(database, context),
 
         // The counters.

@@ -72,6 +72,16 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
 
     public Task CompleteAsync(CancellationToken cancellation) => UpdateAsync(replaces: true, cancellation);
 
+    /// <summary>The way back must know the shared objects before the application can delete one.</summary>
+    public async Task DeactivateAsync(CancellationToken cancellation)
+    {
+        if (!HasSource || !IsPossible || await PresentAsync(cancellation) is not ([], var foreign)
+            || await WantedAsync(cancellation) is not { Count: > 0 } wanted)
+            return;
+        var taken = await DifferingAsync(Readable(wanted).Intersect(foreign), cancellation);
+        await _store.WriteOriginAsync(Kind, string.Join(',', Readable(wanted).Except(taken)), cancellation);
+    }
+
     private async Task UpdateAsync(bool replaces, CancellationToken cancellation)
     {
         if (!HasSource || !IsPossible || context.Target.IsActive)

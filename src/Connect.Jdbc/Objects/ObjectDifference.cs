@@ -55,7 +55,7 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
     public List<Difference> All()
     {
         var blocked = new HashSet<string>();
-        var differences = MissingRoles().ToList();
+        var differences = MissingRoles().Concat(catalogs.OfServer).ToList();
         foreach (var wanted in Unequal)
         {
             var obstacle = ObstacleOf(wanted) ?? AwaitedBy(wanted).Where(it => blocked.Contains(it.Key))

@@ -44,6 +44,10 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         await editor.BeginAsync(isUrgent: false, cancellation);
         var ledger = await ObjectLedger.ReadAsync(store, cancellation);
         var following = ledger with { IsActive = false, CompletedAt = null };
+
+        // The way back must know the shared objects before the application can drop one.
+        if (catalogs.OnlyNamed is null)
+            following.NoteRead(catalogs);
         var passive = new Reconciliation(database, editor, store, catalogs, following) { Phase = ObjectPhase.Cutover };
         await passive.DeactivateAsync(cancellation);
         if ((editor.Refusals.Values.FirstOrDefault() ?? (ledger.IsActive ? catalogs.OnlyNamed : null)) is { } problem)

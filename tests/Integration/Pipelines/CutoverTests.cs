@@ -151,6 +151,24 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         Assert.Equal(["3|c", "4|d"], await pipeline.Target.LinesAsync("SELECT * FROM teams; SELECT * FROM players"));
     }
 
+    [Fact]
+    public async Task AnotherTimeZoneIsNamedAndTheWayBackFollowsDrops()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql");
+        await pipeline.Source.RunAsync($"SET LOCAL ROLE {_name}; SELECT lo_create(5001); "
+            + "CREATE FUNCTION gone() RETURNS int LANGUAGE sql AS 'SELECT 1'");
+        await pipeline.Target.RunAsync($"ALTER DATABASE {_name}_copy SET TimeZone = 'Pacific/Chatham'");
+        await pipeline.ReplicateAsync("--no-topics");
+        Assert.Contains("accepted: setting TimeZone",
+            await pipeline.CommandAsync(0, "cutover", "--reverse", "--accept", "TimeZone"));
+
+        await using var back = await BackOfAsync(pipeline);
+        await back.Source.RunAsync("DROP FUNCTION gone; SELECT lo_unlink(5001)");
+        await back.CommandAsync(0, "cutover");
+        Assert.Empty(await back.Target.LinesAsync(
+            "SELECT oid FROM pg_largeobject_metadata UNION SELECT oid FROM pg_proc WHERE proname = 'gone'"));
+    }
+
     /// <summary>Writes until the command asks for the pause, and once more after an action.</summary>
     private static async Task WhileWritingAsync(TestPipeline pipeline, ChildProcess command, Func<Task>? action)
     {

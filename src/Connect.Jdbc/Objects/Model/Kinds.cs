@@ -20,5 +20,5 @@ internal static class Kinds
 
     public const string Policy = "policy", RowSecurity = "row security", ForcedRowSecurity = "forced row security";
 
-    public const string Grant = "grant", Owner = "owner", Role = "role", Comment = "comment";
+    public const string Grant = "grant", Owner = "owner", Role = "role", Membership = "membership", Comment = "comment";
 }

@@ -12,6 +12,9 @@ internal sealed class ObjectCatalogs(IEnumerable<DatabaseObject> wanted, IEnumer
     /// <summary>The source's roles that the target lacks, by their names.</summary>
     public Dictionary<string, Difference> MissingRoles { get; init; } = [];
 
+    /// <summary>What concerns the target's other databases too, and so is left to the user.</summary>
+    public List<Difference> OfServer { get; init; } = [];
+
     /// <summary>Says that the source may have more, which its login cannot see.</summary>
     public Difference? Unseen { get; init; }
 

@@ -124,8 +124,10 @@ internal sealed partial class MySqlObjectReader(Database target, SourceScheme sc
             .. GrantsOf(pair, seesGrants ? await copy.GrantsAsync() : [], present)
                 .Select(it => it with { IsCosmetic = it.Parent is null })]);
         var missing = obstacle is null ? grants.Select(grant => grant.Account).Except(pair.Accounts) : [];
+        var servers = new ShownServers(source, copy, pair.Programs);
         return new(wanted, present)
         {
+            OfServer = [.. await servers.SettingsAsync(), .. await servers.MembershipsAsync(grants, pair.Accounts)],
             Unseen = UnseenOf(source),
             MissingRoles = missing.Select(account =>
                 new Difference(Kinds.Role, StoredPrograms.Bare(account), Difference.Missing)

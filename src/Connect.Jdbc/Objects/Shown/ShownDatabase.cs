@@ -26,6 +26,9 @@ internal sealed record ShownObject(string Kind, string Name, string Table, strin
 /// <param name="Privilege">With its column, if it has one.</param>
 internal sealed record ShownGrant(string Account, string Kind, string Name, string Privilege, bool IsGrantable);
 
+/// <param name="IsDefault">Whether it says that the role is active at a login, rather than that it is granted.</param>
+internal sealed record ShownMembership(string Role, string Member, bool IsDefault);
+
 /// <summary>Reads what a login sees of one database of MySQL or MariaDB.</summary>
 /// <param name="isRefusal">Whether an exception of the query means that the login may not run it.</param>
 internal sealed partial class ShownDatabase(
@@ -120,6 +123,18 @@ internal sealed partial class ShownDatabase(
         var ofTables = rows.Select(row => new ShownGrant(row[0], row[1], row[2],
             row[3] + (row[5].Length == 0 ? "" : $" ({Dialect.Quote(row[5])})"), row[4] == "YES"));
         return [.. ofTables.Concat(ofRoutines).Where(grant => grant.Account != Login)];
+    }
+
+    /// <summary>Those of MySQL 8 and later, if the login may read them.</summary>
+    public async Task<List<ShownMembership>> MembershipsAsync()
+    {
+        var tables = await RowsAsync("SELECT 1 FROM information_schema.tables "
+            + "WHERE table_schema = 'mysql' AND table_name = 'role_edges'");
+        var rows = tables.Count == 0 ? [] : await TryAsync("""
+            SELECT from_user, from_host, to_user, to_host, 0 FROM mysql.role_edges
+            UNION ALL SELECT default_role_user, default_role_host, user, host, 1 FROM mysql.default_roles
+            """);
+        return rows.ConvertAll(it => new ShownMembership($"'{it[0]}'@'{it[1]}'", $"'{it[2]}'@'{it[3]}'", it[4] == "1"));
     }
 
     /// <summary>Returns NULL as an empty text.</summary>

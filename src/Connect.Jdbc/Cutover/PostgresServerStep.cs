@@ -1,0 +1,70 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Objects.Model;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
+using Millrace.Pipelines.Cutover;
+
+namespace Millrace.Connect.Jdbc.Cutover;
+
+/// <summary>Compares what two PostgreSQL servers give an application's sessions: settings and roles.</summary>
+internal sealed class PostgresServerStep(Database database, CutoverContext context) : ICutoverStep
+{
+    /// <summary>Each name, its default, and who sets that. A default is unknown if the login has its own.</summary>
+    private const string Settings = """
+        SELECT name, regexp_replace(reset_val, '^(Etc/)?(UTC|GMT)$', 'UTC'), CASE WHEN by_database THEN 'database' END
+        FROM pg_settings, LATERAL (
+          SELECT bool_or(setdatabase <> 0 AND setrole = 0) AS by_database, bool_or(rolname = session_user) AS by_login
+          FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole
+            LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) item
+          WHERE (setdatabase = 0 OR datname = current_database()) AND split_part(item, '=', 1) = name) given
+        WHERE name IN ('TimeZone', 'default_text_search_config') AND by_login IS NOT TRUE
+        """;
+
+    /// <summary>The members of the roles that this database uses, without the server's administrators.</summary>
+    private const string Members = """
+        SELECT DISTINCT r.rolname, m.rolname
+        FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
+        WHERE NOT m.rolsuper AND NOT m.rolcreaterole AND current_user NOT IN (r.rolname, m.rolname)
+          AND m.rolname !~ '^pg_' AND (r.rolname IN ('pg_read_all_data', 'pg_write_all_data') OR EXISTS (
+            SELECT FROM pg_shdepend JOIN pg_database d ON d.oid = dbid
+            WHERE datname = current_database() AND refclassid = 'pg_authid'::regclass
+              AND pg_has_role(r.oid, refobjid, 'MEMBER')))
+        ORDER BY 1, 2
+        """;
+
+    private SqlDialect Dialect => database.Dialect;
+
+    public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation) =>
+        context.Tables is [{ Creation.Product: TypeMapping.Postgres }, ..]
+        && database.Settings.Url.Product == Product.Postgres
+            ? [.. await SettingsAsync(cancellation), .. await MembershipsAsync(cancellation)] : [];
+
+    /// <summary>The database's own settings are objects, which the cutover copies.</summary>
+    private async Task<IEnumerable<Difference>> SettingsAsync(CancellationToken cancellation)
+    {
+        var wanted = await context.View.QueryAsync(PostgresDefinitions.Session, Settings, cancellation);
+        var present = await database.QueryAsync(Settings, cancellation);
+        var alter = $"ALTER DATABASE {Dialect.Quote(database.Settings.Url.Database)} SET";
+        return from theirs in wanted
+               join own in present on theirs[0] equals own[0]
+               where theirs[2] != "database" && theirs[1] != own[1]
+               select new Difference(Kinds.Setting, own[0]!, $"the source has '{theirs[1]}', and the target '{own[1]}'")
+               { Statement = $"{alter} {own[0]} = {Dialect.Literal(theirs[1]!)}" };
+    }
+
+    private async Task<IEnumerable<Difference>> MembershipsAsync(CancellationToken cancellation)
+    {
+        var wanted = await context.View.QueryAsync(PostgresDefinitions.Session, Members, cancellation);
+        if (wanted.Count == 0)
+            return [];
+        var pairs = wanted.Select(row => $"({Dialect.Literal(row[0]!)}, {Dialect.Literal(row[1]!)})");
+        var missing = await database.QueryAsync($"""
+            SELECT granted, member FROM (VALUES {string.Join(", ", pairs)}) wanted (granted, member)
+              JOIN pg_roles r ON r.rolname = granted JOIN pg_roles m ON m.rolname = member
+            WHERE NOT pg_has_role(m.oid, r.oid, 'MEMBER')
+            """, cancellation);
+        return missing.Select(row => new Difference(Kinds.Membership, $"{row[0]}.{row[1]}", Difference.Missing)
+        { Statement = $"GRANT {Dialect.Quote(row[0]!)} TO {Dialect.Quote(row[1]!)}" });
+    }
+}
