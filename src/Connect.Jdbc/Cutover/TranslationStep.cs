@@ -26,6 +26,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             if (table.Present is not { } present)
                 continue;
             differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table))));
+            differences.AddRange(OfPositions(table, present));
         }
         differences.AddRange(OfCollations(tables));
         return [.. differences, .. await FreeSequences.FindAsync(database, tables, cancellation)];
@@ -87,6 +88,22 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             part => part.Parent is not null && part.Sql.EndsWith(" NOT VALID", StringComparison.Ordinal)))
             yield return new("constraint", NameOf(table, key.BareName), "it is NOT VALID: old rows may lack a parent")
             { ChangesBehavior = false };
+    }
+
+    /// <summary>An application that has made the target's table expects that table's order.</summary>
+    private static IEnumerable<Difference> OfPositions(TranslatedTable table, TableDefinition present)
+    {
+        var source = table.Creation.Table;
+        var (theirs, own) = (Visible(source, present), Visible(present, source));
+        if (theirs != own)
+            yield return new("column order", source.FullName,
+                $"SELECT * and INSERT without a column list use {theirs} in the source, and {own} in the target")
+            { ChangesBehavior = !table.Difference.IsUsers };
+
+        static string Visible(TableDefinition one, TableDefinition other) => string.Join(", ",
+            from column in one.Columns
+            where other.Find(column.Name) is not null && !new MySqlClause(column.Clause).IsInvisible
+            select column.Name);
     }
 
     /// <summary>One difference names all columns, because nearly every text of MySQL ignores case.</summary>

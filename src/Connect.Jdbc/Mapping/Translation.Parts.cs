@@ -13,13 +13,18 @@ internal sealed partial class Translation
 
     /// <summary>MariaDB prints a column's own check with the column.</summary>
     private static IEnumerable<PartDefinition> PartsOf(TableDefinition table) => table.AllParts
-        .Where(part => part.Role is not (PartRole.Identity or PartRole.Sequence)).Concat(
+        .Where(part => part.Role is not (PartRole.Identity or PartRole.Sequence)).Select(PeriodAsCheck).Concat(
             from column in table.Columns
             let condition = new MySqlClause(column.Clause).Check
             where condition is not null && !column.IsMasked
             select new PartDefinition($"check {column.Id}", "CONSTRAINT",
                 TypeMapping.DialectOf(TypeMapping.MariaDb).Quote($"{column.Name}_check"), $" CHECK {condition}")
             { Role = PartRole.Check, Uses = [column.Id] });
+
+    /// <summary>A period of MariaDB refuses a row that does not start before it ends.</summary>
+    private static PartDefinition PeriodAsCheck(PartDefinition part) =>
+        PeriodName().Match(part.Sql) is { Success: true } name
+            ? part with { Role = PartRole.Check, Name = name.Value } : part;
 
     private static GapKind KindOf(PartDefinition part) =>
         part.RefusesRows || part.Sql.StartsWith("FULLTEXT ", StringComparison.Ordinal)
@@ -84,4 +89,7 @@ internal sealed partial class Translation
     [GeneratedRegex(@"\A(PRIMARY |UNIQUE |(?<special>FULLTEXT |SPATIAL ))?KEY (`_*` )?\((`_*`(\(\d+\))?( DESC)?,?)+\)"
         + @"(?! USING HASH|.* PARSER )( USING BTREE)?( COMMENT '_*')?")]
     private static partial Regex ColumnIndex();
+
+    [GeneratedRegex(@"(?<=\APERIOD FOR )(`[^`]*`)+")]
+    private static partial Regex PeriodName();
 }

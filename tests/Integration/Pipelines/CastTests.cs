@@ -99,12 +99,14 @@ public sealed partial class CastTests(PipelineServers servers, BinlogServers bin
             CREATE TABLE person (id int PRIMARY KEY, team int, day date DEFAULT '2000-01-02', bits bit(3) DEFAULT 1,
               salt binary(3) DEFAULT 'ab', n int DEFAULT 4 CHECK (n BETWEEN -1 AND 9), twice int AS (n * 2),
               at datetime(2) DEFAULT '2000-01-01' ON UPDATE now(2), FOREIGN KEY (team) REFERENCES team (id));
+            CREATE TABLE hidden (id int PRIMARY KEY, n int INVISIBLE);
             INSERT INTO person (id, team) VALUES (1, 9)
             """);
         await pipeline.ReplicateAsync();
         Assert.Contains("NOT VALID", await pipeline.CommandAsync(0, "status"));
         Assert.Contains($"{_name}.team.name", await pipeline.CommandAsync(1, "cutover"));
-        await pipeline.CommandAsync(0, "cutover", "--accept", $"case-sensitivity,{_name}.team.words");
+        Assert.Contains("use id in the source, and id, n in the target", await pipeline.CommandAsync(
+            0, "cutover", "--accept", $"case-sensitivity,{_name}.team.words,{_name}.hidden"));
 
         Assert.Equal(["2000-01-02|001|\\x616200|8|2000-01-01 00:00:00"], await pipeline.Target.LinesAsync(
             "INSERT INTO person (id) VALUES (2) RETURNING day, bits, salt, twice, at"));
