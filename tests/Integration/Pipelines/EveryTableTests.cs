@@ -82,7 +82,7 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
             "ALTER TABLE shelf ADD PRIMARY KEY (id, room)", "DELETE FROM shelf WHERE room = 1",
             "CREATE TABLE later (id int PRIMARY KEY) ENGINE=MyISAM; INSERT INTO later VALUES (1)");
         await RequireStreamedAsync(pipeline);
-        await pipeline.UntilStatusAsync($"InnoDB: {_name}.later");
+        await pipeline.UntilStatusAsync($"with transactions: {_name}.later");
         await RepairAsync(pipeline);
     }
 
