@@ -20,13 +20,15 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
     /// <param name="known">What is stored of the table.</param>
     public async Task PrepareAsync(TableDifference table, FollowedTable? known, CancellationToken cancellation)
     {
-        await PrepareObjectsAsync(table, cancellation);
         var present = found.GetValueOrDefault(table.Name);
         if (present is null)
         {
+            await PrepareObjectsAsync(table, table.Table.EarlyPrerequisites, cancellation);
             await editor.AtomicallyAsync(() => CreateAsync(table, cancellation), cancellation);
-            return;
         }
+        await PrepareObjectsAsync(table, table.Table.Prerequisites, cancellation);
+        if (present is null)
+            return;
         var isAsStored = FollowedTables.Encode(known) == FollowedTables.Encode(table.Followed(present));
         if (isAsStored && table.Wanted.Ancestors is null && table.Steps(table.Shape(present)).Count == 0)
             return;
@@ -61,14 +63,14 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
     private Task RunAsync(TableDifference table, List<MigrationStep> steps, CancellationToken cancellation) =>
         editor.RunAsync(table.Table.FullName, table.Name, steps, cancellation);
 
-    private async Task PrepareObjectsAsync(TableDifference table, CancellationToken cancellation)
+    private async Task PrepareObjectsAsync(
+        TableDifference table, IReadOnlyList<string> statements, CancellationToken cancellation)
     {
-        if (table.Table.Prerequisites.Count == 0)
+        if (statements.Count == 0)
             return;
         _objects ??= await _catalog.ObjectsAsync(cancellation);
         List<MigrationStep> missing =
-            [.. table.Table.Prerequisites.Where(_objects.Add)
-                .Select(sql => new MigrationStep(sql) { IsOptional = true })];
+            [.. statements.Where(_objects.Add).Select(sql => new MigrationStep(sql) { IsOptional = true })];
         if (missing.Count > 0)
             await editor.AtomicallyAsync(() => RunAsync(table, missing, cancellation), cancellation);
     }

@@ -22,6 +22,7 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     private readonly TargetDefinitions _catalog = new(database);
     private readonly List<MigrationStep> _rehearsed = [];
     private readonly List<MigrationStep> _foreignKeys = [];
+    private readonly HashSet<string> _knownObjects = [];
 
     /// <summary>The statements that precede the tables. A refused one counts only if a table needs it.</summary>
     public IReadOnlyList<string> Objects { get; init; } = [];
@@ -45,9 +46,13 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         if (wanted.All.FindAll(table => table.Definition is not null) is not [_, ..] defined)
             return _plan;
         var found = await _catalog.ReadAsync(defined.Select(table => table.Name), cancellation);
-        if (defined.SelectMany(table => table.Prerequisites).ToList() is [_, ..] needed)
-            _plan.Before.AddRange(needed.Except(await _catalog.ObjectsAsync(cancellation)));
+        if (defined.Exists(table => table.Prerequisites.Count > 0))
+            _knownObjects.UnionWith(await _catalog.ObjectsAsync(cancellation));
         _rehearsed.AddRange(_plan.Before.Select(sql => new MigrationStep(sql) { IsOptional = true }));
+
+        // The rehearsal may not reach every table, so objects come as early as they can.
+        foreach (var table in defined.Where(table => table.Described.Creation?.NeededTables is null))
+            PlanObjects(table.EarlyPrerequisites);
         foreach (var table in defined)
         {
             var present = found.GetValueOrDefault(table.Name);
@@ -69,6 +74,15 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         if (_plan.Findings.Concat(await database.CheckAsync(cancellation)).All(it => it.Severity == Severity.Hint))
             await RehearseAsync([.. _rehearsed, .. IsPostgres && found.Count == 0 ? _foreignKeys : []], cancellation);
         return _plan;
+    }
+
+    private void PlanObjects(IEnumerable<string> statements)
+    {
+        foreach (var sql in statements.Where(_knownObjects.Add))
+        {
+            _plan.Before.Add(sql);
+            _rehearsed.Add(new MigrationStep(sql) { IsOptional = true });
+        }
     }
 
     private static int Cascades(TableDefinition? table) => (table?.Parts ?? []).Count(IsCascade);
@@ -104,11 +118,15 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         var first = present is null ? table.Creation() : table.Shape(present);
         var (early, late) = (table.Steps(first), table.Steps(table.Tightening(first.Table)));
         late.AddRange(table.Additions(first.Table, part => part.Parent is null));
+        PlanObjects(table.Table.EarlyPrerequisites);
         _plan.Before.AddRange(early.Select(step => step.Sql));
         _plan.After.AddRange(late.Select(step => step.Sql));
         _foreignKeys.AddRange(table.Additions(first.Table, part => part.Parent is not null));
         if (present is null && IsPostgres)
-            _rehearsed.AddRange([.. early, .. late]);
+            _rehearsed.AddRange(early);
+        PlanObjects(table.Table.Prerequisites);
+        if (present is null && IsPostgres)
+            _rehearsed.AddRange(late);
         else if (present is null && table.Table.IsTranslated)
             _rehearsed.AddRange(
                 early.Select(step => new MigrationStep(step.Sql.Insert("CREATE".Length, " TEMPORARY"))));

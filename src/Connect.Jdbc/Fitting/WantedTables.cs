@@ -27,6 +27,9 @@ internal sealed record WantedTable(DescribedTable Described, TableName Name)
     public IReadOnlyList<string> Prerequisites =>
         Definition is null || IsTranslated ? [] : Described.Creation?.Prerequisites ?? [];
 
+    /// <summary>Those that can be created before the table.</summary>
+    public IReadOnlyList<string> EarlyPrerequisites => [.. Prerequisites.Except(Described.Creation?.Dependents ?? [])];
+
     /// <summary>Returns a table's former version, with who has made the table.</summary>
     /// <param name="known">What is stored of it.</param>
     /// <param name="present">The target's table.</param>
@@ -49,7 +52,8 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
         var schema = await catalog.DefaultSchemaAsync(cancellation);
         tables = [.. tables.Select(it => it.Creation is { } creation && creation.Product != dialect.Product
             ? it with { Creation = database.Settings.Casts.Apply(creation) } : it)];
-        tables = [.. tables.OrderBy(table => table.Creation?.Table.Ancestors?.Count ?? 0)]; // Parents come first.
+        tables = [.. tables.OrderBy(table => table.Creation?.NeededTables ?? 0)
+            .ThenBy(table => table.Creation?.Table.Ancestors?.Count ?? 0)]; // Parents come first.
         var named = tables.Select(table => new WantedTable(table, Qualified(nameOf(table.Table.Names)))).ToList();
         var creations = tables.Select(table => table.Creation).OfType<Migration>().ToList();
         if (creations.Count == 0 || database.Settings.Url.Product is not (Product.Postgres or Product.MySql))

@@ -34,6 +34,10 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         [
             .. Prerequisites(), new(create), .. RowSecurity(), .. needsKey ? AddedKey() : [],
             .. inherited.Where(column => column.Generated is null).Select(WithDefault),
+
+            // A child may have dropped its parent's NOT NULL.
+            .. table.Columns.Where(column => links.Count > 0 && IsCopied(column) && !column.NotNull).Select(column =>
+                Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} DROP NOT NULL") with { IsOptional = true }),
             .. AddedParts(before: table with { Parts = links, Partitions = [] }),
         ];
     }

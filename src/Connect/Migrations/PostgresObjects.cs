@@ -6,7 +6,8 @@ namespace Millrace.Connect.Migrations;
 /// <summary>A schema, type, sequence, function, collation or extension that a table's definition names.</summary>
 /// <param name="Identity">Its kind and name.</param>
 /// <param name="Sql">The statement that creates it.</param>
-internal sealed record NeededObject(string Identity, string Sql);
+/// <param name="Key">Its catalog and OID.</param>
+internal sealed record NeededObject(string Identity, string Sql, string Key);
 
 /// <summary>
 /// The dependencies in a PostgreSQL database. The queries need <see cref="PostgresDefinitions.Session"/>. Objects that
@@ -54,7 +55,7 @@ internal sealed partial class PostgresObjects(IEnumerable<string?[]> objects, IE
 
     /// <summary>
     /// An object's key, the key of what it needs, and whether that is its extension. Defaults, constraints and indexes
-    /// count as their table or domain.
+    /// count as their table or domain. A row type needs its table.
     /// </summary>
     public const string Needs = """
         SELECT coalesce('pg_class:' || coalesce(adrelid, nullif(conrelid, 0), indrelid),
@@ -67,6 +68,8 @@ internal sealed partial class PostgresObjects(IEnumerable<string?[]> objects, IE
           LEFT JOIN pg_class c ON classid = 'pg_class'::regclass AND c.oid = objid AND relkind = 'c'
         WHERE objid >= 16384 AND contype IS DISTINCT FROM 'f'
           AND (deptype IN ('n', 'e') OR (deptype = 'i' AND classid = 'pg_type'::regclass AND refclassid = classid))
+        UNION ALL SELECT 'pg_type:' || reltype, 'pg_class:' || oid, false FROM pg_class
+          WHERE oid >= 16384 AND relkind IN ('r', 'p')
         ORDER BY 1, 2
         """;
 
@@ -83,6 +86,30 @@ internal sealed partial class PostgresObjects(IEnumerable<string?[]> objects, IE
         .. NeededBy((table.Partitions ?? []).Select(it => it.Id).Prepend(table.Id).Select(oid => $"pg_class:{oid}"))
             .Where(it => it.Identity != "schema public").Select(it => it.Sql),
     ];
+
+    /// <summary>Those of the statements that can run only once the table exists.</summary>
+    public List<string> DependentsOf(TableDefinition table) =>
+    [
+        .. NeededBy([KeyOf(table)]).Where(it => Reached(it.Key).Contains(KeyOf(table))).Select(it => it.Sql),
+    ];
+
+    /// <summary>Unless they form a cycle, a table has a higher count than each table that it needs.</summary>
+    public int CountTablesFor(TableDefinition table) => Reached(KeyOf(table))
+        .Count(key => key != KeyOf(table) && key.StartsWith("pg_class:", StringComparison.Ordinal) && MayBeTable(key));
+
+    private static string KeyOf(TableDefinition table) => $"pg_class:{table.Id}";
+
+    /// <summary>The keys of all that an object needs, also indirectly.</summary>
+    private HashSet<string> Reached(string start)
+    {
+        var (reached, open) = (new HashSet<string>(), new Stack<string>([start]));
+        while (open.TryPop(out var key))
+        {
+            foreach (var need in _needs[key].Select(need => need[1]!).Where(reached.Add))
+                open.Push(need);
+        }
+        return reached;
+    }
 
     /// <summary>Returns each object after those that it needs itself.</summary>
     /// <param name="keys">Tables, as pg_class:OID.</param>
@@ -106,7 +133,7 @@ internal sealed partial class PostgresObjects(IEnumerable<string?[]> objects, IE
                 Add(need[1]!);
             if (_objects.GetValueOrDefault(key) is not [_, { } identity, { } sql])
                 return;
-            needed.Add(new NeededObject(identity, sql.TrimEnd()));
+            needed.Add(new NeededObject(identity, sql.TrimEnd(), key));
             foreach (var called in key.StartsWith("pg_proc:", StringComparison.Ordinal) ? CalledIn(sql) : [])
                 Add(called);
         }

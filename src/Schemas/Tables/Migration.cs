@@ -41,6 +41,12 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     /// <summary>PostgreSQL: the statements for the types, sequences and functions that a target may lack.</summary>
     public IReadOnlyList<string>? Prerequisites { get; init; }
 
+    /// <summary>In a copy: the prerequisites that need the table itself, such as a function of its rows.</summary>
+    public IReadOnlyList<string>? Dependents { get; init; }
+
+    /// <summary>In a copy: how many other tables the definition needs, also indirectly; null for none.</summary>
+    public int? NeededTables { get; init; }
+
     /// <summary>Why the change is not known; null if it is.</summary>
     public string? Problem { get; init; }
 

@@ -150,6 +150,7 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
             CREATE TABLE log (id serial PRIMARY KEY, n int CHECK (n > 0), old text); CREATE TABLE z (tag text);
             CREATE TABLE child (own int, PRIMARY KEY (id)) INHERITS (log, z); ALTER TABLE child ALTER n SET DEFAULT 7;
             CREATE TABLE baby () INHERITS (child);
+            CREATE TABLE audit (id int PRIMARY KEY, former z);
             INSERT INTO log VALUES (1, 1), (2, 2); INSERT INTO child VALUES (1, 3), (2, 4); INSERT INTO baby VALUES (1)
             """);
         await pipeline.ReplicateAsync("--set-replica-identity");

@@ -25,6 +25,8 @@ internal sealed class TableCreations(NpgsqlConnection sql, TableFilter filter, C
             new Migration(TableStep.Product, null, hidden.Apply(AsNew(table.Value)))
             {
                 Prerequisites = objects.StatementsFor(table.Value),
+                Dependents = objects.DependentsOf(table.Value),
+                NeededTables = objects.CountTablesFor(table.Value) is > 0 and var count ? count : null,
                 Problem = obstacles.GetValueOrDefault(table.Key),
             });
     }
