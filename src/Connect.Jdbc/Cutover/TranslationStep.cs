@@ -27,6 +27,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
                 continue;
             differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table))));
             differences.AddRange(OfPositions(table, present));
+            differences.AddRange(OfLooserTypes(table, present));
         }
         differences.AddRange(OfCollations(tables));
         return [.. differences, .. await FreeSequences.FindAsync(database, tables, cancellation)];
@@ -104,6 +105,25 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             from column in one.Columns
             where other.Find(column.Name) is not null && !new MySqlClause(column.Clause).IsInvisible
             select column.Name);
+    }
+
+    /// <summary>These are notes, because each write that the source accepts also works in the target.</summary>
+    private static IEnumerable<Difference> OfLooserTypes(TranslatedTable table, TableDefinition present)
+    {
+        foreach (var column in table.Creation.Table.Columns.Where(it => it.Clause is not null))
+        {
+            if (present.Find(column.Name) is not { Clause: not null } stored)
+                continue;
+            if (column.Type == "json" && ColumnTypes.IsText(stored.Type) && !ChecksJson(stored))
+                yield return Note(column, "it also takes text that is not JSON. To refuse that, give it the type json");
+            else if (new MySqlClause(column.Clause).Has(" SRID "))
+                yield return Note(column, "its type takes shapes of any SRID");
+        }
+
+        static bool ChecksJson(ColumnDefinition column) => new MySqlClause(column.Clause).Has("json_valid(");
+
+        Difference Note(ColumnDefinition column, string detail) =>
+            new("column", NameOf(table, column.Name), detail) { ChangesBehavior = false };
     }
 
     /// <summary>One difference names all columns, because nearly every text of MySQL ignores case.</summary>

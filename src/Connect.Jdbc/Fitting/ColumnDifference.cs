@@ -137,7 +137,8 @@ internal sealed partial class ColumnDifference(
         if (!IsTranslated)
             return present.Default == goal.Default;
         var portable = PortableDefault.Of(dialect.Product, present.Default);
-        return portable?.SqlFor(dialect.Parse(goal.Type), dialect) is { } sql ? sql == goal.Default
+        return portable?.SqlFor(dialect.Parse(goal.Type), dialect) is { } sql
+            ? sql == goal.Default || portable.AsBytes() == PortableDefault.Of(dialect.Product, goal.Default)
             : PortableExpression.Outline(present.Default) == PortableExpression.Outline(goal.Default)
                 || present.Default?.Contains(PortableDefault.Unreadable, StringComparison.Ordinal) == true;
     }

@@ -49,6 +49,10 @@ internal sealed partial record PortableDefault(DefaultForm Form, string Text = "
     /// <summary>The first label of MySQL's enum; null for any other type.</summary>
     public static PortableDefault? OfEnum(string product, string type) => Of(product, FirstLabel().Match(type).Value);
 
+    /// <summary>MySQL prints a text in hexadecimal if it has a character of four bytes, such as an emoji.</summary>
+    public PortableDefault AsBytes() => new(DefaultForm.Hexadecimal,
+        Form == DefaultForm.Hexadecimal ? Text : Convert.ToHexString(Encoding.UTF8.GetBytes(Text)));
+
     /// <summary>Returns null if a column of this type cannot have it. Equal values get equal text.</summary>
     public string? SqlFor(DataType type, SqlDialect dialect)
     {
