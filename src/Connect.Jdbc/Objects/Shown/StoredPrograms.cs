@@ -60,7 +60,8 @@ internal sealed partial class StoredPrograms(SqlDialect dialect, string source, 
         var alter = $"ALTER{(keepsDefiner ? Definer().Match(sql).Groups["clause"] : "")} {subject}";
         if (isEnabled)
             yield return program.Attribute(Kinds.EnabledEvent, $"{alter} ENABLE", $"{alter} DISABLE")
-                with { Definition = "", Session = program.Session, Phase = ObjectPhase.Activation };
+                with
+            { Definition = "", Session = program.Session, Phase = ObjectPhase.Activation };
     }
 
     /// <param name="subject">Null for the whole database.</param>
