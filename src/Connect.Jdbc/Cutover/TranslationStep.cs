@@ -28,6 +28,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             differences.AddRange(OfParts(table, present).Concat(OfColumns(table, present, active.Contains(table))));
             differences.AddRange(OfPositions(table, present));
             differences.AddRange(OfLooserTypes(table, present));
+            differences.AddRange(OfUnreadableLabels(table, present));
         }
         differences.AddRange(OfCollations(tables));
         return [.. differences, .. await FreeSequences.FindAsync(database, tables, cancellation)];
@@ -125,6 +126,13 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
         Difference Note(ColumnDefinition column, string detail) =>
             new("column", NameOf(table, column.Name), detail) { ChangesBehavior = false };
     }
+
+    /// <summary>The source's catalog shows a question mark for each character of four bytes in a label.</summary>
+    private static IEnumerable<Difference> OfUnreadableLabels(TranslatedTable table, TableDefinition present) =>
+        from column in present.Columns
+        where column.Clause is not null && column.Type.Contains('?', StringComparison.Ordinal)
+        select new Difference("column", NameOf(table, column.Name),
+            "a label has a question mark, which may be an emoji in the source. Compare the labels");
 
     /// <summary>One difference names all columns, because nearly every text of MySQL ignores case.</summary>
     private IEnumerable<Difference> OfCollations(List<TranslatedTable> tables)
