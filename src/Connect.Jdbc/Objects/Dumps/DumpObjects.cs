@@ -89,9 +89,10 @@ internal sealed partial class DumpObjects(
         };
         yield return trigger;
         if (state?.Has(" DISABLE ") != true)
-            yield return trigger.Attribute(Kinds.EnabledTrigger, state ?? Switch("ENABLE"), Switch("DISABLE"))
-                with
-            { Phase = ObjectPhase.Activation };
+            yield return trigger.Attribute(Kinds.EnabledTrigger, state ?? Switch("ENABLE"), Switch("DISABLE")) with
+            {
+                Phase = ObjectPhase.Activation,
+            };
 
         string Switch(string verb) =>
             $"ALTER{table.Drop["DROP".Length..]} {verb} TRIGGER {Quote(entry.Tag[(table.Tag.Length + 1)..])}";
@@ -235,9 +236,10 @@ internal sealed partial class DumpObjects(
         var refresh = $"REFRESH MATERIALIZED VIEW {name}";
         var fill = $"SET LOCAL TimeZone TO DEFAULT; {refresh}; ANALYZE {name}";
         if (populated.Contains(entry.Address))
-            yield return whole.Attribute(Kinds.Contents, fill, $"{refresh} WITH NO DATA")
-                with
-            { Phase = ObjectPhase.Completion };
+            yield return whole.Attribute(Kinds.Contents, fill, $"{refresh} WITH NO DATA") with
+            {
+                Phase = ObjectPhase.Completion,
+            };
     }
 
     [GeneratedRegex(@"\b(ENCODING|\w*LOCALE|LC_\w+|ICU_RULES) = '[^']*'")]

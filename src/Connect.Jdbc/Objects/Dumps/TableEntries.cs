@@ -106,9 +106,12 @@ internal static partial class TableEntries
         };
     }
 
-    private static DatabaseObject Option(DatabaseObject parent, string sql) => parent.Attribute(Kinds.Option, sql)
-        with
-    { Variant = $" {sql}", IsOfTables = true, IsCosmetic = !sql.Has(" NOT NULL") };
+    private static DatabaseObject Option(DatabaseObject parent, string sql) => parent.Attribute(Kinds.Option, sql) with
+    {
+        Variant = $" {sql}",
+        IsOfTables = true,
+        IsCosmetic = !sql.Has(" NOT NULL"),
+    };
 
     private static IEnumerable<DatabaseObject> OfColumn(DatabaseObject table, string quoted, string line)
     {

@@ -77,9 +77,11 @@ internal sealed partial class MySqlObjectReader(Database target, SourceScheme sc
         {
             var name = sequence.Drop?["DROP SEQUENCE ".Length..];
             var next = (await side.RowsAsync($"SELECT next_not_cached_value FROM {name}"))[0][0];
-            values.Add(sequence.Attribute(Kinds.Contents, $"DO SETVAL({name}, {next}, 0)")
-                with
-            { Definition = "", Phase = ObjectPhase.Completion });
+            values.Add(sequence.Attribute(Kinds.Contents, $"DO SETVAL({name}, {next}, 0)") with
+            {
+                Definition = "",
+                Phase = ObjectPhase.Completion,
+            });
         }
         return values;
     }

@@ -59,9 +59,12 @@ internal sealed partial class StoredPrograms(SqlDialect dialect, string source, 
         // ALTER EVENT records its session and its definer again.
         var alter = $"ALTER{(keepsDefiner ? Definer().Match(sql).Groups["clause"] : "")} {subject}";
         if (isEnabled)
-            yield return program.Attribute(Kinds.EnabledEvent, $"{alter} ENABLE", $"{alter} DISABLE")
-                with
-            { Definition = "", Session = program.Session, Phase = ObjectPhase.Activation };
+            yield return program.Attribute(Kinds.EnabledEvent, $"{alter} ENABLE", $"{alter} DISABLE") with
+            {
+                Definition = "",
+                Session = program.Session,
+                Phase = ObjectPhase.Activation,
+            };
     }
 
     /// <param name="subject">Null for the whole database.</param>
