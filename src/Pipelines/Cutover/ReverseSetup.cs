@@ -114,7 +114,8 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {FixOf(error)}"));
 
         // A cutover takes no cast rules for the way back.
-        static string FixOf(PipelineFinding error) => !error.Fix.Contains("--cast", StringComparison.Ordinal) ? error.Fix
+        static string FixOf(PipelineFinding error) =>
+            !error.Fix.Contains("--cast", StringComparison.Ordinal) ? error.Fix
             : "alter those columns in the old database so that they take the new one's values, or remove --reverse";
     }
 

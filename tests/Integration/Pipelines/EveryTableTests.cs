@@ -49,7 +49,7 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
             "INSERT INTO \"größe\" VALUES (1); INSERT INTO \"grüße\" VALUES (1), (2)",
             "CREATE TABLE \"grâße\" (a int NOT NULL UNIQUE); INSERT INTO \"grâße\" VALUES (1)");
         await RequireStreamedAsync(pipeline);
-        Assert.Equal(await pipeline.Source.LinesAsync(Traits), await pipeline.Target.LinesAsync(Traits));
+        await UntilTraitsAreEqualAsync(pipeline);
         await RepairAsync(pipeline);
     }
 
@@ -163,7 +163,7 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
         await pipeline.Target.RunAsync("INSERT INTO log VALUES (1, 1)");
         await pipeline.CommandAsync(0, "verify", "--repair");
         await pipeline.UntilEqualAsync();
-        Assert.Equal(await pipeline.Source.LinesAsync(Traits), await pipeline.Target.LinesAsync(Traits));
+        await UntilTraitsAreEqualAsync(pipeline);
     }
 
     [Fact]
@@ -202,6 +202,18 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
     {
         await pipeline.UntilEqualAsync(withDdl: pipeline.Source.IsPostgres);
         Assert.DoesNotContain("lacks a row", await pipeline.UntilStatusAsync("following"));
+    }
+
+    /// <summary>The capture sets a new table's identity later, in a migration of its own.</summary>
+    private static async Task UntilTraitsAreEqualAsync(TestPipeline pipeline)
+    {
+        var (expected, found) = ("", "");
+        await pipeline.UntilAsync(async _ =>
+        {
+            expected = string.Join('\n', await pipeline.Source.LinesAsync(Traits));
+            found = string.Join('\n', await pipeline.Target.LinesAsync(Traits));
+            return found == expected;
+        }, () => $"expected:\n{expected}\nfound:\n{found}");
     }
 
     private static async Task RepairAsync(TestPipeline pipeline)

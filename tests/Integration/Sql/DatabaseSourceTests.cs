@@ -253,7 +253,7 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
             ($"'{Url}' FOR TABLES (orders AS sales)", "must be one table"),
             ($"'{Url}' FOR TABLES (customers) WITH (mask = 'customers.nmae')", "matches no column"),
             ($"'{Url}x' FOR ALL TABLES", $"{_name}x"),
-            ($"'{Url}?timeout=1' FOR ALL TABLES", "not supported"),
+            ($"'{Url}?sslcrl=x' FOR ALL TABLES", "cannot be honoured"),
         })
         {
             var error = await _sql.FailsAsync($"CREATE SOURCE shop FROM {rest}");
