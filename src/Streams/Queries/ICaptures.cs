@@ -1,4 +1,5 @@
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Streams.Queries;
 
@@ -26,6 +27,12 @@ public interface ICaptures
 /// <param name="Key">The fields of its key; empty if it has none.</param>
 public sealed record CapturedTable(string FullName, string Name, string Topic, Schema Row, IReadOnlyList<string> Key)
 {
+    /// <summary>Its schema, or its database in a product without schemas.</summary>
+    public string Schema { get; init; } = "";
+
+    /// <summary>One for each field of the row, in their order; empty for a product without definitions.</summary>
+    public IReadOnlyList<ColumnFacts> Columns { get; init; } = [];
+
     /// <summary>Why the connector cannot capture it; null if it does.</summary>
     public string? Obstacle { get; init; }
 
@@ -59,6 +66,8 @@ public sealed class CaptureOrder(string name, string url)
 public sealed record PlannedCapture(string Connector, string Database, bool IsShared)
 {
     public required IReadOnlyList<CapturedTable> Tables { get; init; }
+
+    public DatabaseFacts? Facts { get; init; }
 
     public required IReadOnlyList<string> Warnings { get; init; }
 
