@@ -37,6 +37,7 @@ internal sealed class ViewRun : IDisposable
     private readonly CatalogEntry _entry;
     private readonly Relation _view;
     private readonly ViewState _state;
+    private readonly EpochProducer _producer;
     private readonly ViewWriter _writer;
     private readonly Action<QueryStatus> _report;
     private readonly CancellationToken _cancellation;
@@ -57,7 +58,8 @@ internal sealed class ViewRun : IDisposable
         _cancellation = cancellation;
         _owner = new RequestRouter(_host.ClientOf(entry.Owner));
         _state = new ViewState(_host, entry, view.Plan, cancellation);
-        _writer = new ViewWriter(_host, _server, entry, view, _state, cancellation);
+        _producer = new EpochProducer(_host, _server, entry, _state.Appended, cancellation);
+        _writer = new ViewWriter(services, _producer, entry, view, _state, cancellation);
     }
 
     /// <summary>Runs until it is cancelled or fails.</summary>
@@ -84,7 +86,7 @@ internal sealed class ViewRun : IDisposable
     public void Dispose()
     {
         _execution?.Dispose();
-        _writer.Dispose();
+        _producer.Dispose();
         _state.Dispose();
         _owner.Dispose();
     }
@@ -137,10 +139,10 @@ internal sealed class ViewRun : IDisposable
     private Positions Restore()
     {
         RequireCurrent(); // Opening would fence the statement that is emptying the topic.
-        _writer.Open();
+        _producer.Open();
         RequireCurrent();
         Wait(_state.RestoreAsync(_server, _cancellation));
-        _state.Log(_writer.Log);
+        _state.Log(_producer.Log);
         var stored = _state.Positions;
         if (_entry.Previous is not null && stored is { IsLive: false, Rebuilds: null })
             _report(new QueryStatus(_entry.Name, _entry.Id, QueryState.Replacing));
@@ -170,7 +172,7 @@ internal sealed class ViewRun : IDisposable
         {
             Wait(feed.WaitAsync(_cancellation));
         }
-        catch (OperationCanceledException) when (!_writer.IsOpen)
+        catch (OperationCanceledException) when (!_producer.IsOpen)
         {
             _state.Snapshot(isStopping: true);
             throw;
@@ -205,7 +207,7 @@ internal sealed class ViewRun : IDisposable
         if (warning is not null && _status is { Warning: null })
             _report(_status with { Warning = warning, Message = warning });
         var offsets = positions.Offsets.Values.Concat(positions.Transactions.Values).Sum(it => it.Values.Sum());
-        var commits = force || _writer.IsOpen
+        var commits = force || _producer.IsOpen
             || (offsets != _committed.Offsets && Stopwatch.GetElapsedTime(_committed.At) > PositionsInterval);
         if (commits)
         {
@@ -215,11 +217,11 @@ internal sealed class ViewRun : IDisposable
                 IsLive = _writer.IsLive,
                 Rebuilds = _writer.IsLive ? null : positions.Rebuilds,
             };
-            _writer.Commit();
+            _producer.Commit();
             _committed = (Stopwatch.GetTimestamp(), offsets);
             _epochs++;
         }
-        Invariant.That(!_writer.IsOpen);
+        Invariant.That(!_producer.IsOpen);
         var isReplacing = _entry.Previous is not null && positions.Rebuilds is null;
         var waiting = isReplacing ? QueryState.Replacing : QueryState.Starting;
         _report(_status = new QueryStatus(_entry.Name, _entry.Id, _writer.IsLive ? QueryState.Running : waiting)
