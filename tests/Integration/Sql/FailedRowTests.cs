@@ -138,7 +138,7 @@ public sealed class FailedRowTests(Servers servers)
         var entry = engine.Catalog.Current.Entries["revenue"];
         var view = engine.Catalog.Current.RelationOf(entry);
         using (var state = new ViewState(engine.Host, entry, view.Plan, Cancellation))
-        using (var writer = new ViewWriter(engine.Host, engine.Server, entry, view, state, Cancellation))
+        using (var writer = new EpochProducer(engine.Host, engine.Server, entry, state.Appended, Cancellation))
         {
             writer.Open();
             await state.RestoreAsync(engine.Server, Cancellation);
