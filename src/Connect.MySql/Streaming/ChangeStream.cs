@@ -68,7 +68,8 @@ internal sealed class ChangeStream : IDisposable
         var id = _server.Context.Config[MySqlProperties.ServerId] is var given and > 0
             ? (uint)given : (uint)RandomNumberGenerator.GetInt32(1 << 30, int.MaxValue);
         var request = await _server.RequestAsync(_position, id, cancellation);
-        if (JournalProperties.HasJournal(_server.Context.Config.All))
+        var isOfPipeline = JournalProperties.HasJournal(_server.Context.Config.All);
+        if (isOfPipeline)
             request = request with { Timeout = PipelineTimeout };
         await using var stream = await BinlogStream.OpenAsync(_server.Endpoint, request, cancellation);
         var isFirst = true;
@@ -79,6 +80,8 @@ internal sealed class ChangeStream : IDisposable
                 if (isFirst)
                     await StartAsync(next, cancellation);
                 isFirst = false;
+                if (next.Kind == EventKind.Heartbeat && isOfPipeline)
+                    await RequirePositionAsync(cancellation);
                 if (next.Kind is EventKind.Gtid or EventKind.Query)
                     publisher.Decoder ??= stream.Decoder.ForReplay();
                 var savepoint = await SavepointNames.OfAsync(next, _server, cancellation);
@@ -104,6 +107,19 @@ internal sealed class ChangeStream : IDisposable
         first.Kind == EventKind.Rotate && first.ServerId != Server.Number(_server.Setting("server_id"))
             ? throw new IOException($"{_server.Endpoint.Host} leads to several servers, or a failover is in progress")
             : _output.AdvanceAsync(_position, cancellation);
+
+    /// <summary>
+    /// If a reset replaces the stream's file by one of the same name, MariaDB only sends heartbeats until the new file
+    /// is longer. The next start names the gap.
+    /// </summary>
+    private async Task RequirePositionAsync(CancellationToken cancellation)
+    {
+        if (_position.Server != _server.Identity)
+            return;
+        var end = await _server.EndAsync(cancellation).WaitAsync(PipelineTimeout, cancellation);
+        if (!end.Covers(_position))
+            throw new IOException($"the binlog ends at {end.Describe()}, before the position {_position.Describe()}");
+    }
 
     private async ValueTask EndAsync(
         BinlogEvent last, Outcome outcome, TransactionPublisher publisher, CancellationToken cancellation)

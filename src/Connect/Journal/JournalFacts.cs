@@ -19,6 +19,9 @@ internal sealed record JournalFacts(Guid Id, long Origin)
 
     /// <summary>Why the capture has stopped at a source from the past. The evidence may vanish with time.</summary>
     public string? Rewind { get; init; }
+
+    /// <summary>Whether a start has found the source's logging turned off, which the log does not show later.</summary>
+    public bool WasUnlogged { get; init; }
 }
 
 /// <summary>A <see cref="CopyEntry"/> or, without a reason, a <see cref="DeselectEntry"/> as it is stored.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
@@ -176,6 +177,16 @@ internal sealed record TargetState
         // A copy that has followed the rename already may have been refused under the new name.
         if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
             moved = moved with { Phase = refused.Phase, Reason = refused.Reason, Remedy = refused.Remedy };
-        return this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved with { Names = names }) };
+        var renamed = this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved with { Names = names }) };
+        return renamed.RenameInRemedies(old, names.FullName);
     }
+
+    /// <summary>A remedy ends with a command, which takes only a table's present name.</summary>
+    private TargetState RenameInRemedies(string old, string name) => Change(
+        Tables.Where(it => it.Value.Remedy is not null).Select(it => it.Key),
+        table => table with
+        {
+            Remedy = table.Remedy?.Replace($"--tables {NameList.Argument(old)}'",
+                $"--tables {NameList.Argument(name)}'", StringComparison.Ordinal),
+        });
 }

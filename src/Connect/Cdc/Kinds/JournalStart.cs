@@ -98,6 +98,13 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         return _stored;
     }
 
+    /// <summary>If an error means that changes are not logged, the next start copies all tables.</summary>
+    public async Task NoteErrorsAsync(IEnumerable<Finding> errors, CancellationToken cancellation)
+    {
+        if (errors.Any(error => error.Name is "log_bin" or "binlog_filter" or "log_replica_updates"))
+            await RememberAsync(journal.Facts with { WasUnlogged = true }, cancellation);
+    }
+
     /// <summary>Orders the copies that close gaps.</summary>
     /// <param name="gaps">Without those that are only warnings.</param>
     /// <param name="position">The stored position.</param>
@@ -168,6 +175,8 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             start = start with { Queue = start.Queue with { Tables = [] } };
         }
         start = start with { Queue = WithoutRequired(start.Queue, _notes.Add) };
+        if (journal.Facts.WasUnlogged)
+            Copy(null, "the source has run without logging its changes");
 
         // No reader can be at a new origin without copying every table.
         if (_hasOrigin)
@@ -178,6 +187,7 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             TakenRepair = _requests.Select(request => request.Id).Append(journal.Facts.TakenRepair).Max(),
             StreamGap = null,
             Rewind = null,
+            WasUnlogged = false,
         };
         await context.Writer.CommitAsync(start, cancellation);
         return start;

@@ -33,7 +33,11 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
         var captured = all.Where(rules.Includes).ToList();
         _found = await new SourceChecks(_source.Context).RunAsync(_database, all, captured, cancellation);
         if (_found.FindAll(f => f.Severity == Severity.Error) is { Count: > 0 } errors)
+        {
+            if (context.Journal is not null)
+                await context.Journal.NoteErrorsAsync(errors, cancellation);
             throw new ConnectorException(errors);
+        }
         if (_found.FindAll(f => f.Severity == Severity.Wait) is { Count: > 0 } obstacles)
             throw new NotReadyException(new ConnectorException(obstacles).Message);
         context.Progress.Findings.Start(_found, context.Log);
