@@ -50,7 +50,7 @@ internal static class FoldedTopics
         Row? lastDeleted = null; // a change of key is a delete and then a create
         foreach (var record in records)
         {
-            var key = PayloadOf(record.Key ?? "{}").GetRawText(); // a wider type changes only its schema
+            var key = PayloadOf(record.Key ?? "null").GetRawText(); // a wider type changes only its schema
             var change = PayloadOf(record.Value ?? """{"op": "d"}""");
             switch (change.GetProperty("op").GetString())
             {
@@ -59,7 +59,7 @@ internal static class FoldedTopics
                     rows.Clear();
                     keyless.Clear();
                     break;
-                case "c" or "r" or "u" or "d" when key == "" || key != key.TrimEnd():
+                case "c" or "r" or "u" or "d" when key == "null":
                     ApplyWithoutKey(change, keyless);
                     break;
                 case "d" when rows.Remove(key, out var deleted):
@@ -87,7 +87,8 @@ internal static class FoldedTopics
     }
 
     private static JsonElement PayloadOf(string text) =>
-        JsonElement.Parse(text) is var whole && whole.TryGetProperty("payload", out var payload) ? payload : whole;
+        JsonElement.Parse(text) is var whole && whole.ValueKind == JsonValueKind.Object
+            && whole.TryGetProperty("payload", out var payload) ? payload : whole;
 
     /// <summary>After such a migration a consumer discards its rows, and the topic must have them all again.</summary>
     private static bool ReplacesKeys(TopicRecord record) => record.Headers.Any(header =>
