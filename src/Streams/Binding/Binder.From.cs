@@ -28,7 +28,7 @@ public sealed partial class Binder
             item.ColumnAliases);
 
     private static Scope Renamed(Scope scope, IReadOnlyList<Name> names) =>
-        names.Count > scope.Columns.Count(column => !column.IsHidden)
+        names.Count > (scope.HasLostColumns ? 0 : scope.Columns.Count(column => !column.IsHidden))
             ? throw new SqlException(SqlState.SyntaxError, "there are more names than columns", names[^1].At)
             : scope with
             {
@@ -63,7 +63,7 @@ public sealed partial class Binder
                     SqlState.UndefinedTable, "relation", $"{name}", _context.Names(), name.At);
             _uses.Add(relation.Name);
             _with = null;
-            scope = Within(null, () => BindRelation(relation, name.Text));
+            scope = AsSeenIn(generation, relation, Within(null, () => BindRelation(relation, name.Text)));
         }
         _with = with;
         _emit = emit;
@@ -95,11 +95,7 @@ public sealed partial class Binder
             KeyOffsets = key?.Select(index => index - i).ToArray(),
         });
         var order = _context.IsBatch ? relation.Plan?.OrderOfReads : null;
-        return scope with { Columns = [.. columns.Select(HiddenIfLater)], OrderBy = order ?? [] };
-
-        ScopeColumn HiddenIfLater(ScopeColumn column, int index) =>
-            relation.Columns.ElementAtOrDefault(index)?.AddedIn > _generation
-                ? column with { Name = "", IsHidden = true } : column;
+        return scope with { Columns = [.. columns], OrderBy = order ?? [] };
     }
 
     /// <summary>Keeps a query's sort keys as hidden columns. The plans of release 0.2.0 do not have them.</summary>

@@ -104,7 +104,8 @@ public sealed partial class Binder
     private bool MustExpandViews()
     {
         var views = _scanned.FindAll(relation => relation is { Plan: not null, IsExternal: false });
-        return !_context.IsBatch && views.Exists(view => NeedsWatermarkOf(view) || SharesOriginWithOtherInput(view));
+        return _context is { IsBatch: false, ReadsStoredViews: false }
+            && views.Exists(view => NeedsWatermarkOf(view) || SharesOriginWithOtherInput(view));
 
         bool NeedsWatermarkOf(Relation view) => _wantsTime && view.Plan!.Columns.Any(column => column.Time is not null);
 

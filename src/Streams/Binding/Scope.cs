@@ -18,6 +18,9 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
 
     /// <summary>Where the column is relative to those of its table's primary key; null if it is of no table.</summary>
     public int[]? KeyOffsets { get; init; }
+
+    /// <summary>The dropped columns of its table, whose names must not come to mean those of an outer query.</summary>
+    public IReadOnlyList<string> LostNames { get; init; } = [];
 }
 
 /// <summary>A plan node with the names of its first columns.</summary>
@@ -25,6 +28,9 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
 {
     /// <summary>The order that a subquery or a view gives its rows.</summary>
     public IReadOnlyList<SortKey> OrderBy { get; init; } = [];
+
+    /// <summary>Whether dropped columns have moved the others, so that a list of aliases no longer fits.</summary>
+    public bool HasLostColumns => Columns.Any(column => column.LostNames.Count > 0);
 
     public static Scope Of(PlanNode node, string? table = null) =>
         new(node, [.. node.Columns.Select(column => new ScopeColumn(table, column.Name, column.Type))]);
@@ -43,6 +49,9 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
                 && it.Item.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             .GroupBy(it => (it.Item.IsOuter, it.Item.Name != name, it.Item.IsHidden)).MinBy(
                 group => group.Key)?.ToList();
+        var isOwn = found is [{ Item.IsOuter: false }, ..];
+        if (!isOwn && Columns.Any(it => it.LostNames.Contains(name) && (table ?? it.Table) == it.Table))
+            throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at);
         return found switch
         {
             null => null,

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Millrace.Schemas.Lookup;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
@@ -14,7 +15,8 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 {
     private const int Latest = int.MaxValue;
 
-    private readonly ConcurrentDictionary<(string Id, int Alterations), Relation> _relations = [];
+    private readonly ConcurrentDictionary<CatalogEntry, ConcurrentDictionary<int, Planned>> _plans =
+        new(ReferenceEqualityComparer.Instance);
 
     public static Catalog Empty { get; } =
         new(ImmutableSortedDictionary.Create<string, CatalogEntry>(StringComparer.Ordinal));
@@ -22,14 +24,14 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     public ImmutableSortedDictionary<string, CatalogEntry> Entries => entries;
 
     /// <summary>Binds continuous queries to these objects.</summary>
-    public BindContext Context => ContextAt(0, Latest);
+    public BindContext Context => new Lookups(this, 0, Latest).Context;
 
     /// <summary>
-    /// Rises with each ALTER TABLE. A view is planned from its text at each start, and sees the columns of the
-    /// generation that created it, so that its result and its state stay the same.
+    /// Rises with each change of columns. A view is planned from its text at each start. One over topics sees the
+    /// columns of the generation that created it, so that its result and its state stay the same. A source's view sees
+    /// the latest columns, under the names that they had then.
     /// </summary>
-    internal int Generation => entries.Values
-        .Select(entry => Math.Max(entry.Generation, entry.Alterations?[^1].Generation ?? 0)).DefaultIfEmpty().Max();
+    internal int Generation => entries.Values.Select(entry => entry.ChangedIn).DefaultIfEmpty().Max();
 
     /// <inheritdoc cref="Relation.Registry"/>
     internal RegistrySource Registry { get; init; } = RegistrySource.None;
@@ -40,8 +42,27 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     /// <inheritdoc cref="Renames.WithFirstNames"/>
     internal Catalog WithFirstNames => field ??= Renames.WithFirstNames(this);
 
-    private IEnumerable<string> RelationNames =>
+    internal IEnumerable<string> RelationNames =>
         entries.Values.Where(entry => entry.Kind != ObjectKind.Schema).Select(entry => entry.Name);
+
+    /// <summary>The sources that were created from a URL.</summary>
+    internal IReadOnlyList<string> SourceNames =>
+        field ??= [.. entries.Values.Where(entry => entry.Capture is not null).Select(entry => entry.Name)];
+
+    /// <summary>The entries by their <see cref="CatalogEntry.OtherNames"/>.</summary>
+    internal ILookup<string, CatalogEntry> ByOtherName => field ??= entries.Values
+        .SelectMany(entry => entry.OtherNames ?? [], (entry, name) => (entry, name))
+        .ToLookup(it => it.name, it => it.entry);
+
+    /// <summary>Each entry's last plans by generation. A changed catalog uses those whose inputs are the same.
+    /// </summary>
+    private ConditionalWeakTable<CatalogEntry, ConcurrentDictionary<int, Planned>> LastPlans
+    {
+        get => field ??= [];
+        init;
+    }
+
+    private Overlay? Stored { get; init; }
 
     /// <summary>The name of a schema's entry, which ends with a dot to differ from those of relations.</summary>
     public static string KeyOfSchema(string schema) => $"{schema}.";
@@ -55,19 +76,23 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         {
             Registry = Registry,
             SourceOf = SourceOf,
+            LastPlans = LastPlans,
         };
 
+    /// <summary>The object with a name, or else with that other name; null if there is none.</summary>
+    public CatalogEntry? Find(string name) => entries.GetValueOrDefault(name) ?? ByOtherName[name].FirstOrDefault();
+
     /// <exception cref="SqlException">The object does not exist.</exception>
-    public CatalogEntry Require(Name name) => entries.GetValueOrDefault($"{name}")
+    public CatalogEntry Require(Name name) => Find($"{name}")
         ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", RelationNames, name.At);
 
     /// <summary>Returns the relation of an entry, which may also be one that is being replaced.</summary>
-    public Relation RelationOf(CatalogEntry entry) => RelationOf(entry, 0, Latest);
+    public Relation RelationOf(CatalogEntry entry) => Plan(entry).Relation;
 
     /// <summary>The views and sinks that use an object, directly or through views that they expand.</summary>
     public IEnumerable<CatalogEntry> DependentsOf(string name) => entries.Values.Where(entry => entry.Input == name
         || (entries.GetValueOrDefault(name)?.Kind == ObjectKind.Type && NamesType(entry, name))
-        || new[] { entry, entry.Previous }.Any(it => it is not null && RelationOf(it).Uses.Contains(name)));
+        || (entry.Input is null && entry.Definitions.Any(it => RelationOf(it).Uses.Contains(name))));
 
     /// <summary>The views and continuous INSERTs that write the topics which a continuous query reads.</summary>
     internal IEnumerable<CatalogEntry> WritersFor(CatalogEntry query)
@@ -83,8 +108,37 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         Definitions.Of(statement, entry, Context);
 
     /// <summary>Returns the server's connector that writes a stream or table; null if there is none.</summary>
-    internal TopicSource? ConnectorOf(Relation relation) => SourceOf(relation.Topic!) is { } source
-        && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!)) ? source : null;
+    internal TopicSource? ConnectorOf(Relation relation) => ConnectorOf(relation, SourceOf);
+
+    internal static TopicSource? ConnectorOf(Relation relation, Func<string, TopicSource?> sourceOf) =>
+        sourceOf(relation.Topic!) is { } source && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!))
+            ? source : null;
+
+    /// <summary>The catalog for reading stored rows: they have these names, but the columns that were stored.</summary>
+    /// <param name="stored">Results of <see cref="SourceViews.AsStored"/>.</param>
+    internal Catalog At(IEnumerable<CatalogEntry> stored) => new(entries)
+    {
+        Registry = Registry,
+        SourceOf = SourceOf,
+        Stored = new Overlay(this, stored.ToDictionary(it => it.StoreId)),
+    };
+
+    /// <param name="generation">That of the view over topics which reads the object.</param>
+    internal Planned Plan(CatalogEntry entry, int depth = 0, int generation = Latest)
+    {
+        var isSourcesView = entry is { IsContinuous: true, Source: not null };
+        if (entry.Kind == ObjectKind.View || (generation >= entry.ChangedIn && !isSourcesView))
+            generation = Latest;
+        var plans = _plans.GetOrAdd(entry, _ => []);
+        if (plans.TryGetValue(generation, out var planned))
+            return planned;
+        if (Stored is not null)
+            return plans.GetOrAdd(generation, Stored.Plan(entry, generation));
+        var last = LastPlans.GetOrCreateValue(entry);
+        if (!last.TryGetValue(generation, out planned) || !planned.IsValidIn(this))
+            last[generation] = planned = Load(entry, depth, generation);
+        return plans.GetOrAdd(generation, planned);
+    }
 
     private static bool NamesType(CatalogEntry entry, string type)
     {
@@ -95,40 +149,29 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
             || (entry.Previous is { } previous && NamesType(previous, type));
     }
 
-    private BindContext ContextAt(int depth, int generation) => new(
-        name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1, generation) : null,
-        () => RelationNames)
+    private Planned Load(CatalogEntry entry, int depth, int generation)
     {
-        FindType = name => entries.GetValueOrDefault(name) is { Kind: ObjectKind.Type } entry
-            ? ((CreateType)Parser.Parse(entry.Sql)[0]).Type : null,
-    };
-
-    private Relation RelationOf(CatalogEntry entry, int depth, int generation)
-    {
-        var seen = entry.Alterations?.Where(it => it.Generation <= generation).ToList();
-        var ofInputs = entry.IsContinuous ? entry.Generation : Latest;
-        return _relations.GetOrAdd((entry.Id, seen?.Count ?? 0), _ =>
-            depth > Limits.Depth ? throw Limits.TooDeep(default)
-            : entry.Kind is ObjectKind.Sink or ObjectKind.Source or ObjectKind.Schema
-                ? new Relation(entry.Name, entry.Kind, [])
-            : Load(entry with { Alterations = seen }, ContextAt(depth, ofInputs)));
+        if (depth > Limits.Depth)
+            throw Limits.TooDeep(default);
+        if (!entry.IsContinuous)
+            return new Lookups(this, depth, Latest).Plan(entry.AsOf(generation));
+        var ofInputs = entry.Source is null ? entry.Generation : Math.Max(entry.Generation, generation);
+        var planned = new Lookups(this, depth, ofInputs).Plan(entry);
+        return planned with { Relation = ColumnHistory.AsReadIn(generation, planned.Relation) };
     }
 
-    private Relation Load(CatalogEntry entry, BindContext context)
+    /// <param name="Definitions">By <see cref="CatalogEntry.StoreId"/>.</param>
+    private sealed record Overlay(Catalog Wanted, Dictionary<string, CatalogEntry> Definitions)
     {
-        var statement = entry.Parse();
-        if (statement is InsertStatement insert)
-            return Definitions.OfInsert(insert, entry, context);
-        var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
-        return statement is not CreateRelation ? relation : relation with
+        public Planned Plan(CatalogEntry entry, int generation)
         {
-            Connector = () => ConnectorOf(relation) ?? MissingConnectorOf(entry),
-            Divergence = entry.Divergence,
-        };
+            var planned = Wanted.Plan(entry, 0, generation);
+            if (generation != Latest || !Definitions.TryGetValue(entry.StoreId, out var stored))
+                return planned;
+            if (stored.Result is { } result)
+                return planned with { Relation = result.Serving(planned.Relation) };
+            return stored.ChangedIn == entry.ChangedIn ? planned : Wanted.Plan(
+                entry with { Alterations = stored.Alterations, Identities = stored.Identities, Table = stored.Table });
+        }
     }
-
-    /// <summary>A source's table always has a connector, so its absence is a state of that.</summary>
-    private TopicSource? MissingConnectorOf(CatalogEntry table) =>
-        table.Input is { } source && entries.GetValueOrDefault(source)?.Capture is { } capture
-            ? TopicSource.Missing(capture.Connector) : null;
 }

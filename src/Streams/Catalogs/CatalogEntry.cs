@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Millrace.Schemas.Tables;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -18,8 +19,11 @@ public sealed record CatalogEntry(
     /// <summary>The rules that also order joins to avoid cross products.</summary>
     public const int JoinOrderRules = 2;
 
-    /// <summary>The rules that also let overlapping windows share slices. New objects have them.</summary>
+    /// <summary>The rules that also let overlapping windows share slices.</summary>
     public const int SliceRules = 3;
+
+    /// <summary>The rules that also take a source's schemas, time zone and collations. New objects have them.</summary>
+    public const int SourceRules = 4;
 
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
@@ -96,6 +100,46 @@ public sealed record CatalogEntry(
     /// <summary>Why such a table no longer follows the database's; null while it does.</summary>
     public string? Divergence { get; init; }
 
+    /// <summary>The source whose store has the rows of a table or of a materialized view.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>For a source's view that has been replaced, the id of its first definition.</summary>
+    public string? FirstId { get; init; }
+
+    /// <summary>For a source's view, the columns and the key that its consumers know.</summary>
+    public ViewResult? Result { get; init; }
+
+    /// <summary>Set only in the definition that is stored with a view's rows.</summary>
+    public string? Fingerprint { get; init; }
+
+    /// <summary>The store ids of the views that a replacement changes. It is taken back if one of them fails.</summary>
+    public IReadOnlyList<string>? Awaited { get; init; }
+
+    /// <summary>The columns that a view had before its replacements, oldest first.</summary>
+    public IReadOnlyList<FormerColumns>? FormerColumns { get; init; }
+
+    /// <summary>Names that stand for the object while no other has them.</summary>
+    public IReadOnlyList<string>? OtherNames { get; init; }
+
+    /// <summary>What a source's table was in its database when it last followed that.</summary>
+    public TableFacts? Table { get; init; }
+
+    /// <summary>The keys and topics that a source's table has got since its declaration, oldest first.</summary>
+    public IReadOnlyList<TableIdentity>? Identities { get; init; }
+
+    /// <summary>Identifies the rows in a source's store. Renaming, migrations and replacement keep it.</summary>
+    internal string StoreId => FirstId ?? Id;
+
+    /// <summary>This definition, and the one that it is replacing.</summary>
+    internal CatalogEntry[] Definitions => Previous is null ? [this] : [this, Previous];
+
+    /// <summary>The generation of its last change.</summary>
+    internal int ChangedIn => Math.Max(
+        Math.Max(Generation, Alterations?.Max(it => (int?)it.Generation) ?? 0),
+        Identities?[^1].Generation ?? Capture?.Types?[^1].Generation ?? 0);
+
+    internal bool HasQuery => IsContinuous || Kind == ObjectKind.View;
+
     /// <summary>The connector of a source or a sink.</summary>
     internal string Connector => Capture?.Connector ?? Name;
 
@@ -117,6 +161,7 @@ public sealed record CatalogEntry(
     {
         OrdersJoins = OrdersJoins,
         SharesSlices = Rules >= SliceRules,
+        ReadsStoredViews = context.ReadsStoredViews || Source is not null,
 
         // A view that is not materialized has no state, and is computed by the rules of the query that reads it.
         HasReleasedFunctions = Rules < JoinOrderRules && Kind != ObjectKind.View,
@@ -127,6 +172,27 @@ public sealed record CatalogEntry(
     {
         CreateStatement create => Named(create),
         var other => other,
+    };
+
+    /// <summary>The present names of the relations in the statement, and the names of its WITH queries.</summary>
+    internal List<string> NamedRelations()
+    {
+        var names = new List<string>();
+        var statement = Parser.Parse(Sql, name =>
+        {
+            names.Add(Bindings?.GetValueOrDefault(name.Written) ?? $"{name}");
+            return null;
+        });
+        return statement is CreateStatement ? [.. names.Skip(1)] : names;
+    }
+
+    /// <summary>A stream or table as a view of an earlier generation reads its topic.</summary>
+    internal CatalogEntry AsOf(int generation) => generation >= ChangedIn ? this : this with
+    {
+        Alterations = Alterations?.Where(it => it.Generation <= generation).ToList(),
+        Identities = Identities?.LastOrDefault(it => it.Generation <= generation) is { } seen ? [seen] : null,
+        Divergence = Identities?[^1].Generation > generation
+            ? $"the name or the key of table {CapturedTable} has changed since the view was defined" : Divergence,
     };
 
     internal CreateStatement Named(CreateStatement statement) =>
@@ -160,11 +226,25 @@ public sealed record CatalogEntry(
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);
 
-/// <summary>Adds a column, drops one, or changes the type of one that exists.</summary>
+/// <summary>Adds a column, drops or renames one, or changes the type of one that exists.</summary>
 /// <param name="Generation">Queries of an earlier generation do not see it.</param>
 /// <param name="Type">Null drops the column.</param>
 /// <param name="IsFollowed">Whether it repeats a change in the source's database.</param>
-public sealed record Alteration(int Generation, string Column, string? Type, bool IsFollowed = false);
+public sealed record Alteration(int Generation, string Column, string? Type, bool IsFollowed = false)
+{
+    /// <summary>Set if the column is only renamed.</summary>
+    public string? NewName { get; init; }
+}
+
+/// <param name="Until">Queries of an earlier generation see these columns.</param>
+public sealed record FormerColumns(int Until, IReadOnlyList<string> Names);
+
+/// <param name="Key">Empty if the table has none.</param>
+public sealed record TableIdentity(int Generation, string Topic, IReadOnlyList<string> Key);
+
+/// <param name="Id">Stays when the table is renamed; null until the source's store has it.</param>
+/// <param name="Alias">The name that FOR TABLES has given it.</param>
+public sealed record TableFacts(string? Id, string? Alias, IReadOnlyList<ColumnFacts> Columns);
 
 public sealed record ViewIndex(string Name, IReadOnlyList<string> Columns);
 
@@ -174,6 +254,11 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 {
     /// <summary>The names that FOR TABLES has given, by the database's names.</summary>
     public IReadOnlyDictionary<string, string>? Aliases { get; init; }
+
+    public DatabaseFacts? Facts { get; init; }
+
+    /// <summary>Each version of the database's enums and domains, oldest first.</summary>
+    public IReadOnlyList<SourceType>? Types { get; init; }
 }
 
 /// <param name="State">The SQLSTATE of its error.</param>

@@ -83,6 +83,27 @@ internal static class Definitions
         return relation with { IdleTimeout = idle ?? relation.IdleTimeout };
     }
 
+    /// <summary>Returns the view without its columns and its plan.</summary>
+    public static Relation OfOptions(CreateView view, CatalogEntry entry)
+    {
+        var isMaterialized = view.Kind == ObjectKind.MaterializedView;
+        var options = new Options(
+            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial", KeyOption] : []);
+        var format = options.Choice("format", [.. Encodings.Keys, "json-with-schema"]) ?? "json";
+        return new Relation(entry.Name, view.Kind, [])
+        {
+            View = view,
+            Generation = entry.Generation,
+            Encoding = Encodings.GetValueOrDefault(format, Encoding.Json),
+            EmbedsSchemas = format == "json-with-schema",
+            AllowsPartial = options.Flag("allow_partial") ?? false,
+            Topic = isMaterialized ? TopicOf(view, options) : null,
+            IsExternal = entry.Engine is not null,
+            Source = entry.Source,
+            StoreId = entry.StoreId,
+        };
+    }
+
     private static Loss LossesOf(Options options)
     {
         var allowed = Loss.None;
@@ -121,6 +142,7 @@ internal static class Definitions
             .. (inferred ?? []).Select(it => new ColumnDefinition(new Name(it.Name, at), Parser.ParseType(it.Type))),
             .. statement.Columns,
         ];
+        var first = declared.ConvertAll(it => it.Name.Text);
         var addedIn = Alter(declared, entry.Alterations ?? [], at);
         CheckNames([.. declared.Select(column => column.Name)], at);
         var columns = declared.ConvertAll(it =>
@@ -139,10 +161,11 @@ internal static class Definitions
             || columns[0] is not { Computed: null, Type.Kind: TypeKind.Text or TypeKind.Bytea }))
             throw new SqlException(SqlState.InvalidDefinition, "format 'raw' needs one column of type text or bytea",
                 at);
-        var keyNames = statement.PrimaryKey.Count > 0 || statement.Kind == ObjectKind.Stream ? statement.PrimaryKey
-            : [.. (inferred ?? []).Where(it => it.IsKey).Select(it => new Name(it.Name, at))];
-        var key = keyNames.Select(name => KeyColumn(name, columns, context)).Distinct().ToList();
+        var key = KeyNamesOf(statement, entry).Select(name => KeyColumn(name, columns, context)).Distinct().ToList();
         key.ForEach(index => columns[index] = columns[index] with { IsNotNull = true });
+        var hasCopies = key.Count == 0 && entry.Source is not null;
+        if (hasCopies)
+            key.AddRange(Enumerable.Range(0, columns.Count));
         if (key.Count > 0 != (statement.Kind == ObjectKind.Table))
             throw new SqlException(SqlState.InvalidDefinition,
                 key.Count > 0 ? "a stream has no PRIMARY KEY" : "a table needs a PRIMARY KEY", at)
@@ -152,20 +175,41 @@ internal static class Definitions
         if (relation.HasKafkaKey && !(key is [var only] && KafkaKeys.Supports(columns[only].Type)))
             throw new SqlException(SqlState.InvalidDefinition, "key_format 'kafka' needs a PRIMARY KEY of one column "
                 + "of an integer type, double precision, text, uuid or bytea", at);
-        relation = relation with { Columns = columns, Key = key.Count > 0 ? key : null };
+        relation = relation with
+        {
+            Columns = columns,
+            Key = key.Count > 0 ? key : null,
+            HasCopies = hasCopies,
+            Topic = entry.Identities?[^1].Topic ?? relation.Topic,
+            Source = entry.Source,
+            StoreId = entry.StoreId,
+            ColumnsIn = ColumnHistory.OfTable(first, entry.Alterations),
+        };
         return statement.Watermark is null ? relation
             : relation with { Watermark = WatermarkOf(statement.Watermark, relation, context) };
     }
+
+    private static IEnumerable<Name> KeyNamesOf(CreateRelation statement, CatalogEntry entry) =>
+        statement.PrimaryKey.Count > 0 || statement.Kind == ObjectKind.Stream ? statement.PrimaryKey
+        : (entry.Identities?[^1].Key ?? (entry.Columns ?? []).Where(it => it.IsKey).Select(it => it.Name))
+            .Select(name => new Name(name, statement.Name.At));
 
     /// <summary>Applies alterations, and returns the generation of each column that they have added.</summary>
     private static Dictionary<string, int> Alter(
         List<ColumnDefinition> columns, IReadOnlyList<Alteration> alterations, Position at)
     {
         var addedIn = new Dictionary<string, int>();
-        foreach (var (generation, name, type, _) in alterations)
+        foreach (var alteration in alterations)
         {
+            var (generation, name, type, _) = alteration;
             var index = columns.FindIndex(column => column.Name.Text == name);
-            if (type is null)
+            if (alteration.NewName is { } newName)
+            {
+                if (index >= 0)
+                    columns[index] = columns[index] with { Name = new Name(newName, at) };
+                addedIn[newName] = addedIn.GetValueOrDefault(name);
+            }
+            else if (type is null)
             {
                 columns.RemoveAll(column => column.Name.Text == name);
             }
@@ -203,25 +247,28 @@ internal static class Definitions
     private static Relation OfView(CreateView view, CatalogEntry entry, BindContext context)
     {
         var isMaterialized = view.Kind == ObjectKind.MaterializedView;
-        var options = new Options(
-            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial", KeyOption] : []);
+        var relation = OfOptions(view, entry);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
         var plan = Binder.Plan(view.Query, view.Emit, context) with { ChosenKey = entry.Key };
+        plan = entry.Result?.Keyed(plan) ?? plan;
+        if (entry.Source is { } source && plan.Inputs.FirstOrDefault(it => it.Source != source) is { } foreign)
+            throw new SqlException(
+                SqlState.InvalidDefinition, $"\"{foreign.Name}\" does not belong to source \"{source}\"");
         if (view.Columns.Count > plan.Columns.Count)
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", view.Columns[^1].At);
         var names = plan.Columns.Select(
             (it, i) => view.Columns.ElementAtOrDefault(i) ?? new Name(it.Name, view.Query.At)).ToList();
         CheckNames(names, view.Name.At);
         var columns = plan.Columns.Zip(names, (column, name) => new Column(name.Text, column.Type)).ToList();
-        var relation = new Relation(entry.Name, view.Kind, columns)
+        relation = relation with
         {
-            View = view,
+            Columns = columns,
             Uses = plan.Uses,
-            Generation = entry.Generation,
+            ColumnsIn = ColumnHistory.OfView(columns.ConvertAll(it => it.Name), entry.FormerColumns),
         };
-        var format = options.Choice("format", [.. Encodings.Keys, "json-with-schema"]) ?? "json";
+        var format = Encodings.First(it => it.Value == relation.Encoding).Key;
         if (format is "avro" or "protobuf" && names.Find(name => !IsFieldName(name.Text)) is { } odd)
             throw new SqlException(SqlState.InvalidName, $"\"{odd.Text}\" cannot be a field's name in {format}", odd.At)
             {
@@ -229,14 +276,9 @@ internal static class Definitions
             };
         return !isMaterialized ? relation : relation with
         {
-            Encoding = Encodings.GetValueOrDefault(format, Encoding.Json),
-            EmbedsSchemas = format == "json-with-schema",
-            AllowsPartial = options.Flag("allow_partial") ?? false,
-            Topic = TopicOf(view, options),
             Plan = plan,
             Key = plan.Root.IsAppendOnly ? null : plan.Key ?? [.. Enumerable.Range(0, columns.Count)],
             HasCopies = !plan.Root.IsAppendOnly && plan.Key is null,
-            IsExternal = entry.Engine is not null,
         };
     }
 

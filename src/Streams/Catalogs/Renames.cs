@@ -36,10 +36,9 @@ internal static class Renames
     public static Relation RelationToRun(this Catalog catalog, CatalogEntry entry)
     {
         var first = catalog.WithFirstNames;
-        if (first == catalog)
-            return catalog.RelationOf(entry);
-        var stored = first.Entries[entry.FirstName ?? entry.Name];
-        return first.RelationOf(stored.Id == entry.Id ? stored : stored.Previous!);
+        var stored = first == catalog ? entry : first.Entries[entry.FirstName ?? entry.Name];
+        var relation = first.RelationOf(stored.Id == entry.Id ? stored : stored.Previous!);
+        return relation.Problem is { } problem ? throw problem : relation;
     }
 
     /// <summary>The catalog on which views run.</summary>
@@ -57,8 +56,8 @@ internal static class Renames
         }
         return result;
 
-        static CatalogEntry Named(CatalogEntry entry, string name) =>
-            entry with { Name = name, Previous = entry.Previous is { } previous ? Named(previous, name) : null };
+        static CatalogEntry Named(CatalogEntry entry, string name) => entry.Name == name ? entry
+            : entry with { Name = name, Previous = entry.Previous is { } previous ? Named(previous, name) : null };
     }
 
     /// <summary>The first name for a new object: null for its own, unless an object that was renamed has that.

@@ -17,6 +17,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether the query runs once, over what its topics hold now.</summary>
     public bool IsBatch { get; init; }
 
+    /// <summary>Whether its inputs advance together, so that it need not compute their materialized views.</summary>
+    public bool ReadsStoredViews { get; init; }
+
     /// <summary>Whether joins may be reordered. The state of a view from before that rule forbids it.</summary>
     public bool OrdersJoins { get; init; } = true;
 

@@ -359,7 +359,10 @@ public sealed record QueryPlan(PlanNode Root, IReadOnlyList<Column> Columns)
     /// <summary>A view's key, if it is not the smallest of the root's.</summary>
     public ViewKey? ChosenKey { get; init; }
 
+    /// <summary>Whether a view keeps numbering equal rows, even if a table has gained a key since.</summary>
+    public bool HasCopies { get; init; }
+
     /// <summary>The columns that identify a row; null if none do.</summary>
-    public int[]? Key => ChosenKey?.Columns.ToArray()
+    public int[]? Key => HasCopies ? null : ChosenKey?.Columns.ToArray()
         ?? Root.Keys.MinBy(key => key.Distinct().Count())?.Distinct().Order().ToArray();
 }

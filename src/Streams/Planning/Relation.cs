@@ -146,6 +146,19 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>For a view, the catalog's generation at its creation. Its query cannot name later columns.</summary>
     internal int Generation { get; init; }
 
+    /// <summary>Returns the columns as a view of a generation knows them; null if they are the same.</summary>
+    internal Func<int, SeenColumns?>? ColumnsIn { get; init; }
+
+    /// <summary>The source whose store has its rows; null if only its topic has them.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>Identifies its rows in that store.</summary>
+    internal string StoreId { get; init; } = "";
+
+    /// <summary>Why a view can no longer be planned. It then has the columns that it was defined with, and no inputs.
+    /// </summary>
+    internal SqlException? Problem { get; init; }
+
     /// <summary>The relations that a view names, directly or through views that it expands.</summary>
     public IReadOnlyList<string> Uses { get; init; } = [];
 

@@ -100,7 +100,7 @@ internal sealed class AlterStatements(SessionContext session)
     {
         try
         {
-            return catalog.RelationOf(query).Columns;
+            return catalog.RelationOf(query) is { Problem: null } relation ? relation.Columns : null;
         }
         catch (SqlException)
         {

@@ -1,0 +1,122 @@
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Catalogs;
+
+/// <summary>A relation, and the entries from which it was planned. It is valid in any catalog that has those.</summary>
+/// <param name="Entries">By the names that were looked up; null for a name that had none.</param>
+internal sealed record Planned(Relation Relation, IReadOnlyDictionary<string, CatalogEntry?> Entries)
+{
+    /// <summary>The types that its query names, as they were resolved.</summary>
+    public IReadOnlyCollection<SqlType> Types { get; init; } = [];
+
+    /// <summary>Kept by <see cref="SourceViews.FingerprintOf"/>.</summary>
+    public string? Fingerprint { get; set; }
+
+    public bool IsValidIn(Catalog catalog) => Entries.All(it => ReferenceEquals(catalog.Find(it.Key), it.Value));
+}
+
+/// <summary>Resolves the names of one statement in a catalog, and records what they stand for.</summary>
+/// <param name="depth">The number of views that are being planned around the statement.</param>
+/// <param name="generation">The generation of the columns and types that it sees.</param>
+internal sealed class Lookups(Catalog catalog, int depth, int generation)
+{
+    private readonly Dictionary<string, CatalogEntry?> _entries = [];
+    private readonly List<SqlType> _types = [];
+
+    /// <summary>The source of the first relation that has one.</summary>
+    private string? _source;
+
+    public BindContext Context => new(FindRelation, () => catalog.RelationNames) { FindType = FindType };
+
+    public CatalogEntry? Entry(string name) => _entries[name] = catalog.Find(name);
+
+    /// <summary>Plans a stored statement. A migration can invalidate a view, which then has a problem.</summary>
+    public Planned Plan(CatalogEntry entry)
+    {
+        _source = entry.Source;
+        Relation relation;
+        try
+        {
+            relation = Load(entry);
+        }
+        catch (SqlException e) when (entry.HasQuery && UsesSource(entry))
+        {
+            relation = ViewResult.Broken(entry, e, NamedIn(entry));
+        }
+        relation = relation with { Registry = catalog.Registry };
+        return new Planned(relation, _entries) { Types = _types };
+    }
+
+    /// <summary>A source's table always has a connector, so its absence is a state of that.</summary>
+    private static Func<TopicSource?> ConnectorOf(
+        Relation relation, Func<string, TopicSource?> sourceOf, string? captured) =>
+        () => Catalog.ConnectorOf(relation, sourceOf) ?? (captured is null ? null : TopicSource.Missing(captured));
+
+    private Relation Load(CatalogEntry entry)
+    {
+        if (entry.Kind is ObjectKind.Sink or ObjectKind.Source or ObjectKind.Schema)
+            return new Relation(entry.Name, entry.Kind, []);
+        var statement = entry.Parse();
+        if (statement is InsertStatement insert)
+            return Definitions.OfInsert(insert, entry, Context);
+        var relation = Definitions.Of((CreateStatement)statement, entry, Context);
+        if (statement is not CreateRelation)
+            return relation;
+        var capture = entry.Input is { } source ? Entry(source)?.Capture : null;
+        return relation with
+        {
+            Connector = ConnectorOf(relation, catalog.SourceOf, capture?.Connector),
+            Divergence = entry.Divergence,
+        };
+    }
+
+    private bool UsesSource(CatalogEntry entry) =>
+        entry.Source is not null || _entries.Values.Any(it => it?.Capture is not null);
+
+    /// <summary>The relations that a statement names, also after the place at which its binding fails.</summary>
+    private List<string> NamedIn(CatalogEntry entry)
+    {
+        var named = entry.NamedRelations().Select(Entry).OfType<CatalogEntry>().Where(it => it.Name != entry.Name);
+        return [.. named.ToList().SelectMany(WithExpanded).Distinct()];
+
+        IEnumerable<string> WithExpanded(CatalogEntry used) =>
+            used.Kind == ObjectKind.View ? [used.Name, .. RelationOf(used).Uses] : [used.Name];
+    }
+
+    private Relation? FindRelation(Name name) => Entry($"{name}") is { } entry ? RelationOf(entry) : null;
+
+    private Relation RelationOf(CatalogEntry entry)
+    {
+        _source ??= entry.Source;
+        var planned = catalog.Plan(entry, depth + 1, generation);
+        foreach (var (name, used) in planned.Entries)
+            _entries[name] = used;
+        return planned.Relation;
+    }
+
+    private SqlType? FindType(string name)
+    {
+        var type = Entry(name) is { Kind: ObjectKind.Type } entry
+            ? ((CreateType)Parser.Parse(entry.Sql)[0]).Type : FindSourceType(name);
+        if (type is not null)
+            _types.Add(type);
+        return type;
+    }
+
+    private SqlType? FindSourceType(string name)
+    {
+        if (_source is not null && TypeIn(_source) is { } own)
+            return own;
+        var found = catalog.SourceNames.Select(TypeIn).OfType<SqlType>().Distinct().ToList();
+        return found.Count <= 1 ? found.FirstOrDefault()
+            : throw new SqlException(SqlState.UndefinedObject, $"type \"{name}\" differs between several sources")
+            {
+                Hint = "Use it after a table of its source in the query, or leave out the cast.",
+            };
+
+        SqlType? TypeIn(string source) =>
+            Entry(source)?.Capture is { } capture ? SourceTypes.Find(capture, name, generation) : null;
+    }
+}

@@ -1,0 +1,54 @@
+using Millrace.Schemas.Tables;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Catalogs;
+
+/// <summary>An enum or a domain of a source's database, from one generation of the catalog on.</summary>
+/// <param name="Type">What it stands for, which can name another one.</param>
+public sealed record SourceType(string Schema, string Name, string Type, int Generation)
+{
+    internal string Key => SchemaNames.Key(Schema, Name);
+}
+
+/// <summary>
+/// A source's enums and domains by name. Earlier versions stay, since a view over topics keeps the types that it was
+/// created with. A domain is its base type, without its constraints.
+/// </summary>
+internal static class SourceTypes
+{
+    /// <summary>Returns null if there is no such type, or if it is a domain over a type that SQL here lacks.</summary>
+    public static SqlType? Find(SourceCapture capture, string name, int generation, int depth = 0)
+    {
+        var known = (capture.Types ?? []).Where(it => it.Generation <= generation).ToList();
+        var found = (capture.Facts?.SearchPath ?? []).Select(schema => SchemaNames.Key(schema, name)).Prepend(name)
+            .Select(key => known.FindLast(it => it.Key == key)).FirstOrDefault(it => it is not null)
+            ?? (known.Where(it => it.Name == name).GroupBy(it => it.Key).ToList() is [var only] ? only.Last() : null);
+        return found is null || depth > Limits.Depth ? null : Resolve(Parser.ParseType(found.Type));
+
+        SqlType? Resolve(SqlType type) => type switch
+        {
+            { Kind: TypeKind.Unknown, Name: { } other } => Find(capture, other, generation, depth + 1),
+            { Element: { } element } => Resolve(element) is { } resolved ? type with { Element = resolved } : null,
+            _ => type,
+        };
+    }
+
+    /// <summary>The versions to add for a database's present types. A renamed type's old name leads to the new one.
+    /// </summary>
+    public static List<SourceType> Changes(IEnumerable<SourceType> known, IEnumerable<NamedType> types, int generation)
+    {
+        var last = known.GroupBy(it => it.Key).ToDictionary(it => it.Key, it => it.Last());
+        var present = types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null })
+            .DistinctBy(it => (it.Schema, it.Name))
+            .Select(it => new SourceType(it.Schema, it.Name, it.BaseType ?? $"{SqlType.Enum(it.Labels!)}", generation))
+            .ToList();
+        var changed = present.FindAll(it => last.GetValueOrDefault(it.Key)?.Type != it.Type);
+        var renamed =
+            from gone in last.Values.ExceptBy(present.Select(it => it.Key), it => it.Key)
+            let heir = changed.Find(it => it.Type == gone.Type && !last.ContainsKey(it.Key))
+            where heir is not null
+            select gone with { Type = SqlType.Quote(heir.Key), Generation = generation };
+        return [.. changed, .. renamed];
+    }
+}
