@@ -15,6 +15,7 @@ internal sealed class Dataflow
     private readonly PlanNode _root;
     private readonly OperatorContext _context;
     private readonly Dictionary<string, Source> _sources = [];
+    private readonly Dictionary<ScanNode, IStoredScan> _storedScans = [];
     private readonly List<Action> _flushes = [];
     private readonly List<KeyRoute> _routes = [];
     private readonly List<Exchange> _exchanges = [];
@@ -51,6 +52,9 @@ internal sealed class Dataflow
         _context.FailedRows.Declare(node, needed);
         switch (node)
         {
+            case ScanNode it when _context.Stored?.Scan(it, needed, next) is { } stored:
+                _storedScans[it] = stored;
+                break;
             case ScanNode { Relation: var relation }:
                 if (!_sources.TryGetValue(relation.Name, out var source))
                     _sources[relation.Name] = source = new Source(relation, _context);
@@ -131,7 +135,12 @@ internal sealed class Dataflow
         if (exchange is not null)
             _exchanges.Add(exchange);
         foreach (var (index, input) in inputs.Index())
+        {
             Build(node.Inputs[index], input.Needs, exchange?.PushOf(index) ?? input.Push);
+            if (step is Join join && _context.Stored is not null && IndexedSide.Of((JoinNode)node, index) is { } side
+                && _storedScans.TryGetValue(side.Scan, out var scan))
+                join.ReadIndex(index, side, scan);
+        }
         _flushes.Add(exchange is null ? step.Flush : exchange.Flush);
 
         KeyedOperator CreateCopy(OperatorContext shard, Push push)

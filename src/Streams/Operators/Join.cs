@@ -12,7 +12,7 @@ namespace Millrace.Streams.Operators;
 /// matches. An interval join stores the time, and removes a row once the watermark says that no match can come. If
 /// its inputs are streams it emits an unmatched row only then, so that it never retracts.
 /// </summary>
-internal sealed class Join : KeyedOperator
+internal sealed partial class Join : KeyedOperator
 {
     private readonly JoinNode _node;
     private readonly OperatorContext _context;
@@ -45,7 +45,7 @@ internal sealed class Join : KeyedOperator
         {
             Rows = context.NewTable(node, () => _left!.DeclareRows("left")),
             Timers = context.NewTable(node, () => _left!.DeclareTimers("left")),
-            IsTracked = kind is not (JoinKind.Inner or JoinKind.Right),
+            IsTracked = IndexedSide.IsTracked(node, 0),
             Life = interval?.LeftLife ?? 0,
             Reach = (-interval?.Upper ?? 0, -interval?.Lower ?? 0),
         };
@@ -54,7 +54,7 @@ internal sealed class Join : KeyedOperator
             {
                 Rows = context.NewTable(node, () => _right!.DeclareRows("right")),
                 Timers = context.NewTable(node, () => _right!.DeclareTimers("right")),
-                IsTracked = kind is JoinKind.Right or JoinKind.Full,
+                IsTracked = IndexedSide.IsTracked(node, 1),
                 Life = interval?.RightLife ?? 0,
                 Reach = (interval?.Lower ?? 0, interval?.Upper ?? 0),
             };
@@ -110,10 +110,12 @@ internal sealed class Join : KeyedOperator
             return;
         }
         var length = _key.Reset().Values(side.Values).Length;
-        var matches = Probe(side, other, time.Long, count);
+        var matches = Match(side, other, time.Long, count);
         var isResultAlone = _node.Kind == JoinKind.Semi ? matches > 0 : matches <= 0;
         if (side.IsTracked && !_defers && isResultAlone)
             EmitAlone(side, count);
+        if (side.Lookup is not null || OnlyCountsRight)
+            return;
         _key.Reset(length);
         if (side.Time is not null)
         {
@@ -234,6 +236,9 @@ internal sealed class Join : KeyedOperator
         public required StateTable Rows { get; init; }
 
         public required StateTable Timers { get; init; }
+
+        /// <summary>Finds its rows in a shared index; null if it stores them.</summary>
+        public Lookup? Lookup { get; set; }
 
         public Cursor Cursor => field ??= new Cursor(Rows);
 

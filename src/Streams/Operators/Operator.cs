@@ -52,6 +52,7 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
 
     /// <summary>In a shard, the failed rows of its view.</summary>
     private FailedRows? _viewsFailedRows;
+    private bool _ignoresFailures;
 
     /// <summary>The declarations of the logged tables, which are complete once all operators exist.</summary>
     public IEnumerable<TableLayout> Layouts => _layouts.Select(layout => layout());
@@ -76,6 +77,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
 
     public Predict? Model { get; init; }
 
+    /// <summary>Null if every input is pushed into a <see cref="Source"/>, as it must be with shards.</summary>
+    public IStoredInputs? Stored { get; init; }
+
     /// <summary>The event time of the table change that is being pushed.</summary>
     public long ChangeTime { get; set; }
 
@@ -98,6 +102,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     }
 
     public StateTable NewScratch() => store.Scratch();
+
+    /// <summary>The context for steps without state that compute rows again, whose failures are known.</summary>
+    public OperatorContext IgnoringFailures() => new(store, dropped, cancellation) { _ignoresFailures = true };
 
     /// <summary>The context for the copy of an operator, which has tables of the same numbers in another store.
     /// </summary>
@@ -132,6 +139,8 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// </summary>
     public void Fail(SqlException error, PlanNode node, Datum[] row, long count)
     {
+        if (_ignoresFailures)
+            return;
         if (!node.IsAppendOnly && BatchTime is null)
             FailedRows.AddLasting(error, node, row, count);
         DropFailed(error, node, row, count);

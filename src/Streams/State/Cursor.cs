@@ -80,6 +80,10 @@ internal sealed class Cursor(StateTable table)
         return TakeKey();
     }
 
+    /// <summary>Moves to the first entry from a position on, or descending to the last entry below it.</summary>
+    public bool MoveFrom(ReadOnlySpan<byte> position, bool isDescending) =>
+        isDescending ? Seek(position, 0).MovePrevious() : Seek(position, 0).MoveNext();
+
     /// <summary>Deletes the entry at the cursor. A run of deletions needs no search until its page is gone.</summary>
     public void Delete()
     {

@@ -9,6 +9,8 @@ namespace Millrace.Streams.State;
 /// <param name="isTemporary">Whether the snapshot's file is deleted at the end.</param>
 internal sealed class PageStorage(string path, MasterKeys? keys, bool isTemporary) : IDisposable
 {
+    /// <summary>Lets a snapshot commit while another thread uses the pages.</summary>
+    private readonly Lock _snapshotLock = new();
     private PageFile? _snapshot;
     private SpillFile? _spill;
 
@@ -19,10 +21,13 @@ internal sealed class PageStorage(string path, MasterKeys? keys, bool isTemporar
     /// <param name="array">An array of <see cref="Page.Size"/> bytes that is not in use, or null.</param>
     public void Read(Page page, byte[]? array)
     {
-        if (page.Spilled is null)
-            Snapshot.Read(page, array);
-        else
+        if (page.Spilled is not null)
+        {
             _spill!.Read(page, array);
+            return;
+        }
+        lock (_snapshotLock)
+            Snapshot.Read(page, array);
     }
 
     /// <summary>Writes a page that leaves memory. One with a large entry fits no slot of the spill file.</summary>
@@ -37,7 +42,8 @@ internal sealed class PageStorage(string path, MasterKeys? keys, bool isTemporar
     /// <summary>Writes a page for the next snapshot.</summary>
     public void Save(Page page)
     {
-        Snapshot.Write(page);
+        lock (_snapshotLock)
+            Snapshot.Write(page);
         page.IsInSnapshotFile = true;
         _spill?.Delete(page);
     }
@@ -45,18 +51,26 @@ internal sealed class PageStorage(string path, MasterKeys? keys, bool isTemporar
     public void Delete(Page page)
     {
         if (page.IsInSnapshotFile)
-            Snapshot.Delete(page);
+        {
+            lock (_snapshotLock)
+                Snapshot.Delete(page);
+        }
         _spill?.Delete(page);
     }
 
-    public void Commit(string label)
+    public void CloseEmptySpillFile()
     {
         if (_spill is { IsEmpty: true })
         {
             _spill.Dispose();
             _spill = null;
         }
-        Snapshot.Commit(label);
+    }
+
+    public void Commit(string label)
+    {
+        lock (_snapshotLock)
+            Snapshot.Commit(label);
     }
 
     public void Dispose()

@@ -53,6 +53,8 @@ internal sealed class StateStore : IDisposable
 
     public long MemoryBytes => Cache.MemoryBytes;
 
+    public IEnumerable<int> TableIds => _tables.Keys;
+
     public PageCache Cache { get; }
 
     /// <summary>A buffer for the tables.</summary>
@@ -68,6 +70,13 @@ internal sealed class StateStore : IDisposable
         _tables.TryGetValue(id, out var table) ? table : _tables[id] = new StateTable(this, id);
 
     public StateTable Scratch() => new(this, --_scratchTables);
+
+    /// <summary>Forgets a logged table that is empty.</summary>
+    public void Drop(int id)
+    {
+        if (_tables.Remove(id, out var table))
+            table.Drop();
+    }
 
     /// <summary>Sets this store's part of the limits, for a query that has other stores of some size.</summary>
     public void Share(long memoryBytes, long otherBytes)
@@ -100,11 +109,21 @@ internal sealed class StateStore : IDisposable
     }
 
     /// <summary>Makes the present state the snapshot. Only the pages that changed are written.</summary>
-    public void Snapshot(string label)
+    /// <param name="readers">The lock under which other threads read meanwhile; null if none do.</param>
+    public void Snapshot(string label, Lock? readers = null)
     {
         Invariant.That(IsLogged);
-        foreach (var page in _tables.Values.SelectMany(table => table.Pages).OrderBy(page => page.Id))
-            Cache.Save(page);
+        var gate = readers ?? new Lock();
+        List<Page> pages;
+        lock (gate)
+            pages = [.. _tables.Values.SelectMany(table => table.Pages)];
+        foreach (var page in pages.OrderBy(page => page.Id))
+        {
+            lock (gate)
+                Cache.Save(page);
+        }
+        lock (gate)
+            _storage.CloseEmptySpillFile();
         _storage.Commit(label);
     }
 

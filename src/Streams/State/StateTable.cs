@@ -47,6 +47,15 @@ internal sealed class StateTable(StateStore store, int id)
 
     public void Delete(ReadOnlySpan<byte> key) => Delete(Find(key), key);
 
+    /// <summary>For a table without empty values: such a value deletes the entry.</summary>
+    public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (value.IsEmpty)
+            Delete(key);
+        else
+            Put(key, value);
+    }
+
     /// <summary>Deletes an entry of a page in memory. Returns whether the entries after it are still in that page.
     /// </summary>
     public bool DeleteAt(int pageIndex, int index, ReadOnlySpan<byte> key)
@@ -82,6 +91,15 @@ internal sealed class StateTable(StateStore store, int id)
         first.Used = 0;
         first.Load([]);
         store.Changed(first, length, used);
+        Version++;
+    }
+
+    /// <summary>Frees all pages, and logs nothing.</summary>
+    public void Drop()
+    {
+        _pages.ForEach(store.Free);
+        _pages.Clear();
+        _heads.Clear();
         Version++;
     }
 

@@ -1,0 +1,91 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Moments;
+
+/// <summary>
+/// Feeds a query's operators from moments, and holds the indexes of its joins. One thread at a time uses it.
+/// </summary>
+/// <param name="nameOf">Returns a relation's name in the store; null if the caller pushes it into its Source.</param>
+internal sealed class MomentInputs(Func<Relation, string?> nameOf, CancellationToken cancellation)
+    : IStoredInputs, IDisposable
+{
+    private readonly List<StoredScan> _scans = [];
+
+    public IStoredScan? Scan(ScanNode scan, int[] needed, Push next)
+    {
+        if (nameOf(scan.Relation) is not { } name)
+            return null;
+
+        // Right sides go first, so that a fill's left joins emit no unmatched rows only to retract them.
+        _scans.Insert(0, new StoredScan(name, new RowShape(scan.Columns, needed), next, cancellation));
+        return _scans[0];
+    }
+
+    /// <summary>Pushes the changes between two moments, and returns whether there were any.</summary>
+    /// <param name="from">A commit with the rows that the operators have got; null to fill them.</param>
+    /// <param name="to">Joins read it until the next call, so it must be readable at each flush.</param>
+    public bool Advance(Moment? from, Moment to)
+    {
+        foreach (var scan in _scans)
+            scan.At = from;
+        var hasPushed = false;
+        foreach (var scan in _scans)
+            hasPushed |= scan.Advance(to);
+        return hasPushed;
+    }
+
+    public void Dispose() => _scans.ForEach(scan => scan.Dispose());
+
+    private sealed class StoredScan(string name, RowShape shape, Push next, CancellationToken cancellation)
+        : IStoredScan, IDisposable
+    {
+        private SharedIndex? _index;
+        private RowCursor? _rows;
+        private RowChanges? _changes;
+
+        /// <summary>The moment whose rows the scan has pushed; null for none.</summary>
+        public Moment? At { get; set; }
+
+        public Lookup Index(IReadOnlyList<Expr> keys, Push found)
+        {
+            var index = _index = new SharedIndex(name, keys);
+            return values => Find(index, values, found);
+        }
+
+        public bool Advance(Moment to)
+        {
+            var from = At;
+            At = to;
+            if (from is not null && !to.HasChangedSince(from, name))
+                return false;
+
+            // A fill builds the index even if it reads none of it, so that the writer's thread need not.
+            _index?.Build(to, cancellation);
+            if (from is null || _changes?.TryRestart(from, to, name) != true)
+                _changes = to.ChangesSince(from, name, shape);
+            var hasPushed = false;
+            for (; _changes.MoveNext(); cancellation.ThrowIfCancellationRequested())
+            {
+                _changes.PushTo(next);
+                hasPushed = true;
+            }
+            return hasPushed;
+        }
+
+        public void Dispose() => _index?.Dispose();
+
+        private void Find(SharedIndex index, Datum[] values, Push found)
+        {
+            if (At is null)
+                return;
+            if (_rows is null || (_rows.Moment != At && !ReferenceEquals(_rows.Relation, At.Require(name))))
+                _rows = At.Rows(index, shape, cancellation);
+            _rows.Moment = At;
+            for (_rows.Seek(values); _rows.MoveNext(); cancellation.ThrowIfCancellationRequested())
+                found(_rows.Row, _rows.Copies);
+        }
+    }
+}
