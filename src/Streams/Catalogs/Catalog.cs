@@ -90,9 +90,21 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     public Relation RelationOf(CatalogEntry entry) => Plan(entry).Relation;
 
     /// <summary>The views and sinks that use an object, directly or through views that they expand.</summary>
-    public IEnumerable<CatalogEntry> DependentsOf(string name) => entries.Values.Where(entry => entry.Input == name
-        || (entries.GetValueOrDefault(name)?.Kind == ObjectKind.Type && NamesType(entry, name))
-        || (entry.Input is null && entry.Definitions.Any(it => RelationOf(it).Uses.Contains(name))));
+    public IEnumerable<CatalogEntry> DependentsOf(string name) => entries.Values.Where(entry =>
+        UsedBy(entry).Contains(name)
+        || (entries.GetValueOrDefault(name)?.Kind == ObjectKind.Type && NamesType(entry, name)));
+
+    /// <summary>An object, and then all that depend on it through any others.</summary>
+    internal List<CatalogEntry> WithDependents(CatalogEntry entry)
+    {
+        var users = entries.Values.SelectMany(UsedBy, (user, name) => (user, name))
+            .ToLookup(it => it.name, it => it.user);
+        List<CatalogEntry> all = [entry, .. DependentsOf(entry.Name)];
+        var seen = all.Select(it => it.Name).ToHashSet();
+        for (var i = 1; i < all.Count; i++)
+            all.AddRange(users[all[i].Name].Where(it => seen.Add(it.Name)));
+        return all;
+    }
 
     /// <summary>The views and continuous INSERTs that write the topics which a continuous query reads.</summary>
     internal IEnumerable<CatalogEntry> WritersFor(CatalogEntry query)
@@ -148,6 +160,9 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
             || added.Any(it => it.Contains(SqlType.Quote(type), StringComparison.Ordinal))
             || (entry.Previous is { } previous && NamesType(previous, type));
     }
+
+    private IEnumerable<string> UsedBy(CatalogEntry entry) =>
+        entry.Input is { } input ? [input] : entry.Definitions.SelectMany(it => RelationOf(it).Uses);
 
     private Planned Load(CatalogEntry entry, int depth, int generation)
     {

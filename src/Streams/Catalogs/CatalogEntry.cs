@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Millrace.Schemas.Tables;
 using Millrace.Streams.Planning;
@@ -117,6 +118,9 @@ public sealed record CatalogEntry(
 
     /// <summary>The columns that a view had before its replacements, oldest first.</summary>
     public IReadOnlyList<FormerColumns>? FormerColumns { get; init; }
+
+    /// <summary>Whether a schema was created for a source's tables, and so goes with them.</summary>
+    public bool IsImplicit { get; init; }
 
     /// <summary>Names that stand for the object while no other has them.</summary>
     public IReadOnlyList<string>? OtherNames { get; init; }
@@ -242,9 +246,18 @@ public sealed record FormerColumns(int Until, IReadOnlyList<string> Names);
 /// <param name="Key">Empty if the table has none.</param>
 public sealed record TableIdentity(int Generation, string Topic, IReadOnlyList<string> Key);
 
-/// <param name="Id">Stays when the table is renamed; null until the source's store has it.</param>
+/// <param name="Id">Stays when the table is renamed; null if the product has only names.</param>
 /// <param name="Alias">The name that FOR TABLES has given it.</param>
-public sealed record TableFacts(string? Id, string? Alias, IReadOnlyList<ColumnFacts> Columns);
+public sealed record TableFacts(string? Id, string? Alias, IReadOnlyList<ColumnFacts> Columns)
+{
+    /// <summary>Whether the source's store has had the table, which it has not before the first copy.</summary>
+    public bool WasStored { get; init; }
+
+    /// <summary>Its name in the database before it was last renamed.</summary>
+    public string? FormerName { get; init; }
+
+    internal bool IsLike(TableFacts? other) => JsonSerializer.Serialize(this) == JsonSerializer.Serialize(other);
+}
 
 public sealed record ViewIndex(string Name, IReadOnlyList<string> Columns);
 
@@ -257,7 +270,7 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 
     public DatabaseFacts? Facts { get; init; }
 
-    /// <summary>Each version of the database's enums and domains, oldest first.</summary>
+    /// <summary>Each version of the enums that its columns have, oldest first.</summary>
     public IReadOnlyList<SourceType>? Types { get; init; }
 }
 

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -8,13 +10,22 @@ namespace Millrace.Streams.Catalogs;
 /// <param name="Entries">By the names that were looked up; null for a name that had none.</param>
 internal sealed record Planned(Relation Relation, IReadOnlyDictionary<string, CatalogEntry?> Entries)
 {
+    private static readonly ConditionalWeakTable<CatalogEntry, string> Meanings = [];
+
     /// <summary>The types that its query names, as they were resolved.</summary>
     public IReadOnlyCollection<SqlType> Types { get; init; } = [];
 
     /// <summary>Kept by <see cref="SourceViews.FingerprintOf"/>.</summary>
     public string? Fingerprint { get; set; }
 
-    public bool IsValidIn(Catalog catalog) => Entries.All(it => ReferenceEquals(catalog.Find(it.Key), it.Value));
+    public bool IsValidIn(Catalog catalog) => Entries.All(it => IsSame(catalog.Find(it.Key), it.Value));
+
+    /// <summary>A source's entry also changes with its list of tables, which no plan depends on.</summary>
+    private static bool IsSame(CatalogEntry? a, CatalogEntry? b) => ReferenceEquals(a, b)
+        || (a?.Capture is not null && b?.Capture is not null && MeaningOf(a) == MeaningOf(b));
+
+    private static string MeaningOf(CatalogEntry source) => Meanings.GetValue(
+        source, it => $"{it.Id} {it.Connector} {it.ChangedIn} {JsonSerializer.Serialize(it.Capture!.Facts)}");
 }
 
 /// <summary>Resolves the names of one statement in a catalog, and records what they stand for.</summary>
@@ -23,6 +34,7 @@ internal sealed record Planned(Relation Relation, IReadOnlyDictionary<string, Ca
 internal sealed class Lookups(Catalog catalog, int depth, int generation)
 {
     private readonly Dictionary<string, CatalogEntry?> _entries = [];
+    private readonly List<string> _found = [];
     private readonly List<SqlType> _types = [];
 
     /// <summary>The source of the first relation that has one.</summary>
@@ -45,7 +57,14 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
         {
             relation = ViewResult.Broken(entry, e, NamedIn(entry));
         }
-        relation = relation with { Registry = catalog.Registry };
+        var stored = relation.Uses.Select(Entry)
+            .Where(it => it?.Kind is <= ObjectKind.MaterializedView and not ObjectKind.View);
+        relation = relation with
+        {
+            Registry = catalog.Registry,
+            IsViewOfSource = entry.IsContinuous ? entry.Source is not null
+                : stored.Select(it => it!.Source).Distinct().ToList() is [not null],
+        };
         return new Planned(relation, _entries) { Types = _types };
     }
 
@@ -75,21 +94,20 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
     private bool UsesSource(CatalogEntry entry) =>
         entry.Source is not null || _entries.Values.Any(it => it?.Capture is not null);
 
-    /// <summary>The relations that a statement names, also after the place at which its binding fails.</summary>
-    private List<string> NamedIn(CatalogEntry entry)
-    {
-        var named = entry.NamedRelations().Select(Entry).OfType<CatalogEntry>().Where(it => it.Name != entry.Name);
-        return [.. named.ToList().SelectMany(WithExpanded).Distinct()];
-
-        IEnumerable<string> WithExpanded(CatalogEntry used) =>
-            used.Kind == ObjectKind.View ? [used.Name, .. RelationOf(used).Uses] : [used.Name];
-    }
+    /// <summary>
+    /// The relations that binding has found before its error, and the tables that are named after it. Another name
+    /// there may be that of a WITH query, and so of a view that uses this one.
+    /// </summary>
+    private List<string> NamedIn(CatalogEntry entry) =>
+        [.. _found.Union(entry.NamedRelations().Select(Entry).Where(it => it?.Kind == ObjectKind.Table)
+            .Select(it => it!.Name))];
 
     private Relation? FindRelation(Name name) => Entry($"{name}") is { } entry ? RelationOf(entry) : null;
 
     private Relation RelationOf(CatalogEntry entry)
     {
         _source ??= entry.Source;
+        _found.Add(entry.Name);
         var planned = catalog.Plan(entry, depth + 1, generation);
         foreach (var (name, used) in planned.Entries)
             _entries[name] = used;

@@ -20,11 +20,15 @@ internal static class Renames
             Name = SchemaNames.Key(schema, name),
             Schema = schema == SchemaNames.Public ? null : schema,
             FirstName = entry.FirstName ?? entry.Name,
+            OtherNames = null,
         };
         var after = catalog.With(entry.Name, null).With(renamed.Name, renamed);
         var names = new Dictionary<string, string> { [entry.Name] = renamed.Name };
         foreach (var other in catalog.Entries.Values.Where(it => it.Name != entry.Name))
-            after = after.With(other.Name, Rebound(other, names));
+        {
+            if (Rebound(other, names) is var rebound && !ReferenceEquals(rebound, other))
+                after = after.With(other.Name, rebound);
+        }
         return after;
     }
 

@@ -12,15 +12,16 @@ public sealed record SourceType(string Schema, string Name, string Type, int Gen
 }
 
 /// <summary>
-/// A source's enums and domains by name. Earlier versions stay, since a view over topics keeps the types that it was
-/// created with. A domain is its base type, without its constraints.
+/// A source's enums and domains by name. An enum has the labels that its columns have. Its earlier versions stay, since
+/// a view over topics keeps the types that it was created with. A domain is its base type, without its constraints.
 /// </summary>
 internal static class SourceTypes
 {
     /// <summary>Returns null if there is no such type, or if it is a domain over a type that SQL here lacks.</summary>
     public static SqlType? Find(SourceCapture capture, string name, int generation, int depth = 0)
     {
-        var known = (capture.Types ?? []).Where(it => it.Generation <= generation).ToList();
+        var known = Of(capture.Facts?.Types ?? [], 0).Concat(capture.Types ?? [])
+            .Where(it => it.Generation <= generation).ToList();
         var found = (capture.Facts?.SearchPath ?? []).Select(schema => SchemaNames.Key(schema, name)).Prepend(name)
             .Select(key => known.FindLast(it => it.Key == key)).FirstOrDefault(it => it is not null)
             ?? (known.Where(it => it.Name == name).GroupBy(it => it.Key).ToList() is [var only] ? only.Last() : null);
@@ -36,13 +37,14 @@ internal static class SourceTypes
 
     /// <summary>The versions to add for a database's present types. A renamed type's old name leads to the new one.
     /// </summary>
-    public static List<SourceType> Changes(IEnumerable<SourceType> known, IEnumerable<NamedType> types, int generation)
+    public static List<SourceType> Changes(
+        IReadOnlyList<SourceType> known, IEnumerable<NamedType> types, int generation)
     {
         var last = known.GroupBy(it => it.Key).ToDictionary(it => it.Key, it => it.Last());
-        var present = types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null })
-            .DistinctBy(it => (it.Schema, it.Name))
-            .Select(it => new SourceType(it.Schema, it.Name, it.BaseType ?? $"{SqlType.Enum(it.Labels!)}", generation))
-            .ToList();
+
+        // Tables get an enum's new labels one by one, and the first decides.
+        var present = Of(types, generation).GroupBy(it => it.Key)
+            .Select(versions => versions.MaxBy(Recency)!).ToList();
         var changed = present.FindAll(it => last.GetValueOrDefault(it.Key)?.Type != it.Type);
         var renamed =
             from gone in last.Values.ExceptBy(present.Select(it => it.Key), it => it.Key)
@@ -50,5 +52,12 @@ internal static class SourceTypes
             where heir is not null
             select gone with { Type = SqlType.Quote(heir.Key), Generation = generation };
         return [.. changed, .. renamed];
+
+        int Recency(SourceType type) =>
+            (known.LastOrDefault(it => it.Name == type.Name && it.Type == type.Type) ?? type).Generation;
     }
+
+    private static IEnumerable<SourceType> Of(IEnumerable<NamedType> types, int generation) =>
+        types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null })
+            .Select(it => new SourceType(it.Schema, it.Name, it.BaseType ?? $"{SqlType.Enum(it.Labels!)}", generation));
 }

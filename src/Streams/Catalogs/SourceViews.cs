@@ -43,8 +43,7 @@ internal static class SourceViews
         }
     }
 
-    /// <summary>Changes whenever a source's view must be computed again. Names and unused columns do not count.
-    /// </summary>
+    /// <summary>Changes whenever a source's view must be computed again. Unused columns do not count.</summary>
     public static string FingerprintOf(this Catalog catalog, CatalogEntry view)
     {
         var planned = catalog.Plan(view);
@@ -126,9 +125,10 @@ internal static class SourceViews
         foreach (var (input, columns) in ReadsOf(view.Plan!))
         {
             var version = input.Plan is null ? "" : catalog.FingerprintOf(catalog.Entries[input.Name]);
-            yield return $"{input.StoreId} {version} {input.HasCopies} {string.Join(' ', input.Key!)}";
-            foreach (var (index, column) in input.Columns.Index().Where(it => columns.Contains(it.Index)))
-                yield return $"{index} {column.AddedIn} {column.Type}";
+            var key = input.Key!.Select(index => input.Columns[index].Name);
+            yield return $"{input.StoreId} {version} {input.HasCopies} {string.Join(' ', key)}";
+            foreach (var column in input.Columns.Where((_, index) => columns.Contains(index)))
+                yield return $"{column.Name} {column.AddedIn} {column.Type}";
         }
     }
 

@@ -12,14 +12,16 @@ internal static class ViewKeys
     /// <summary>Returns null if the view has the key that the planner has found, or none.</summary>
     /// <param name="view">The view as it is without a chosen key.</param>
     /// <param name="replaced">The definition whose topic it takes over; null for a new view.</param>
-    public static ViewKey? Choose(Relation view, Relation? replaced, Catalog catalog)
+    /// <param name="mayChange">Whether the replaced key is kept only if it still identifies the rows.</param>
+    public static ViewKey? Choose(Relation view, Relation? replaced, Catalog catalog, bool mayChange = false)
     {
         var declared = Declared(view);
         if (view is not { Plan: { } plan, Key: not null, Layout: null })
             return null;
         var proven = new DependencyAnalysis().Of(plan.Root);
         var assumed = new DependencyAnalysis(table => catalog.Entries[table.Name].UniqueKeys).Of(plan.Root);
-        var key = declared ?? (replaced is null ? Smallest(view, proven, assumed) : Kept(replaced, assumed));
+        var key = declared ?? Kept(replaced, view, assumed)
+            ?? (replaced is null || mayChange ? Smallest(view, proven, assumed) : null);
         return key is null || plan.Key?.SequenceEqual(key) == true ? null : new ViewKey(key, !proven.IsKey(key));
     }
 
@@ -47,9 +49,14 @@ internal static class ViewKeys
                 + string.Join(", ", names));
     }
 
-    private static IReadOnlyList<int>? Kept(Relation replaced, Dependencies rows) =>
-        replaced is { HasCopies: false, Key: { } key } && key.All(it => it < rows.Columns.Length) && rows.IsKey(key)
-            ? key : null;
+    private static List<int>? Kept(Relation? replaced, Relation view, Dependencies rows)
+    {
+        if (replaced is not { HasCopies: false, Key: { } old })
+            return null;
+        var names = view.Columns.Select(column => column.Name).ToList();
+        var key = old.Select(index => names.IndexOf(replaced.Columns[index].Name)).Order().ToList();
+        return !key.Contains(-1) && rows.IsKey(key) ? key : null;
+    }
 
     /// <summary>
     /// Removes the columns that the others determine, from the last. Proofs come first, so that a primary key is

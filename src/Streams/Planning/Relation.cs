@@ -152,6 +152,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>The source whose store has its rows; null if only its topic has them.</summary>
     public string? Source { get; init; }
 
+    /// <summary>Whether it is a source's view, or a view without a topic that reads only one source.</summary>
+    internal bool IsViewOfSource { get; init; }
+
     /// <summary>Identifies its rows in that store.</summary>
     internal string StoreId { get; init; } = "";
 

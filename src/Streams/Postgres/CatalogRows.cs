@@ -292,7 +292,10 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
 
     private IEnumerable<CatalogRow> Dependencies()
     {
+        // dbt takes the dependents of a model for dropped once it has replaced that. Those of a source's view stay.
         var byName = objects.Relations.Where(it => it.Entry is not null).ToDictionary(it => it.Entry!.Name);
+        foreach (var (entry, _) in objects.Visible.Objects.Where(it => it.Relation.IsViewOfSource))
+            byName.Remove(entry.Name);
         return Views.SelectMany(view => view.Uses.Where(byName.ContainsKey)
             .Select(name => Dependency(view, byName[name], "n")).Prepend(Dependency(view, view, "i")));
     }

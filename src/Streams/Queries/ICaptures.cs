@@ -27,6 +27,9 @@ public interface ICaptures
 /// <param name="Key">The fields of its key; empty if it has none.</param>
 public sealed record CapturedTable(string FullName, string Name, string Topic, Schema Row, IReadOnlyList<string> Key)
 {
+    /// <summary>Stays the same when it is renamed; null in a product whose tables have only names.</summary>
+    public string? Id { get; init; }
+
     /// <summary>Its schema, or its database in a product without schemas.</summary>
     public string Schema { get; init; } = "";
 
@@ -35,6 +38,9 @@ public sealed record CapturedTable(string FullName, string Name, string Topic, S
 
     /// <summary>Why the connector cannot capture it; null if it does.</summary>
     public string? Obstacle { get; init; }
+
+    /// <summary>Why its rows here may differ from the database's; null if nothing is known.</summary>
+    public string? Warning { get; init; }
 
     /// <summary>The fields of each unique constraint that covers all rows at all times.</summary>
     public IReadOnlyList<IReadOnlyList<string>> UniqueKeys { get; init; } = [];

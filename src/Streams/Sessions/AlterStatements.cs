@@ -30,17 +30,13 @@ internal sealed class AlterStatements(SessionContext session)
     /// <summary>Returns the catalog in which a column is added, dropped or of another type.</summary>
     /// <param name="type">Null drops the column.</param>
     /// <exception cref="SqlException">A view uses the column, or the table would be invalid.</exception>
-    public static Catalog Alter(Catalog catalog, string table, Name column, string? type, bool isFollowed = false)
+    private static Catalog Alter(Catalog catalog, string table, Name column, string? type)
     {
         var entry = catalog.Entries[table];
         var exists = catalog.RelationOf(entry).Columns.Any(it => it.Name == column.Text);
-        var altered = With(entry, new Alteration(catalog.Generation + 1, column.Text, type, isFollowed));
+        var altered = With(entry, new Alteration(catalog.Generation + 1, column.Text, type));
         var after = catalog.With(table, altered);
-
-        // A database has changed the type already. Running views keep theirs, and report the values that do not fit.
-        var user = !exists ? null : isFollowed && type is not null ? BrokenIn(after)
-            : UserOf(column.Text, entry, catalog);
-        if (user is not null)
+        if (exists && UserOf(column.Text, entry, catalog) is { } user)
             throw new SqlException(SqlState.DependentObjects,
                 $"cannot {(type is null ? "drop" : "change the type of")} column \"{column}\" of \"{table}\" because "
                     + $"\"{user.Name}\" depends on it", column.At)
@@ -65,12 +61,16 @@ internal sealed class AlterStatements(SessionContext session)
     {
         if (entry.Alterations is null)
             return entry.Describe();
-        var declared = catalog.RelationOf(entry with { Alterations = null }).Columns.Select(it => it.Name).ToHashSet();
+        var declared = catalog.RelationOf(entry with { Alterations = null, Identities = null })
+            .Columns.Select(it => it.Name).ToHashSet();
         var statements = new List<string> { entry.Describe() };
-        foreach (var (_, name, type, _) in entry.Alterations)
+        foreach (var alteration in entry.Alterations)
         {
+            var (_, name, type, _) = alteration;
             var column = SqlType.Quote(name);
-            var clause = type is null ? $"DROP COLUMN {column}"
+            var clause = alteration.NewName is { } newName && declared.Add(newName)
+                ? $"RENAME COLUMN {column} TO {SqlType.Quote(newName)}"
+                : type is null ? $"DROP COLUMN {column}"
                 : declared.Add(name) ? $"ADD COLUMN {column} {type}" : $"ALTER COLUMN {column} TYPE {type}";
             if (type is null)
                 declared.Remove(name);
@@ -91,9 +91,6 @@ internal sealed class AlterStatements(SessionContext session)
         bool Differs(CatalogEntry? query) =>
             query is not null && ColumnsOf(query, without)?.SequenceEqual(catalog.RelationOf(query).Columns) != true;
     }
-
-    private static CatalogEntry? BrokenIn(Catalog catalog) =>
-        catalog.Entries.Values.FirstOrDefault(it => it.Kind == ObjectKind.View && ColumnsOf(it, catalog) is null);
 
     /// <summary>Returns null if a query cannot be planned.</summary>
     private static IReadOnlyList<Column>? ColumnsOf(CatalogEntry query, Catalog catalog)

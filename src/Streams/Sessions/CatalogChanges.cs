@@ -7,11 +7,12 @@ namespace Millrace.Streams.Sessions;
 /// <summary>Adds objects to the catalog, with the checks and the topics that CREATE and INSERT share.</summary>
 internal sealed class CatalogChanges(SessionContext session)
 {
+    /// <summary>The tables of sources have a limit of their own.</summary>
     public const int MaxObjects = 1000;
 
     public static void RequireFreePlace(Catalog catalog, Position at)
     {
-        if (catalog.Entries.Count >= MaxObjects)
+        if (catalog.Entries.Values.Count(it => it is { CapturedTable: null, IsImplicit: false }) >= MaxObjects)
             throw new SqlException(SqlState.LimitExceeded, $"there can be at most {MaxObjects} objects", at);
     }
 

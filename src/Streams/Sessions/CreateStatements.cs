@@ -1,4 +1,5 @@
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -7,6 +8,9 @@ namespace Millrace.Streams.Sessions;
 /// <summary>CREATE, of any kind of object.</summary>
 internal sealed class CreateStatements(SessionContext session)
 {
+    /// <summary>Whether the statement stands for dbt's renaming; see <see cref="ModelSwaps"/>.</summary>
+    public bool ReplacesModel { get; init; }
+
     public async Task<SqlResult> CreateAsync(CreateStatement statement, CancellationToken cancellation)
     {
         var name = statement.Name;
@@ -26,7 +30,7 @@ internal sealed class CreateStatements(SessionContext session)
             Schema = name.Schema,
             Bindings = statement.Bindings,
             Owner = session.Caller.User,
-            Rules = CatalogEntry.SliceRules,
+            Rules = CatalogEntry.SourceRules,
         };
         if (statement is CreateSource source)
         {
@@ -57,20 +61,39 @@ internal sealed class CreateStatements(SessionContext session)
         SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
         entry = entry with { FirstName = old is null ? catalog.FreeFirstName(entry.Name) : old.FirstName };
         statement = entry.Named(statement);
+
+        // The topic stays, so its records keep the form and the meaning that its consumers know.
+        entry = entry with { Rules = (old ?? entry).Rules };
+        entry = entry with { Source = catalog.SourceFor(statement, entry) };
         if (statement is CreateView && session.Caller.User is not null)
-            await session.Hidden.BindAsync(catalog, catalog.Context,
-                it => Definitions.Of(statement, entry with { Rules = (old ?? entry).Rules }, it), cancellation);
+            await session.Hidden.BindAsync(
+                catalog, catalog.Context, it => Definitions.Of(statement, entry, it), cancellation);
         var hasDefaultTopic = entry.Kind is ObjectKind.Stream or ObjectKind.Table or ObjectKind.MaterializedView
             && statement.Options.All(option => option.Name.Text is not ("topic" or "kafka_topic"));
         if (old is null && hasDefaultTopic && entry.FirstName is { } topic)
             session.Notice($"\"{entry.Name}\" gets topic {topic}, because a renamed object had its name before");
-        return statement switch
+        var replacement = old is null ? null : new Replacement(catalog, old, statement.Name.At, ReplacesModel);
+        entry = statement switch
         {
             CreateType => entry,
             CreateConnector it =>
                 await new ConnectorDefinitions(session).DefineConnectorAsync(it, entry, catalog, undo, cancellation),
             CreateRelation it => await new RelationDefinitions(session).DeclareAsync(it, entry, catalog, cancellation),
-            _ => await new ViewDefinitions(session).DefineViewAsync(statement, entry, old, catalog, undo, cancellation),
+            _ => await new ViewDefinitions(session)
+                .DefineViewAsync(statement, entry, replacement, catalog, undo, cancellation),
         };
+        return replacement is null ? entry : WithAwaitedViews(entry, replacement, catalog);
+    }
+
+    /// <summary>A view that has failed before cannot make a replacement fail.</summary>
+    private CatalogEntry WithAwaitedViews(CatalogEntry entry, Replacement replacement, Catalog catalog)
+    {
+        var awaited = replacement.Affected(catalog.With(entry.Name, entry))
+            .Where(view => session.Engine.Supervisor.StatusOf(view).State != QueryState.Failed)
+            .Concat(entry.Source is null ? [] : [entry]).Select(view => view.StoreId).ToList();
+        if (replacement.Broken.Count > 0)
+            session.Notice($"{replacement.Broken.Count} view(s) no longer fit \"{entry.Name}\", and fail until they "
+                + "are replaced too");
+        return awaited.Count == 0 ? entry : entry with { Previous = replacement.Old, Awaited = awaited };
     }
 }

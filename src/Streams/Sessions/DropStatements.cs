@@ -29,9 +29,7 @@ internal sealed class DropStatements(SessionContext session)
                 {
                     Hint = $"Use DROP {entry.Kind.Keywords()}.",
                 };
-            dropped = [entry];
-            for (var i = 0; i < dropped.Count; i++)
-                dropped.AddRange(catalog.DependentsOf(dropped[i].Name).Except(dropped).ToList());
+            dropped = catalog.WithDependents(entry);
             if (dropped.Skip(1).FirstOrDefault(it => it.CapturedTable is null) is { } dependent && !statement.Cascades)
                 throw new SqlException(SqlState.DependentObjects,
                     $"cannot drop \"{name}\" because \"{dependent.Name}\" depends on it", name.At)
@@ -42,12 +40,19 @@ internal sealed class DropStatements(SessionContext session)
                 await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
             foreach (var each in dropped.Where(it => it.Kind is ObjectKind.Sink or ObjectKind.Source))
                 await DeleteConnectorAsync(each, catalog, session.Permissions.Connectors(statement), cancellation);
-            return dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null));
+            return WithoutEmptySchemas(dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null)));
         }, cancellation);
         dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
         foreach (var query in dropped.Where(entry => entry.IsContinuous))
             await session.Lifecycle.DeleteTopicsAsync(query, before);
         return result;
+    }
+
+    private static Catalog WithoutEmptySchemas(Catalog catalog)
+    {
+        var used = catalog.Entries.Values.Where(it => it.Kind != ObjectKind.Schema).Select(it => it.Schema).ToHashSet();
+        return catalog.Entries.Values.Where(it => it.IsImplicit && !used.Contains(it.Schema))
+            .Aggregate(catalog, (rest, schema) => rest.With(schema.Name, null));
     }
 
     /// <summary>A capture goes with its last user. Tables that were declared by hand on its topics count too.</summary>

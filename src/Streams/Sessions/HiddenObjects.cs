@@ -50,7 +50,7 @@ internal sealed class HiddenObjects(SessionContext session)
     /// </summary>
     public async Task RequireSubjectAsync(Statement statement, Catalog catalog, CancellationToken cancellation)
     {
-        if (SubjectOf(statement) is not { } name || !catalog.Entries.TryGetValue($"{name}", out var entry))
+        if (SubjectOf(statement) is not { } name || catalog.Find($"{name}") is not { } entry)
             return;
         var hasConnectorsRights = entry.Kind == ObjectKind.Sink && statement is DropStatement { Kind: ObjectKind.Sink };
         if (entry.Owner != session.Caller.User && !hasConnectorsRights)
@@ -98,7 +98,7 @@ internal sealed class HiddenObjects(SessionContext session)
         foreach (var name in names.DistinctBy(it => $"{it}"))
         {
             // A view of constants has no topic on which a permission could be granted.
-            if (catalog.Entries.TryGetValue($"{name}", out var entry) && Permissions.TopicsOf(entry, catalog).Count > 0)
+            if (catalog.Find($"{name}") is { } entry && Permissions.TopicsOf(entry, catalog).Count > 0)
                 await session.Permissions.DescribableAsync(name, catalog, cancellation);
         }
     }

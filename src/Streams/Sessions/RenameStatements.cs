@@ -17,7 +17,8 @@ internal sealed class RenameStatements(SessionContext session)
             session.Notice($"relation \"{name}\" does not exist, skipping");
             return result;
         }
-        await session.Engine.ChangeAsync(async catalog =>
+        CatalogEntry? backup = null;
+        var after = await session.Engine.ChangeAsync(async catalog =>
         {
             var entry = catalog.Require(name);
             RequireRenamable(entry, statement);
@@ -28,8 +29,15 @@ internal sealed class RenameStatements(SessionContext session)
             SchemaStatements.RequireSchema(catalog, schema, at);
             if (SchemaNames.Key(schema, local) is var key && catalog.Entries.ContainsKey(key))
                 throw new SqlException(SqlState.DuplicateTable, $"relation \"{key}\" already exists", at);
-            return catalog.Renamed(entry, schema, local);
+            if ((backup = ModelSwaps.BackupFor(entry, local, catalog)) is not null)
+                await session.Permissions.RequireOwnerAsync(backup, catalog, TopicOperation.Delete, cancellation);
+            var renamed = catalog.Renamed(backup ?? entry, schema, local);
+            return ModelSwaps.IsBackup(entry, local, catalog)
+                ? renamed.With(key, renamed.Entries[key] with { OtherNames = [entry.Name] }) : renamed;
         }, cancellation);
+        if (backup is not null && statement.NewName is { } model)
+            await new ModelSwaps(session).SwapAsync(
+                after.Require(model with { Schema = backup.Schema }), after.Require(name), model, cancellation);
         return result;
     }
 

@@ -30,6 +30,8 @@ internal sealed class SchemaStatements(SessionContext session)
         };
         var after = await session.Engine.ChangeAsync(catalog =>
         {
+            if (catalog.Entries.GetValueOrDefault(entry.Name) is { IsImplicit: true } made)
+                return Task.FromResult(catalog.With(made.Name, made with { IsImplicit = false }));
             if (catalog.HasSchema(name) || catalog.Entries.ContainsKey(entry.Name))
                 return statement.IfNotExists ? Task.FromResult(catalog)
                     : throw new SqlException(SqlState.DuplicateSchema, $"schema \"{name}\" already exists", at);

@@ -13,13 +13,24 @@ internal static class SearchPaths
         Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system)
     {
         // ksqlDB has no schemas, so its statements and their translations name objects of public.
-        if (path is [SchemaNames.Public] || statement.IsKsql || statement.Origin is not null)
+        if (statement.IsKsql || statement.Origin is not null)
             return statement;
-        var resolved = Parser.Parse(statement.Text, name => name.IsQualified ? null : Find(name.Text));
+
+        // The catalog finds other names by itself. But another object can take one, so a stored statement binds them.
+        var isDefault = path is [SchemaNames.Public];
+        if (isDefault && (statement is SelectStatement || catalog.ByOtherName.Count == 0))
+            return statement;
+        var resolved = Parser.Parse(statement.Text, name =>
+        {
+            var key = name.IsQualified || isDefault ? $"{name}" : Find(name.Text);
+            return catalog.Find(key)?.Name ?? key;
+        });
+        if (isDefault && resolved.Bindings is null)
+            return statement;
         if (resolved is not CreateStatement create)
             return resolved;
         if (create.Name.IsQualified)
-            return create;
+            return create with { Name = create.Name with { Target = null } };
         var schema = path.Count > 0 ? path[0]
             : throw new SqlException(SqlState.UndefinedSchema, "no schema has been selected to create in", create.At);
         return create with
@@ -29,6 +40,7 @@ internal static class SearchPaths
 
         string Find(string name) => path.Append(SchemaNames.Catalog).Select(it => SchemaNames.Key(it, name))
                 .FirstOrDefault(it => catalog.Entries.ContainsKey(it) || system?.Has(it) == true)
+            ?? path.Select(it => SchemaNames.Key(it, name)).FirstOrDefault(catalog.ByOtherName.Contains)
             ?? SchemaNames.Key(path.Count > 0 ? path[0] : SchemaNames.Catalog, name);
     }
 }

@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Sources;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
@@ -41,8 +42,6 @@ internal sealed class SourceFollower(SqlEngine engine) : IAsyncDisposable
             if (Follow(before) is not { } planned)
                 return [];
 
-            // The snapshot comes first, because after a crash nothing would show that it is still due.
-            await ResyncAsync(source.Connector, planned, cancellation);
             if (planned.Catalog != before)
                 await engine.ChangeAsync(latest => Task.FromResult(Follow(latest)?.Catalog ?? latest), cancellation);
             return planned.Problems;
@@ -54,20 +53,6 @@ internal sealed class SourceFollower(SqlEngine engine) : IAsyncDisposable
         {
             _turn.Release();
         }
-    }
-
-    /// <summary>Has the connector send the rows again whose last events may lack a declared column.</summary>
-    public async Task ResyncAsync(string connector, SourceTables change, CancellationToken cancellation)
-    {
-        var due = change.Rewritten.ToList();
-        foreach (var table in change.Declared)
-        {
-            if (await InferredColumns.RowOfEventAsync(table.Topic, isNewest: false, engine.Server, cancellation)
-                is { } oldest && table.Row.Fields!.Any(field => oldest.IndexOf(field.Name) < 0))
-                due.Add(table);
-        }
-        if (due.Count > 0)
-            await engine.Host.Captures!.ResyncAsync(connector, due.ConvertAll(table => table.FullName));
     }
 
     public async ValueTask DisposeAsync()

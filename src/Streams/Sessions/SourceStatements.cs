@@ -1,6 +1,7 @@
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Sources;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -24,9 +25,7 @@ internal sealed class SourceStatements(SessionContext session)
             Sql = TextOf(statement, capture.Database),
             Capture = new SourceCapture(capture.Connector, []) { Aliases = AliasesOf(statement, capture.Tables) },
         };
-        var planned = Declare(await session.Engine.CatalogAsync(cancellation));
-        if (capture.IsShared)
-            await session.Engine.Follower.ResyncAsync(capture.Connector, planned, cancellation);
+        Declare(await session.Engine.CatalogAsync(cancellation));
         await capture.Start();
         try
         {

@@ -10,50 +10,48 @@ namespace Millrace.Streams.Sessions;
 /// <summary>CREATE VIEW and CREATE MATERIALIZED VIEW, and their replacement.</summary>
 internal sealed class ViewDefinitions(SessionContext session)
 {
-    /// <param name="old">The definition that is replaced; null for a new view.</param>
-    public async Task<CatalogEntry> DefineViewAsync(CreateStatement statement, CatalogEntry entry, CatalogEntry? old,
-        Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
+    /// <param name="replacement">Null for a new view.</param>
+    public async Task<CatalogEntry> DefineViewAsync(CreateStatement statement, CatalogEntry entry,
+        Replacement? replacement, Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
-        // The topic stays, so its records keep the form and the key that its consumers know.
-        entry = entry with
-        {
-            Rules = (old ?? entry).Rules,
-            Indexes = old?.Indexes,
-            DeletesFirst = old?.DeletesFirst ?? true,
-        };
+        var old = replacement?.Old;
+        entry = entry with { DeletesFirst = old?.DeletesFirst ?? true };
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
         await session.Permissions.RequireAsync(
             TopicOperation.Read, read.Where(it => it.Topic is not null), cancellation);
-        if (ViewKeys.Choose(relation, old is null ? null : catalog.RelationOf(old), catalog) is { } key)
+        if (ViewKeys.Choose(relation, replacement?.Before, catalog, replacement?.MayReshape == true) is { } key)
         {
             entry = entry with { Key = key };
             relation = catalog.Define(statement, entry);
         }
-        if (old is not null)
+        if (replacement is not null)
         {
-            await session.Permissions.RequireOwnerAsync(old, catalog, TopicOperation.Write, cancellation);
-            CheckReplacement(old, entry, relation, catalog, statement.Name.At);
+            await session.Permissions.RequireOwnerAsync(replacement.Old, catalog, TopicOperation.Write, cancellation);
+            replacement.CheckView(relation);
+            entry = replacement.WithHistory(entry, relation) with { Indexes = IndexesFor(relation, replacement.Old) };
         }
         if (relation.Plan is not { } plan)
             return entry;
         CatalogChanges.RequireNoLoop(entry, catalog, statement.Name.At);
         var isFirstCall = undo.Count == 0;
-        if (old is not null && relation is { Key: not null, AllowsPartial: false })
-            await RequireWholeInputsAsync(plan, old, statement.Name, cancellation);
-        if (old is null && relation is { Key: not null, AllowsPartial: false })
-        {
-            var tables = plan.Inputs.Where(input => input.Key is not null);
-            entry = entry with { IncompleteTopic = await IncompleteTopicAsync(tables, cancellation) };
-        }
+        if (entry.Source is null)
+            entry = await CheckTopicsAsync(entry, old, relation, statement.Name, cancellation);
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
-        entry = await session.Changes.CreateChangelogAsync(entry with { Previous = old },
-            plan.Inputs.Append(relation).Select(it => it.Topic!), undo, cancellation);
+        var topics = plan.Inputs.Append(relation).Select(it => it.Topic!);
+        entry = entry with { Previous = old };
+        entry = entry.Source is null ? await session.Changes.CreateChangelogAsync(entry, topics, undo, cancellation)
+            : entry with
+            {
+                FirstId = old?.Source is null ? null : old.StoreId,
+                Result = ViewResult.Of(relation),
+                IsEncrypted = await session.Engine.Server.IsAnyEncryptedAsync(topics, cancellation),
+            };
         if (isFirstCall)
         {
-            var isRebuilt = old is not null && relation.Key is not null;
+            var isRebuilt = old is not null && relation is { Key: not null, Source: null };
             await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isRebuilt);
             await CreateViewTopicAsync(entry, relation, statement.Name.At, undo, cancellation);
             if (statement is CreateView { Query.OnlyOrdersResult: true } && plan.OrderOfReads.Count == 0)
@@ -65,6 +63,28 @@ internal sealed class ViewDefinitions(SessionContext session)
         }
         await session.Permissions.RequireAsync(TopicOperation.Write, [relation], cancellation);
         return entry;
+    }
+
+    private static List<ViewIndex>? IndexesFor(Relation view, CatalogEntry old) =>
+        old.Indexes?.Where(index => !index.Columns.Except(view.Columns.Select(it => it.Name)).Any()).ToList();
+
+    /// <summary>Checks that the topics of a view's inputs have their rows.</summary>
+    private async Task<CatalogEntry> CheckTopicsAsync(
+        CatalogEntry entry, CatalogEntry? old, Relation view, Name name, CancellationToken cancellation)
+    {
+        var plan = view.Plan!;
+        if (plan.Inputs.FirstOrDefault(it => it is { Kind: ObjectKind.Table, HasCopies: true }) is { } keyless)
+            throw SqlException.Unsupported($"reading \"{keyless.Name}\", which has no key, from its topic", name.At,
+                "Create a materialized view of only that table, and read the view.");
+        if (view.Key is null || view.AllowsPartial)
+            return entry;
+        if (old is not null)
+        {
+            await RequireWholeInputsAsync(plan, old, name, cancellation);
+            return entry;
+        }
+        var tables = plan.Inputs.Where(input => input.Key is not null);
+        return entry with { IncompleteTopic = await IncompleteTopicAsync(tables, cancellation) };
     }
 
     /// <summary>A replacement is built from the topics, so it would delete the rows that retention has removed there.
@@ -135,58 +155,5 @@ internal sealed class ViewDefinitions(SessionContext session)
             topic, view.Key is not null, cancellation, isEncrypted: entry.IsEncrypted))
             throw TopicInUse($"topic {topic} exists", at);
         undo.Add(() => session.Engine.Server.DeleteTopicAsync(topic, CancellationToken.None));
-    }
-
-    private static void CheckReplacement(
-        CatalogEntry old, CatalogEntry entry, Relation view, Catalog catalog, Position at)
-    {
-        if (ObstacleToReplacement(old, view, catalog) is { } problem)
-            throw new SqlException(SqlState.InvalidDefinition, $"cannot replace \"{entry.Name}\": {problem}", at);
-        var after = catalog.With(entry.Name, entry);
-        foreach (var other in catalog.Entries.Values.Where(it => it.Name != entry.Name))
-        {
-            var was = catalog.RelationOf(other);
-            var now = after.RelationOf(other);
-            if (was.Plan is null)
-                continue;
-            var inlinesIt = was.Uses.Contains(entry.Name) && was.Plan.Inputs.All(input => input.Name != entry.Name);
-            if (inlinesIt || UndeclaredState.ShapeOf(was.Plan) != UndeclaredState.ShapeOf(now.Plan!))
-                throw new SqlException(SqlState.DependentObjects,
-                    $"cannot replace \"{entry.Name}\": the state of \"{other.Name}\" depends on its definition", at)
-                {
-                    Hint = $"Drop \"{other.Name}\" first, and create it again afterwards.",
-                };
-        }
-    }
-
-    private static string? ObstacleToReplacement(CatalogEntry old, Relation view, Catalog catalog)
-    {
-        var before = catalog.RelationOf(old);
-        if (old.Previous is not null)
-            return "an earlier replacement is still in progress";
-        if (old.Engine is not null)
-            return "another engine computes it";
-        if (ReachesView(view, []))
-            return "it would depend on itself";
-        if (!before.Columns.SequenceEqual(view.Columns.Take(before.Columns.Count)))
-            return "its columns must keep their names and types, and new ones must follow them";
-        if (before.Topic != view.Topic)
-            return "its topic cannot change";
-        if (before.Encoding != view.Encoding || before.EmbedsSchemas != view.EmbedsSchemas
-            || !RecordLayout.AreAlike(before.Layout, view.Layout))
-            return "its format cannot change";
-        if ((before.Key is null) != (view.Key is null))
-            return "it cannot change between append-only and updating";
-        var hasSameKey = (before.Key ?? []).SequenceEqual(view.Key ?? []) && before.HasCopies == view.HasCopies;
-        if (!hasSameKey)
-            return "its key cannot change" + (before is { HasCopies: false, Key: [_, ..] kept }
-                ? $"; to keep it, add WITH (key = '{string.Join(", ", kept.Select(i => before.Columns[i].Name))}')"
-                : "");
-        var broken = catalog.Entries.Values.FirstOrDefault(
-            sink => sink.Input == old.Name && sink.PartialKey is { } key && !ViewKeys.Identify(view, key));
-        return broken is null ? null : $"several rows could share the key of sink \"{broken.Name}\"";
-
-        bool ReachesView(Relation from, HashSet<string> seen) => from.Uses.Any(name =>
-            name == old.Name || (seen.Add(name) && ReachesView(catalog.RelationOf(catalog.Entries[name]), seen)));
     }
 }

@@ -53,6 +53,8 @@ public sealed partial class Parser
         _ = Accept("pg_catalog", ".") || Accept("public", ".");
         var isQuoted = Current.Kind == TokenKind.QuotedName;
         var name = ParseLabel();
+        if (Accept("."))
+            return SqlType.Unresolved(SchemaNames.Key(name.Text, ParseLabel().Text), name.At);
         if (name.Text is "array" or "map" or "struct" or "row")
             return ParseComposite(name);
         if (name.Text == "enum" && Is("("))

@@ -2,14 +2,13 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
-using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Sessions;
+namespace Millrace.Streams.Catalogs;
 
 /// <summary>Takes the columns of a declaration that lists none from the registry, or from the schema in JSON records.
 /// </summary>
