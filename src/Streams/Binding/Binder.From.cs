@@ -23,9 +23,14 @@ public sealed partial class Binder
         _ => BindJoin((FromJoin)item),
     }));
 
-    private static Scope Aliased(FromItem item, Scope scope) => item.Alias is null || item is FromFunction ? scope
-        : Renamed(scope with { Columns = [.. scope.Columns.Select(it => it with { Table = item.Alias })] },
-            item.ColumnAliases);
+    private Scope Aliased(FromItem item, Scope scope)
+    {
+        if (item.Alias is null || item is FromFunction)
+            return scope;
+        if (item is FromJoin)
+            scope = Scope.Of(_rewriter.Project(scope.Node, scope.Star("", item.At)));
+        return Renamed(Called(scope, item.Alias), item.ColumnAliases);
+    }
 
     private static Scope Renamed(Scope scope, IReadOnlyList<Name> names) =>
         names.Count > (scope.HasLostColumns ? 0 : scope.Columns.Count(column => !column.IsHidden))
@@ -35,10 +40,14 @@ public sealed partial class Binder
                 Columns = [.. scope.Columns.Select((it, i) => i < names.Count ? it with { Name = names[i].Text } : it)],
             };
 
+    private static ValuesNode Constants(IReadOnlyList<Column> columns, IEnumerable<Datum[]> rows) =>
+        new(columns, [.. rows.Select(row => row.Zip(columns, (it, of) => Expr.Literal(it, of.Type)).ToArray())]);
+
     private Scope BindRelation(Name name)
     {
-        if (++_relations > Limits.Relations)
-            throw new SqlException(SqlState.TooComplex, $"the query reads more than {Limits.Relations} relations");
+        var limit = _approach.Shares ? Limits.SharedRelations : Limits.Relations;
+        if (++_relations > limit)
+            throw new SqlException(SqlState.TooComplex, $"the query reads more than {limit} relations");
         var with = _with;
         var emit = _emit;
         var generation = _generation;
@@ -53,12 +62,11 @@ public sealed partial class Binder
         {
             _with = named.Earlier;
             var correlation = named.Correlation == _correlation ? _correlation : Barrier(named.Correlation);
-            scope = Renamed(Within(correlation, () => named.Query.IsRecursive ? Scope.Of(BindNamed(named), name.Text)
-                : BindSubselect(named.Query.Query, name.Text)), named.Query.Columns);
+            scope = Renamed(Within(correlation, () => BindNamed(named)), named.Query.Columns);
         }
         else
         {
-            var relation = _context.Find(name)
+            var relation = LookUp(name)
                 ?? throw SqlException.Unknown(
                     SqlState.UndefinedTable, "relation", $"{name}", _context.Names(), name.At);
             _uses.Add(relation.Name);
@@ -77,12 +85,12 @@ public sealed partial class Binder
             return new Scope(Constants(relation.Columns, rows), [.. relation.Columns.Select(
                 it => new ScopeColumn(table, it.Name, it.Type) { IsHidden = it.Name == Relation.TableOid })]);
         if (relation.View is { } view
-            && (relation.Topic is null || (_expandsViews && relation is { IsExternal: false, Layout: null })))
+            && (relation.Topic is null || (_approach.ExpandsViews && relation is { IsExternal: false, Layout: null })))
         {
             if (relation.Topic is not null)
                 SetEmit(view.Emit);
             _generation = relation.Generation;
-            return Renamed(BindSubselect(view.Query, table), view.Columns);
+            return BindView(relation, view, table);
         }
         if (relation.Topic is null)
             throw new SqlException(SqlState.WrongObjectType, $"\"{relation.Name}\" has no rows of its own");
@@ -92,6 +100,7 @@ public sealed partial class Binder
         var columns = scope.Columns.Select((column, i) => column with
         {
             IsHidden = i >= relation.Columns.Count,
+            IsWitness = key?.Contains(i) == true && relation.Columns[i].IsNotNull,
             KeyOffsets = key?.Select(index => index - i).ToArray(),
         });
         var order = _context.IsBatch ? relation.Plan?.OrderOfReads : null;
@@ -103,8 +112,8 @@ public sealed partial class Binder
     {
         var plan = BindOrdered(query);
         if (plan.OrderBy.Count == 0 || !_context.OrdersJoins)
-            return Scope.Of(Limit(plan, query.At), table);
-        var scope = Scope.Of(FirstRows(plan, query.At), table);
+            return Scope.Of(Limit(plan), table);
+        var scope = Scope.Of(FirstRows(plan), table);
         var columns = scope.Columns.Select(
             (column, i) => i < plan.Columns.Count ? column : column with { Name = "", IsHidden = true });
         return scope with { Columns = [.. columns], OrderBy = plan.OrderBy };
@@ -172,11 +181,13 @@ public sealed partial class Binder
             return joined;
         join = join.Right is FromFunction function ? join with { Right = AsLateralQuery(function) } : join;
         _wantsTime = true;
+        left = join.Kind is JoinKind.Right or JoinKind.Full ? AsOptional(left) : left;
         var asOf = join.Kind is JoinKind.Inner or JoinKind.Left ? (join.Right as FromRelation)?.AsOf : null;
         var lateral = join.Right is FromQuery { IsLateral: true } ? new Correlation(left, _correlation) : null;
         var item = asOf is null ? join.Right : (FromRelation)join.Right with { AsOf = null };
         var right = Within(lateral ?? _correlation, () => BindFrom(item));
 
+        right = join.Kind is JoinKind.Left or JoinKind.Full ? AsOptional(right) : right;
         // The versions of a row have one key and different values.
         if (asOf is not null)
             right = right with { Columns = [.. right.Columns.Select(column => column with { KeyOffsets = null })] };
@@ -184,7 +195,7 @@ public sealed partial class Binder
             throw new SqlException(
                 SqlState.DuplicateAlias, $"table name \"{twice.Table}\" specified more than once", join.Right.At);
         var both = new Scope(left.Node, [.. left.Columns, .. right.Columns]);
-        var pairs = join.Using.Select(name => new UsingColumn(
+        var pairs = UsingOf(join, left, right).Select(name => new UsingColumn(
             BindName(null, name.Text, name.At, left),
             BindName(null, name.Text, name.At, right).Shift(left.Columns.Count))).ToList();
         var filtersAfter = join.Kind == JoinKind.Inner && asOf is null
@@ -210,6 +221,13 @@ public sealed partial class Binder
                 IsMerged = it.IsMerged || pairs.Any(pair => pair.Left.Index == i || pair.Right.Index == i),
             }),
         ]);
+    }
+
+    private static IEnumerable<Name> UsingOf(FromJoin join, Scope left, Scope right)
+    {
+        return join.IsNatural ? NamesOf(left).Intersect(NamesOf(right)) : join.Using;
+
+        IEnumerable<Name> NamesOf(Scope side) => side.Star("", join.At).Select(it => new Name(it.Name, join.At));
     }
 
     private JoinNode BindAsOf(JoinKind kind, Scope left, PlanNode right, Expr condition, Term asOf)

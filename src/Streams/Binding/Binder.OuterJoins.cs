@@ -17,7 +17,7 @@ public sealed partial class Binder
         var isLateral = lateral is { Arguments.Count: > 0 };
         if (!isLateral && !SubqueriesOf(on).Any(ReadsBothSides))
             return JoinOnColumnsOfSubqueries(kind, left, right, on);
-        if (isLateral || kind == JoinKind.Left)
+        if (isLateral || kind is not (JoinKind.Right or JoinKind.Full))
             return JoinMatchesOfEachRow(kind, left, right, isLateral ? lateral : null, on);
         var mirrored = on.Rewrite(
             it => it.Kind == ExprKind.Column ? it.Shift(it.Index < width ? right.Columns.Count : -width) : null);
@@ -28,8 +28,8 @@ public sealed partial class Binder
         }
 
         // A full join is a left join and the right rows without a match. Each of the two reads both sides.
-        SubqueryRules.RequireSameRowsInCopy(left);
-        SubqueryRules.RequireSameRowsInCopy(right);
+        left = SubqueryRules.Repeatable(left);
+        right = SubqueryRules.Repeatable(right);
         var unmatched = JoinMatchesOfEachRow(JoinKind.Anti, right, left, null, mirrored);
         var nulls = left.Columns.Select(column => Expr.Literal(default, column.Type));
         return new UnionNode(JoinMatchesOfEachRow(JoinKind.Left, left, right, null, on),
@@ -57,6 +57,8 @@ public sealed partial class Binder
             _ => null,
         });
         var join = _rewriter.Join(kind, newLeft.Node, newRight.Node, [condition]);
+        if (kind is JoinKind.Semi or JoinKind.Anti)
+            return _rewriter.FirstColumns(join, width);
         var columns = join.References().ToList();
         return _rewriter.Project(join, [.. columns[..width], .. columns.Slice(newWidth, right.Columns.Count)]);
     }

@@ -11,10 +11,13 @@ public sealed partial class Binder
     /// <summary>What each recursive query reads under its own name, while its step is bound.</summary>
     private readonly Dictionary<Definitions, WorkingNode> _working = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>The unions that have turned out not to read themselves.</summary>
+    private readonly HashSet<SetQuery> _plainUnions = new(ReferenceEqualityComparer.Instance);
+
     private Scope BindRecursive(Definitions named)
     {
         var name = named.Query.Name.Text;
-        if (named.Query.Query is not SetQuery { Operator: SetOperator.Union } union
+        if (named.Query.Query is not SetQuery { Operator: SetOperator.Union } union || _plainUnions.Contains(union)
             || Located(union.At, () => BindRecursion(named, union)) is not { } node)
             return Scope.Of(BindQuery(named.Query.Query), name);
         // As in PostgreSQL, the rows of each step follow those of the one before.
@@ -36,6 +39,7 @@ public sealed partial class Binder
         if (!step.Nodes.Contains(working))
         {
             _relations = relations;
+            _plainUnions.Add(union);
             return null;
         }
         if (union is not { OrderBy: [], Limit: null, Offset: null })

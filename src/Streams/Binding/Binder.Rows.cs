@@ -64,6 +64,13 @@ public sealed partial class Binder
             : throw new SqlException(SqlState.WrongObjectType, $"type {row.Type} has no fields", star.At);
     }
 
+    /// <summary>In ROW(...), t.* stands for the columns one by one.</summary>
+    private Expr BindRowOfRows(Term call, Scope scope)
+    {
+        var items = call.Args.SelectMany(arg => BindItem(new SelectItem(arg, null), scope)).ToList();
+        return Functions.WholeRow(items.Select((_, i) => $"f{i + 1}"), [.. items.Select(item => item.Expr)]);
+    }
+
     private Expr BindStar(Term star, Scope scope) => star.Args is [var value] ? BindTerm(value, scope)
         : BindWholeRow(star.Text, scope, star.At) ?? BindName(null, star.Text, star.At, scope);
 

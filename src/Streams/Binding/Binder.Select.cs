@@ -69,7 +69,7 @@ public sealed partial class Binder
     private Expr BindHaving(Term? having, Scope scope)
     {
         return having is null ? Expr.True
-            : Functions.And((FollowsClock(having) ? Conjuncts(having) : [having]).Where(it => !FollowsClock(it))
+            : Functions.And((FollowsClock(having) ? Conjuncts(having) : [having]).Where(it => !IsClockFilter(it))
                 .Select(Bind));
 
         Expr Bind(Term term) =>
@@ -111,6 +111,8 @@ public sealed partial class Binder
             var isColumn = term.Kind != TermKind.Cast && expr.Kind == ExprKind.Column;
             return [new Item(alias ?? (isColumn ? expr.Name : NameOf(term)), expr)];
         }
+        if (term.Args.Length > 0 || (term.Text != "" && !scope.HasTable(term.Text) && _correlation is not null))
+            return BindFields(term, scope);
         var columns = scope.Star(term.Text, term.At).Select(column => new Item(column.Name, column)).ToList();
         if (columns.Count > 0)
             return columns;

@@ -35,9 +35,10 @@ public sealed partial class Binder
     /// <summary>A function reads the row on its left. Most joins with it need no state.</summary>
     private Scope? BindFunctionJoin(Scope left, FromJoin join)
     {
-        if (join is not { Right: FromFunction function, Using: [] })
+        if (join is not { Right: FromFunction function, Using: [], IsNatural: false })
             return null;
-        if (join is { Kind: JoinKind.Left, On: { Kind: TermKind.Boolean, Text: "true" } })
+        var needsWitness = _approach.Witnessed.Contains(function.Alias ?? function.Call.Text);
+        if (join is { Kind: JoinKind.Left, On: { Kind: TermKind.Boolean, Text: "true" } } && !needsWitness)
             return BindFunction(left, function, keepsAll: true);
 
         // As a side of an ordinary join, it leaves the items before it free to be joined in another order.
@@ -45,7 +46,8 @@ public sealed partial class Binder
         return join.Kind != JoinKind.Inner || isIndependent ? null
             : BindWhere(Conjuncts(join.On), BindFunction(left, function, keepsAll: false));
 
-        static bool HasName(Term term) => term.Kind is TermKind.Name or TermKind.Subquery || term.Args.Any(HasName);
+        static bool HasName(Term term) => term.Kind is TermKind.Name or TermKind.Star or TermKind.Subquery
+            || term.Args.Any(HasName);
     }
 
     private static FromQuery AsLateralQuery(FromFunction function)
@@ -88,6 +90,6 @@ public sealed partial class Binder
         }
         if (items is not [{ Expr.Kind: ExprKind.Column }] || input.Node != left.Node)
             node = _rewriter.Project(node, [.. left.Node.References(), .. items.Select(item => item.Expr)]);
-        return new Scope(node, [.. left.Columns, .. columns]);
+        return new Scope(node, [.. left.Columns, .. columns.Select(column => column with { IsOptional = keepsAll })]);
     }
 }

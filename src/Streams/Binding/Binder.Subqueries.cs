@@ -45,7 +45,7 @@ public sealed partial class Binder
     /// <summary>Filters by a WHERE clause, in which IN and EXISTS with a subquery become semi and anti joins.</summary>
     private Scope BindWhere(IEnumerable<Term> terms, Scope scope)
     {
-        var conditions = terms.Where(term => !IsSemiJoin(term) && !FollowsClock(term)).Select(term => Located(term.At,
+        var conditions = terms.Where(term => !IsSemiJoin(term) && !IsClockFilter(term)).Select(term => Located(term.At,
             () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of WHERE"))).ToList();
         var byClock = BindClockConditions(terms, scope);
         foreach (var condition in conditions.Concat(byClock))
@@ -87,18 +87,21 @@ public sealed partial class Binder
         var conditions = terms.Where(part => !IsSemiJoin(part))
             .Select(part => BindCondition(part, both, "a subquery's WHERE")).ToList();
         var values = select?.Items.Where(item => item.Term.Kind != TermKind.Star)
-                .Select(item => BindScalar(item.Term, both, "a subquery")).ToList()
+                .Select(item => BindOperand(item.Term, both, "a subquery")).ToList()
             ?? [.. inner.Node.References().Select(it => it.Shift(outer.Columns.Count))];
         if (term.Text == "in")
         {
             var equal = values.Count == 1
-                ? Functions.Call(term.Comparison, BindScalar(term.Args[0], outer, "IN"), values[0])
+                ? Functions.Call(term.Comparison, BindOperand(term.Args[0], outer, "IN"), values[0])
                 : throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
 
             // NOT IN is not true if a comparison is NULL, so such a row counts as a match.
             conditions.Add(isNegated ? Functions.Call("not", Functions.Call("is false", equal)) : equal);
         }
-        return Join(isNegated ? JoinKind.Anti : JoinKind.Semi, outer.Node, inner.Node, correlation, conditions);
+        var kind = isNegated ? JoinKind.Anti : JoinKind.Semi;
+        return conditions.Exists(it => it.Has(ExprKind.Subquery))
+            ? JoinOnSubqueries(kind, outer.Node, inner.Node, correlation, Functions.And(conditions))
+            : Join(kind, outer.Node, inner.Node, correlation, conditions);
     }
 
     /// <summary>Joins a node that may read the left row.</summary>
@@ -128,8 +131,6 @@ public sealed partial class Binder
     /// <summary>Binds a subquery that is a value. EXISTS and IN become aggregates of its rows.</summary>
     private Expr BindSubquery(Term term, Scope scope)
     {
-        if (term is { Text: "scalar", Query.With: [{ IsRecursive: true }, ..] })
-            return BindRecursiveSubquery(term.Query, scope);
         var correlation = new Correlation(scope, _correlation);
         if (term.Text == "array")
             return Collected(Within(correlation, () => BindOrdered(term.Query!)));
@@ -167,7 +168,7 @@ public sealed partial class Binder
             var pair = Functions.Keyed(plan.Root.Reference(0), plan.OrderBy);
             var call = new AggregateCall("array_agg", SqlType.ArrayOf(pair.Type), pair, Expr.True, IsDistinct: false);
             var empty = Expr.Literal(Datum.Of(Array.Empty<Datum>()), SqlType.ArrayOf(type));
-            return Functions.Call("coalesce", Functions.Unkeyed(Aggregated(FirstRows(plan, term.At), call)), empty);
+            return Functions.Call("coalesce", Functions.Unkeyed(Aggregated(FirstRows(plan), call)), empty);
         }
 
         Expr HasRows(PlanNode input) =>

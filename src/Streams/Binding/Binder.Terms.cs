@@ -49,13 +49,15 @@ public sealed partial class Binder
             TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
             TermKind.Name => BindName(null, term.Text, term.At, scope),
             TermKind.Member => BindMember(term, scope),
-            TermKind.Cast => BindCast(term, _context.Resolve(term.Type!), scope),
+            TermKind.Cast => BindCast(term, scope),
             TermKind.Subquery => BindSubquery(term, scope),
-            TermKind.Call => BindCall(term, scope),
-            _ => throw new SqlException(SqlState.SyntaxError, "* is allowed only in the select list"),
+            TermKind.Call => BindNullTest(term, scope) ?? BindCall(term, scope),
+            _ => BindStar(term, scope),
         };
         if (_context.HasReleasedFunctions && expr is { Type.Kind: TypeKind.Interval, Kind: not ExprKind.Column })
             expr = Functions.AsReleasedInterval(expr);
+        if (_hasPendingClock && expr?.Size <= Limits.Terms)
+            expr = PendingClock.Gather(expr);
         return expr?.Size <= Limits.Terms ? expr
             : throw new SqlException(SqlState.TooComplex, $"the statement has more than {Limits.Terms} terms");
     });
@@ -89,11 +91,8 @@ public sealed partial class Binder
         // These are no reserved words here, since stored views may have columns of their names.
         if (table is null && name is "localtime" or "current_time")
             return BindCall(Term.Call(name, at), scope);
-        if (table is null && scope.HasTable(name))
-            throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at)
-            {
-                Hint = "A table's whole row is no value here. List its columns in ROW() or jsonb_build_object().",
-            };
+        if (table is null && BindWholeRow(name, scope, at) is { } row)
+            return row;
         if (Remedies.ForColumn(name) is { } remedy)
             throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at) { Hint = remedy };
         var known = scope.Columns.Where(it => table is null || it.Table == table).Select(it => it.Name);
@@ -129,9 +128,14 @@ public sealed partial class Binder
         : term.Kind == TermKind.Name && !scope.HasTable(term.Text)
             && (term.Text == "public" || scope.Find(null, term.Text, term.At) is null);
 
-    private Expr BindCast(Term term, SqlType type, Scope scope)
+    private Expr BindCast(Term term, Scope scope)
     {
         var value = BindTerm(term.Args[0], scope);
+        if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
+            return value;
+        var type = Resolve(term.Type!);
+        if (value.Type.IsRow && type.Kind == TypeKind.Text)
+            value = Functions.RowText(value);
         if (term.Text == "cast")
         {
             var keepsDimensions = !_context.HasReleasedFunctions || value.Type.Kind != TypeKind.Array;
@@ -160,6 +164,10 @@ public sealed partial class Binder
                 && Constant(size, SqlType.Interval, 1) != window.Size
                 ? throw new SqlException(SqlState.GroupingError, $"{term.Text} must have the size of the GROUP BY")
                 : BindName(null, $"window_{edge}", term.At, scope);
+        if (term.WithinGroup.Count > 0)
+            return BindOrderedSet(term, scope);
+        if (term.Text == "row" && term.Args.Any(arg => arg.Kind == TermKind.Star))
+            return BindRowOfRows(term, scope);
         if (term.Text is "jsonb_agg" or "json_agg")
             return Functions.Call("to_jsonb", BindCall(term with { Text = "array_agg" }, scope));
         if (term is { Text: "jsonb_object_agg" or "json_object_agg", Args.Length: 2 })
@@ -177,7 +185,10 @@ public sealed partial class Binder
         {
             "now" or "current_timestamp" or "transaction_timestamp" or "statement_timestamp" or "clock_timestamp"
                 or "localtimestamp" or "localtime" or "current_date" => BindClock(term, args),
-            "proctime" => throw NotInThisQuery(term, ClockConditions.Hint),
+            "age" when args is [var time] => BindAge(term, time),
+            "proctime" => throw NotInThisQuery(term, "Use now(), or the column _timestamp for each record's time."),
+            "mode" or Percentiles.Continuous or Percentiles.Discrete => throw new SqlException(
+                SqlState.WrongObjectType, $"{term.Text} needs WITHIN GROUP (ORDER BY ...)"),
             "random" or "setseed" or "gen_random_uuid" =>
                 throw NotInThisQuery(term, "A result depends only on the records."),
             "current_time" => throw SqlException.Unsupported("current_time", hint: "Use localtime or now()."),

@@ -14,7 +14,6 @@ public sealed partial class Binder
 {
     private readonly BindContext _context;
     private readonly Rewriter _rewriter;
-    private readonly bool _expandsViews;
     private readonly List<string> _uses = [];
     private readonly List<Relation> _scanned = [];
 
@@ -30,11 +29,11 @@ public sealed partial class Binder
     private int _relations;
     private bool _wantsTime;
 
-    private Binder(BindContext context, bool expandsViews)
+    private Binder(BindContext context, Approach approach)
     {
         _context = context;
         _rewriter = Rewriter.Of(context);
-        _expandsViews = expandsViews;
+        _needed = _approach = approach;
         _generation = context.Generation;
         Functions.BeginRow();
     }
@@ -44,36 +43,18 @@ public sealed partial class Binder
     /// watermark or could see one change through two inputs at different moments. Then it computes the views itself.
     /// </summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
-    public static QueryPlan Plan(Query query, Emit emit, BindContext context)
-    {
-        var binder = new Binder(context, expandsViews: false);
-        try
-        {
-            var plan = binder.Plan(query, emit);
-            if (!binder.MustExpandViews())
-                return plan;
-        }
-        catch (SqlException) when (binder.MustExpandViews())
-        {
-            // The error may be the missing watermark.
-        }
-        return new Binder(context, expandsViews: true).Plan(query, emit);
-    }
+    public static QueryPlan Plan(Query query, Emit emit, BindContext context) =>
+        Attempt(context, binder => binder.Plan(query, emit));
 
     /// <summary>Binds an expression over the columns of a relation.</summary>
     public static Expr Bind(Term term, IEnumerable<Column> columns, BindContext context) =>
-        new Binder(context, false).BindScalar(term, Scope.Of(new ValuesNode(columns, [])), "a column definition");
+        Attempt(context, it => it.BindScalar(term, Scope.Of(new ValuesNode(columns, [])), "a column definition"));
 
     /// <summary>Plans the rows of an INSERT, converted to the types of their columns.</summary>
     public static QueryPlan PlanInsert(Query query, Emit emit, IReadOnlyList<Column> columns, BindContext context)
     {
         if (query is ValuesQuery { Limit: null, Offset: null } values)
-        {
-            var binder = new Binder(context, expandsViews: false);
-            binder.Define(values.With);
-            var rows = binder.BindValues(values, columns);
-            return new QueryPlan(rows.Node, columns) { OrderBy = rows.OrderBy, Uses = [.. binder._uses.Distinct()] };
-        }
+            return Attempt(context, binder => binder.PlanValues(values, columns));
         var plan = Plan(query, emit, context);
         CheckWidth(plan.Columns.Count, columns.Count, query.At);
         var root = new ProjectNode(plan.Root,
@@ -119,7 +100,7 @@ public sealed partial class Binder
         var plan = BindOrdered(query);
         if (!_context.IsBatch)
         {
-            var root = Limit(plan, query.At);
+            var root = Limit(plan);
             var hasAllKeys = plan.OrderBy.All(key => root.Provides(key.Expr));
             plan = new QueryPlan(root, root.Columns) { OrderOfReads = hasAllKeys ? plan.OrderBy : [] };
         }
@@ -132,7 +113,15 @@ public sealed partial class Binder
         if (emit.Grace is not null && !plan.Root.Nodes.Any(node => node is WindowNode { Bound: not null }))
             throw new SqlException(SqlState.InvalidDefinition,
                 "GRACE PERIOD needs a window over a column that has a WATERMARK", emit.Grace.At);
-        return plan with { Uses = [.. _uses.Distinct()] };
+        ChooseClockStep(plan.Root);
+        return plan with { Uses = [.. _uses.Distinct()], ClockStep = _approach.ClockStep };
+    }
+
+    private QueryPlan PlanValues(ValuesQuery values, IReadOnlyList<Column> columns)
+    {
+        Define(values.With);
+        var rows = BindValues(values, columns);
+        return new QueryPlan(rows.Node, columns) { OrderBy = rows.OrderBy, Uses = [.. _uses.Distinct()] };
     }
 
     private void SetEmit(Emit emit) => _emit = new Emission(
@@ -152,19 +141,17 @@ public sealed partial class Binder
     }
 
     /// <summary>Binds a query whose order does not matter, except to its LIMIT.</summary>
-    private PlanNode BindQuery(Query query) => Limit(BindOrdered(query), query.At);
+    private PlanNode BindQuery(Query query) => Limit(BindOrdered(query));
 
-    private PlanNode Limit(QueryPlan plan, Position at) =>
-        _rewriter.FirstColumns(FirstRows(plan, at), plan.Columns.Count);
+    private PlanNode Limit(QueryPlan plan) =>
+        _rewriter.FirstColumns(FirstRows(plan), plan.Columns.Count);
 
     /// <summary>The rows within LIMIT and OFFSET, with their sort keys.</summary>
-    private static PlanNode FirstRows(QueryPlan plan, Position at)
+    private static PlanNode FirstRows(QueryPlan plan)
     {
         var node = plan.Root;
-        if (plan.Limit < long.MaxValue)
+        if (plan.Limit < long.MaxValue || plan.Offset > 0)
             node = new TopNode(node, [], plan.OrderBy, long.CreateSaturating((Int128)plan.Limit + plan.Offset), false);
-        else if (plan.Offset > 0)
-            throw SqlException.Unsupported("OFFSET without LIMIT in a subquery or a view", at);
         if (plan.Offset > 0)
             node = new FilterNode(node, Functions.Call(
                 ">", node.Reference(node.Columns.Count - 1), Expr.Literal(Datum.Of(plan.Offset), SqlType.BigInt)));
@@ -186,13 +173,20 @@ public sealed partial class Binder
                 query is SetQuery set ? Scope.Of(BindSetQuery(set)) : BindValues((ValuesQuery)query, null)),
         };
         _with = before;
-        return plan with
-        {
-            Limit = (query.Limit is null ? null : Constant(query.Limit, SqlType.BigInt, 0, mayBeNull: true))
-                ?? long.MaxValue,
-            Offset = (query.Offset is null ? null : Constant(query.Offset, SqlType.BigInt, 0, mayBeNull: true)) ?? 0,
-        };
+        plan = plan with { Limit = CountOf(query.Limit) ?? long.MaxValue, Offset = CountOf(query.Offset) ?? 0 };
+        return query.HasTies && plan.Limit > 0 ? WithTies(plan) : plan;
     });
+
+    private long? CountOf(Term? rows) => rows is null ? null : Constant(rows, SqlType.BigInt, 0, mayBeNull: true);
+
+    private QueryPlan WithTies(QueryPlan plan)
+    {
+        var ranked = new OverNode(plan.Root, new Frame([], plan.OrderBy, IsRows: false, Preceding: null),
+            [AggregateCall.Count(Expr.True) with { Name = "rank" }], onClose: false);
+        var last = Number(long.CreateSaturating((Int128)plan.Limit + plan.Offset));
+        var isWithin = Functions.Call("<=", ranked.Reference(plan.Root.Columns.Count), last);
+        return plan with { Root = _rewriter.Filter(ranked, [isWithin]), Limit = long.MaxValue };
+    }
 
     private void Define(IEnumerable<NamedQuery> queries)
     {
@@ -205,21 +199,24 @@ public sealed partial class Binder
         var name = $"{query.Operator}".ToUpperInvariant();
         var left = BindQuery(query.Left);
         var right = BindQuery(query.Right);
-        if (left.Columns.Count != right.Columns.Count)
-            throw new SqlException(SqlState.SyntaxError, $"each {name} query must have the same number of columns");
-        var types = ValuesOf(left).Zip(ValuesOf(right), (a, b) => Coercions.CommonType([a.Type, b.Type], name))
-            .ToList();
+        var types = CommonTypes(left, right, name);
         var first = _rewriter.Project(left, ValuesOf(left).Zip(types, Coercions.Cast), left.Names);
         var second = _rewriter.Project(right, ValuesOf(right).Zip(types, Coercions.Cast), left.Names);
         if (query.Operator != SetOperator.Union)
             return _rewriter.Rewrite(new SetOperationNode(query.Operator, query.IsAll, first, second, _emit.OnClose));
         var union = new UnionNode(first, second);
         return query.IsAll ? union : Distinct(union);
-
-        // A constant NULL takes the type of the other side.
-        static IEnumerable<Expr> ValuesOf(PlanNode side) => side.References().Select((column, i) =>
-            side is ProjectNode it && it.Exprs[i] is { Kind: ExprKind.Literal, Value.IsNull: true } ? Null : column);
     }
+
+    private static List<SqlType> CommonTypes(PlanNode left, PlanNode right, string operation) =>
+        left.Columns.Count == right.Columns.Count
+            ? [.. ValuesOf(left).Zip(ValuesOf(right), (a, b) => Coercions.CommonType([a.Type, b.Type], operation))]
+            : throw new SqlException(
+                SqlState.SyntaxError, $"each {operation} query must have the same number of columns");
+
+    /// <summary>The columns of one side of a set operation. A constant NULL takes the type of the other.</summary>
+    private static IEnumerable<Expr> ValuesOf(PlanNode side) => side.References().Select((column, i) =>
+        side is ProjectNode it && it.Exprs[i] is { Kind: ExprKind.Literal, Value.IsNull: true } ? Null : column);
 
     private PlanNode Distinct(PlanNode input)
     {

@@ -29,6 +29,7 @@ internal static class Clauses
                 $"a set-returning function in {place}", found.At, $"Write it in FROM: FROM t, {found.Name}(...)."),
             ExprKind.Prediction => SqlException.Unsupported(
                 $"predict in {place}", found.At, "Call it in the select list of a subquery."),
+            _ when found.Detail is PendingClock => SqlException.Unsupported($"now() in {place}", found.At),
             _ => SqlException.Unsupported($"a subquery in {place}", found.At),
         };
     }

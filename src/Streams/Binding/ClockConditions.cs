@@ -7,32 +7,25 @@ namespace Millrace.Streams.Binding;
 /// <param name="Limit">It reads the time as the column <see cref="ClockConditions.Now"/>.</param>
 internal sealed record ClockCondition(Term Value, string Comparison, Term Limit);
 
-/// <summary>Recognises the conditions on now() that a continuous query can maintain.</summary>
+/// <summary>Recognises the conditions on now() that a filter can maintain by itself.</summary>
 internal static class ClockConditions
 {
     public const string Now = "now()";
 
-    public const string Hint = "A view can compare a value with it in WHERE or HAVING, outside OR and NOT, as in: "
-        + "at > now() - INTERVAL '1 day'. The column _timestamp has each record's time.";
-
     public static bool ReadsClock(Term term) => IsClock(term) || term.Args.Any(ReadsClock);
 
-    /// <summary>An equality is two conditions.</summary>
-    /// <exception cref="SqlException">The condition has another form.</exception>
+    /// <summary>An equality is two conditions, and a term of another form is none.</summary>
     public static IEnumerable<ClockCondition> Of(Term term)
     {
         if (term is not { Kind: TermKind.Call, Text: "<" or "<=" or ">" or ">=" or "=", Args: [var left, var right] })
-            throw Refused(term);
+            return [];
         var condition = Solved(ReadsClock(right) ? new(left, term.Text, right) : new(right, Mirrored(term.Text), left));
         if (ReadsClock(condition.Value) || !Rises(condition.Limit))
-            throw Refused(term);
+            return [];
         condition = condition with { Limit = WithColumn(condition.Limit) };
         return term.Text == "=" ? [condition with { Comparison = ">=" }, condition with { Comparison = "<=" }]
             : [condition];
     }
-
-    private static SqlException Refused(Term term) =>
-        SqlException.Unsupported("this condition on now() in a continuous query", term.At, Hint);
 
     private static bool IsClock(Term term) => term is
     {
@@ -42,10 +35,12 @@ internal static class ClockConditions
     };
 
     private static bool IsConstant(Term term) =>
-        term.Kind is not (TermKind.Name or TermKind.Subquery) && !IsClock(term) && term.Args.All(IsConstant);
+        term.Kind is not (TermKind.Name or TermKind.Subquery or TermKind.Star)
+        && term is not ({ Kind: TermKind.Call, Text: "count" } or { Text: "age", Args: [_] })
+        && !IsClock(term) && term.Args.All(IsConstant);
 
-    private static string Mirrored(string comparison) =>
-        comparison.Contains('<') ? comparison.Replace('<', '>') : comparison.Replace('>', '<');
+    public static string Mirrored(string comparison) =>
+        comparison switch { "<" => ">", "<=" => ">=", ">" => "<", ">=" => "<=", _ => comparison };
 
     /// <summary>Turns a limit on an age, as in now() - at &lt; '1 hour', into one on the time.</summary>
     private static ClockCondition Solved(ClockCondition condition)

@@ -63,9 +63,10 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         // The innermost call is first, since one prediction can be the input of another.
         while (Parts().LastOrDefault(it => it.Kind == ExprKind.Prediction) is { Detail: PendingPrediction model } call)
         {
-            Clauses.Forbid(call.Args[0], "the input of predict", ExprKind.Window, ExprKind.Set);
+            Clauses.Forbid(call.Args[0], "the input of predict", ExprKind.Window, ExprKind.Set, ExprKind.Subquery);
             Node = new ModelNode(Node, model.Endpoint, call.Args[0]);
             Replace(expr => expr.IsSame(call) ? LastColumn() : null);
+            Replace(JoinSubquery);
         }
     }
 
@@ -110,7 +111,11 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
     }
 
     /// <summary>Repeats each row for the rows that its set-returning calls give.</summary>
-    public void AddSets() => AddSets(first: 0);
+    public void AddSets()
+    {
+        AddSets(first: 0);
+        Replace(JoinSubquery);
+    }
 
     /// <summary>The same for the calls in group keys, which come before the grouping. Returns the new keys.</summary>
     public List<List<Expr>> AddSetsOfKeys(List<List<Expr>> keysOfSets)
@@ -194,14 +199,34 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
 
     private List<Expr> JoinSubqueries(IEnumerable<Expr> all) => [.. all.Select(expr => expr.Rewrite(JoinSubquery))];
 
-    /// <summary>Returns the column of a subquery; null for any other expression.</summary>
+    /// <summary>Returns the column of a subquery or of the clock, once its arguments can be computed.</summary>
     private Expr? JoinSubquery(Expr expr)
     {
-        if (expr.Detail is not PendingSubquery subquery)
+        if (expr.Kind != ExprKind.Subquery
+            || expr.Descendants.Any(it => it.Kind is ExprKind.Window or ExprKind.Set or ExprKind.Prediction))
             return null;
         var arguments = JoinSubqueries(expr.Args);
+        if (expr.Detail is not PendingSubquery subquery)
+            return expr.Detail is PendingClock clock ? JoinClock(clock, arguments) : null;
         Node = rewriter.Rewrite(new ApplyNode(JoinKind.Left, Node, subquery.Plan, arguments, Expr.True));
         return LastColumn();
+    }
+
+    private Expr JoinClock(PendingClock clock, List<Expr> arguments)
+    {
+        var test = clock.Comparison is { } comparison ? new ClockTest(arguments[0], comparison) : null;
+        var node = Node as ClockNode;
+        while (node is not null && !ComputesIt(node))
+            node = node.Input as ClockNode;
+        if (node is null)
+            Node = node = new ClockNode(Node, clock.Reading, test);
+        var answer = node.Reference(node.Columns.Count - 1);
+        // A value that can fail does so in its own place, where CASE may avoid it.
+        return test is not { Value.Kind: ExprKind.Call } ? answer
+            : Functions.Call("case", Functions.Call("is null", test.Value), Expr.Literal(default, answer.Type), answer);
+
+        bool ComputesIt(ClockNode other) => other.Reading.IsSame(clock.Reading)
+            && other.Test?.Comparison == clock.Comparison && other.Test?.Value.IsSame(arguments[0]) != false;
     }
 
     /// <summary>The column of a group key or an aggregate; null for an expression that is computed from them.</summary>

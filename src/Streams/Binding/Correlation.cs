@@ -16,23 +16,14 @@ internal sealed class Correlation(Scope outer, Correlation? parent)
     /// <summary>Whether a value that is found is refused, since it would not reach the subquery.</summary>
     public bool IsBarrier { get; init; }
 
-    /// <summary>Whether the subquery is bound again for each row, by <see cref="WithValues"/>.</summary>
-    public bool IsDeferred { get; init; }
+    public Expr? Find(string? table, string name, Position at) =>
+        Find(table, scope => scope.Find(table, name, at), at);
 
-    private Datum[]? Values { get; init; }
-
-    /// <summary>Returns a correlation by which the same subquery reads its arguments as constants.</summary>
-    public Correlation WithValues(Datum[] values)
-    {
-        var given = new Correlation(outer, parent) { Values = values };
-        given._arguments.AddRange(_arguments);
-        return given;
-    }
-
-    public Expr? Find(string? table, string name, Position at)
+    /// <summary>Looks for a value in each row around the subquery, up to the first that has the table.</summary>
+    public Expr? Find(string? table, Func<Scope, Expr?> find, Position at)
     {
         var isOwnTable = table is not null && outer.HasTable(table);
-        if ((outer.Find(table, name, at) ?? (isOwnTable ? null : parent?.Find(table, name, at))) is not { } value)
+        if ((find(outer) ?? (isOwnTable ? null : parent?.Find(table, find, at))) is not { } value)
             return null;
         return !IsBarrier ? Pass(value) : throw SqlException.Unsupported(
             "a reference to the outer query in a constant, or in a WITH query that another subquery reads,", at);
@@ -44,7 +35,6 @@ internal sealed class Correlation(Scope outer, Correlation? parent)
         if (!_arguments.Exists(value.IsSame))
             _arguments.Add(value);
         var index = _arguments.FindIndex(value.IsSame);
-        return Values is null ? new Expr(ExprKind.Outer, value.Type, value.Name) { Index = index }
-            : Expr.Literal(Values[index], value.Type);
+        return new Expr(ExprKind.Outer, value.Type, value.Name) { Index = index };
     }
 }

@@ -30,7 +30,7 @@ internal sealed class PendingCall(AggregateCall call, Frame? window) : ExprDetai
     };
 
     public override bool IsSame(ExprDetail other) =>
-        other is PendingCall pending
+        other is PendingCall pending && call.Name == pending.Call.Name
         && call.IsDistinct == pending.Call.IsDistinct
         && Datum.Compare(call.Constant, pending.Call.Constant) == 0
         && (window is null || window.HasShapeOf(pending.Window!));

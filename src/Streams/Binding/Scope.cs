@@ -19,6 +19,14 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
     /// <summary>Where the column is relative to those of its table's primary key; null if it is of no table.</summary>
     public int[]? KeyOffsets { get; init; }
 
+    /// <summary>Whether an outer join can have NULLs in place of its table's row.</summary>
+    public bool IsOptional { get; init; }
+
+    /// <summary>Whether it is NULL only where an outer join has found no row of its table.</summary>
+    public bool IsWitness { get; init; }
+
+    public static ScopeColumn Unnamed(string table, SqlType type) => new(table, "", type) { IsHidden = true };
+
     /// <summary>The dropped columns of its table, whose names must not come to mean those of an outer query.</summary>
     public IReadOnlyList<string> LostNames { get; init; } = [];
 }

@@ -16,6 +16,9 @@ internal static class Definitions
 
     private const int MaxTopicLength = 240;
 
+    private static readonly string[] ViewOptions =
+        ["topic", "format", "allow_partial", KeyOption, "clock_granularity", "recursion_limit"];
+
     private static readonly Dictionary<string, Encoding> Encodings = new()
     {
         ["json"] = Encoding.Json,
@@ -88,7 +91,7 @@ internal static class Definitions
     {
         var isMaterialized = view.Kind == ObjectKind.MaterializedView;
         var options = new Options(
-            LayoutOptions.Others(view), isMaterialized ? ["topic", "format", "allow_partial", KeyOption] : []);
+            LayoutOptions.Others(view), isMaterialized ? ViewOptions : []);
         var format = options.Choice("format", [.. Encodings.Keys, "json-with-schema"]) ?? "json";
         return new Relation(entry.Name, view.Kind, [])
         {
@@ -251,7 +254,7 @@ internal static class Definitions
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
-        var plan = Binder.Plan(view.Query, view.Emit, context) with { ChosenKey = entry.Key };
+        var plan = PlanOf(view, options, context with { OnlyDescribes = !isMaterialized }) with { ChosenKey = entry.Key };
         plan = entry.Result?.Keyed(plan) ?? plan;
         if (entry.Source is { } source && plan.Inputs.FirstOrDefault(it => it.Source != source) is { } foreign)
             throw new SqlException(
@@ -266,6 +269,7 @@ internal static class Definitions
         {
             Columns = columns,
             Uses = plan.Uses,
+            Outline = isMaterialized ? null : new OutlineNode(plan.Root, columns),
             ColumnsIn = ColumnHistory.OfView(columns.ConvertAll(it => it.Name), entry.FormerColumns),
         };
         var format = Encodings.First(it => it.Value == relation.Encoding).Key;
@@ -280,6 +284,22 @@ internal static class Definitions
             Key = plan.Root.IsAppendOnly ? null : plan.Key ?? [.. Enumerable.Range(0, columns.Count)],
             HasCopies = !plan.Root.IsAppendOnly && plan.Key is null,
         };
+    }
+
+    private static QueryPlan PlanOf(CreateView view, Options options, BindContext context)
+    {
+        var step = options.Value("clock_granularity", SqlType.Interval)?.Interval;
+        if (step is { FixedLength: not (>= Times.Second and <= Times.Day) })
+            throw options.Invalid("clock_granularity", "must be from 1 second to 1 day");
+        var limit = (int?)options.Value("recursion_limit", SqlType.Integer)?.Long;
+        if (limit < 1)
+            throw options.Invalid("recursion_limit", "must be positive");
+        var plan = Binder.Plan(view.Query, view.Emit,
+            context with { ClockStep = step?.FixedLength, RecursionLimit = limit ?? Limits.RecursiveSteps });
+        if (step is not null && !plan.FollowsClock)
+            throw options.Invalid("clock_granularity", "has an effect only if the query reads the clock");
+        return limit is null || plan.Root.Nodes.Any(node => node is RecursionNode) ? plan
+            : throw options.Invalid("recursion_limit", "has an effect only with WITH RECURSIVE");
     }
 
     private static bool IsFieldName(string name) =>

@@ -23,7 +23,7 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
         "stddev_samp", "stddev_pop", "variance", "var_samp", "var_pop",
     ];
 
-    /// <summary>The delimiter of string_agg, or the offset of lag.</summary>
+    /// <summary>The delimiter of string_agg, the offset of lag, or the fractions of a percentile.</summary>
     public Datum Constant { get; init; }
 
     public IEnumerable<int> Columns => Argument.Columns.Concat(Filter.Columns);

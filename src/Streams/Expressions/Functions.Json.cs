@@ -24,6 +24,8 @@ public static partial class Functions
     /// <summary>Binds a function of jsonb that an overload cannot describe; null for any other.</summary>
     private static Expr? JsonCall(string name, Expr[] args) => (name, args) switch
     {
+        ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var rows]) when LeafType(rows.Type).IsRow =>
+            RowsAsJson(rows),
         ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var arg]) when arg.Typed() is var value =>
             Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
         ("jsonb_build_array" or "json_build_array", _) =>

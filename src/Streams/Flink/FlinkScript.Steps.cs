@@ -1,5 +1,6 @@
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
 using static Millrace.Streams.Flink.FlinkText;
 
 namespace Millrace.Streams.Flink;
@@ -17,6 +18,22 @@ public sealed partial class FlinkScript
     /// <summary>Joins each row with the numbers n from 1 to a count.</summary>
     private static string WithSeries(Step input, string count) =>
         $"{input.Name} CROSS JOIN UNNEST(SPLIT(REPEAT('x', {count}), '')) WITH ORDINALITY AS series (x, n)";
+
+    /// <summary>The error for a kind of step that Flink lacks; null for any other.</summary>
+    private static SqlException? RefusalOf(PlanNode node) => node switch
+    {
+        ClockFilterNode => Refused("a filter on now()", "Flink does not remove the rows that expire."),
+        ClockNode => Refused("now() in an expression", "Flink does not compute rows again as time passes."),
+        RecursionNode => Refused("WITH RECURSIVE"),
+        SharedNode => Refused("a step that is computed once for several uses",
+            "Very large queries have such steps, and so do subqueries over rows with ties. EXPLAIN shows them."),
+        ModelNode => Refused("predict()", "Flink's models have another protocol."),
+        AggregateNode it when it.Calls.Any(call => call.Name is "mode" or Percentiles.Continuous or Percentiles.Discrete)
+            => Refused("WITHIN GROUP"),
+        _ when node.Expressions.SelectMany(expr => expr.Descendants).Any(part => part.Is("whole_row")) =>
+            Refused("a whole row as a value", "List its columns."),
+        _ => null,
+    };
 
     /// <param name="timing">It asks only for what <see cref="EventTimes"/> says that the node can provide.</param>
     private Step StepOf(PlanNode node, IEnumerable<int> columns, Timing? timing = null)
@@ -39,8 +56,7 @@ public sealed partial class FlinkScript
             TopNode top => Top(top, needs, timing),
             OverNode over => Over(over, needs, timing),
             MatchNode match => Match(match, needs),
-            ClockFilterNode => throw Refused("a filter on now()", "Flink does not remove the rows that expire."),
-            _ => throw Refused("predict()", "Flink's models have another protocol."),
+            _ => throw new InvalidOperationException($"{node.GetType().Name} has no translation."),
         };
     }
 

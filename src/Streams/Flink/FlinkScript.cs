@@ -52,6 +52,8 @@ public sealed partial class FlinkScript
         if (view.Plan!.Root.Nodes.SelectMany(node => node.Columns).FirstOrDefault(it => it.Type.IsPadded) is { } padded)
             throw Refused($"the type {padded.Type}, in column \"{padded.Name}\",");
 
+        if (view.Plan.Root.Nodes.Select(RefusalOf).FirstOrDefault(it => it is not null) is { } refusal)
+            throw refusal;
         // The first pass collects the fields of each input, so that the second declares it once for all its uses.
         var first = new FlinkScript(view, target, [], []);
         first.Insert();

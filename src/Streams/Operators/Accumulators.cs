@@ -38,7 +38,8 @@ internal sealed partial class Accumulators
                 "count" or AggregateCall.LastingCount => (Method.Count, 1),
                 AggregateCall.FirstValues =>
                     isAppendOnly ? (Method.FirstValues, 1) : throw SqlException.Unsupported("COLLECT_SET over a table"),
-                "array_agg" or "string_agg" => (Method.List, 0),
+                "array_agg" or "string_agg" or "mode" => (Method.List, 0),
+                Percentiles.Continuous or Percentiles.Discrete => (Method.Percentile, SlotsOfPercentile(call)),
                 _ => (Method.None, 0),
             };
             Width += slots;
@@ -61,6 +62,7 @@ internal sealed partial class Accumulators
         Max,
         List,
         FirstValues,
+        Percentile,
     }
 
     public int Width { get; private set; }
@@ -96,6 +98,8 @@ internal sealed partial class Accumulators
                 AddExtreme(ref state[slot], group, i, value, count);
             else if (method == Method.List)
                 Remember(group, i, value, count);
+            else if (method == Method.Percentile)
+                AddRanked(state, group, i, value, count);
             else if (method == Method.FirstValues)
                 AddIfNew(ref state[slot], value);
             else if ((call.IsDistinct ? DistinctCount(group, i, value, count) : count) is not 0 and var copies)
@@ -110,7 +114,9 @@ internal sealed partial class Accumulators
     {
         var (call, method, slot) = _calls[index];
         if (method == Method.List)
-            return List(group, index, call);
+            return call.Name == "mode" ? Mode(group, index) : List(group, index, call);
+        if (method == Method.Percentile)
+            return Percentile(state, group, index);
         if (method is Method.Min or Method.Max or Method.FirstValues)
             return state[slot];
         var count = state[slot].Long;

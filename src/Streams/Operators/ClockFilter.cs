@@ -56,7 +56,7 @@ internal sealed class ClockFilter : Operator
         if (!_context.Evaluate(_valueOfRow, row, _value, _node.Input, count) || _value[0].IsNull || _limit.IsNull)
             return;
         _hadRows = true;
-        var isReached = IsReached(_value[0]);
+        var isReached = IsReached(_value[0], _limit);
         if (!isReached)
         {
             _key.Reset().Sorted(_value[0], isDescending: false, nullsFirst: false);
@@ -74,8 +74,11 @@ internal sealed class ClockFilter : Operator
         _hadRows = false;
     }
 
-    private bool IsReached(Datum value) =>
-        Datum.Compare(value, _limit) is var order && (order < 0 || (order == 0 && _node.Comparison is ">" or "<="));
+    public override bool IsDue(long time) =>
+        _cursor.Seek([]).MoveNext() && IsReached(new RowReader(_cursor.Key).Value(), _limitOfTime([Datum.Of(time)]));
+
+    private bool IsReached(Datum value, Datum limit) =>
+        Datum.Compare(value, limit) is var order && (order < 0 || (order == 0 && _node.Comparison is ">" or "<="));
 
     private void Advance()
     {
@@ -89,7 +92,7 @@ internal sealed class ClockFilter : Operator
         {
             _context.Check();
             var row = new RowReader(_cursor.Key);
-            if (!IsReached(row.Value()))
+            if (!IsReached(row.Value(), _limit))
                 return;
             Invariant.That(_cursor.Count > 0);
             _hadRows = true;

@@ -10,13 +10,14 @@ namespace Millrace.Streams.Operators;
 /// The operators of a plan. Rows are pushed from the sources to the root. Each operator knows which of its columns
 /// are needed, and neither computes nor stores the others, so they are not even decoded.
 /// </summary>
-internal sealed class Dataflow
+internal sealed partial class Dataflow
 {
     private readonly PlanNode _root;
     private readonly OperatorContext _context;
     private readonly Dictionary<string, Source> _sources = [];
     private readonly Dictionary<ScanNode, IStoredScan> _storedScans = [];
     private readonly List<Action> _flushes = [];
+    private readonly List<Operator> _unkeyed = [];
     private readonly List<KeyRoute> _routes = [];
     private readonly List<Exchange> _exchanges = [];
     private readonly SharedCalls _sharedCalls = new();
@@ -30,6 +31,7 @@ internal sealed class Dataflow
         _context = context;
         _shards = shards;
         Build(root, Enumerable.Range(0, root.Columns.Count), output);
+        BuildShared(firstFlush: 0, _ => true);
     }
 
     public IReadOnlyCollection<Source> Sources => _sources.Values;
@@ -38,6 +40,9 @@ internal sealed class Dataflow
     public IReadOnlyList<KeyRoute> Routes => _routes;
 
     public IReadOnlyList<Exchange> Exchanges => _exchanges;
+
+    /// <inheritdoc cref="Operator.IsDue"/>
+    public bool IsDue(long time) => _unkeyed.Exists(step => step.IsDue(time));
 
     /// <summary>Ends an epoch: afterwards the output reflects all rows that were pushed, and the watermarks.</summary>
     public void Flush()
@@ -98,6 +103,29 @@ internal sealed class Dataflow
                 var matches = new Matches(it, _context, next);
                 Add(matches, it.Input, matches.Needs, matches.Push);
                 break;
+            default:
+                BuildOther(node, needed, next);
+                break;
+        }
+    }
+
+    private void BuildOther(PlanNode node, int[] needed, Push next)
+    {
+        switch (node)
+        {
+            case ClockNode it:
+                var clock = new ClockColumn(it, needed, _context, next);
+                Add(clock, it.Input, clock.Needs, clock.Push);
+                break;
+            case SharedNode it:
+                ReadShared(it, needed, next);
+                break;
+            case RecursionNode it:
+                BuildRecursion(it, next);
+                break;
+            case WorkingNode it:
+                _recursions[it].AddReader(next);
+                break;
             case ValuesNode it:
                 var done = _context.NewTable(it, () => new("constant rows that were emitted", [], [], Version: 1));
                 _flushes.Add(() => EmitOnce(it, done, next));
@@ -119,6 +147,7 @@ internal sealed class Dataflow
     {
         Build(input, needs, push);
         _flushes.Add(step.Flush);
+        _unkeyed.Add(step);
     }
 
     private void AddKeyed(PlanNode node, int[] needed, Push next, CreateKeyed create)

@@ -221,6 +221,9 @@ internal abstract class Operator
     /// <summary>Emits what the epoch's rows and the new watermarks change. Inputs are flushed first.</summary>
     public abstract void Flush();
 
+    /// <summary>Whether a flush at some time could emit rows although none were pushed.</summary>
+    public virtual bool IsDue(long time) => false;
+
     protected static Eval[] Compile(IEnumerable<Expr> exprs) => [.. exprs.Select(expr => expr.Compile())];
 
     /// <summary>What an entry counts towards <see cref="OperatorContext.MaxPending"/>.</summary>

@@ -40,8 +40,13 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Binds the functions of the session, such as now() and current_user; null for any other.</summary>
     public Func<string, Expr[], Expr?>? Function { get; init; }
 
-    /// <summary>Computes a plan that reads no topic; null where the query is stored or keeps running.</summary>
-    public Func<PlanNode, List<Datum[]>>? Evaluate { get; init; }
+    /// <summary>The <see cref="QueryPlan.ClockStep"/> that a view asks for; null to choose one.</summary>
+    public long? ClockStep { get; init; }
+
+    public int RecursionLimit { get; init; } = Limits.RecursiveSteps;
+
+    /// <summary>Whether the plan is never run, and serves only to find the columns and what the query uses.</summary>
+    public bool OnlyDescribes { get; init; }
 
     /// <summary>Returns the type with a name that the parser does not know, or null.</summary>
     public Func<string, SqlType?> FindType { get; init; } = _ => null;

@@ -27,7 +27,8 @@ internal sealed class DependencyAnalysis(Func<Relation, IEnumerable<UniqueKey>?>
 
             // A group is like any one of its rows, so what holds among the input's rows holds among the groups.
             AggregateNode { Groups.Count: > 0 } it => Extended(Projected(Of(it.Input), it.Groups), it),
-            TopNode or OverNode or ClockFilterNode or JoinNode { HasRight: false } => Extended(Of(node.Input), node),
+            TopNode or OverNode or ClockFilterNode or ClockNode or JoinNode { HasRight: false } =>
+                Extended(Of(node.Input), node),
             UnnestNode => Extended(Repeated(Of(node.Input)), node),
             JoinNode { Interval: null } it => OfJoin(it),
             _ => Unrelated(node),

@@ -20,8 +20,12 @@ public static class Explain
         var checksKey = plan.ChosenKey is { IsChecked: true };
         var worst = plan.Root.Nodes.Select(node => StateOf(node).Growth)
             .Append(copies || checksKey ? GrowthOf(plan.Root) : 0).Max();
-        return Lines(plan.Root, "").Concat(
+        var shared = plan.Root.Nodes.OfType<SharedNode>().ToList();
+        return Lines(plan.Root, "", shared).Concat(
         [
+            .. shared.SelectMany((node, i) => Lines(node.Input, "  ", shared).Prepend($"Shared {i + 1}:")),
+            .. plan is { FollowsClock: true, ClockStep: { } step }
+                ? [$"Clock: advances in steps of {Times.FormatInterval(step)}"] : (string[])[],
             plan.Root.IsAppendOnly ? "Output: append-only"
                 : copies ? "Output: updating, keyed by the whole row; state: a count for each distinct row"
                 : $"Output: updating, keyed by ({string.Join(", ", plan.Key!.Select(i => plan.Columns[i].Name))})"
@@ -29,7 +33,7 @@ public static class Explain
             "State: " + worst switch
             {
                 Growth.None => "none",
-                Growth.Time when plan.Root.Nodes.OfType<ClockFilterNode>().Any() => "bounded by time",
+                Growth.Time when plan.FollowsClock => "bounded by time",
                 Growth.Time => "bounded by time, since the watermark removes it",
                 Growth.Keys => "bounded by the number of keys",
                 _ => "UNBOUNDED, it grows with every record",
@@ -37,8 +41,9 @@ public static class Explain
         ]);
     }
 
-    private static IEnumerable<string> Lines(PlanNode node, string indent) =>
-        node.Inputs.SelectMany(input => Lines(input, indent + "  "))
+    private static IEnumerable<string> Lines(PlanNode node, string indent, List<SharedNode> shared) =>
+        node is SharedNode part ? [$"{indent}Shared {shared.IndexOf(part) + 1}"]
+        : node.Inputs.SelectMany(input => Lines(input, indent + "  ", shared))
             .Prepend(indent + Describe(node) + (StateOf(node).Text is { } state ? $"  [state: {state}]" : ""));
 
     private static string Describe(PlanNode node) => node switch
@@ -58,6 +63,10 @@ public static class Explain
         MatchNode it => $"Match {it.Pattern} ordered by {List(it.OrderBy)}{By(it.PartitionBy)}"
             + (it.Pattern.Within is { } within ? $" within {Times.FormatInterval(within)}" : ""),
         ClockFilterNode it => $"Filter by the clock {it.Condition}",
+        ClockNode { Test: null } it => $"Compute all rows again when {it.Reading} changes",
+        ClockNode it => $"Compare with the clock {it.Columns[^1].Name}",
+        RecursionNode { Rules: var it } => $"Recursion {it.Name} of at most {it.MaxDepth} steps",
+        WorkingNode => "Rows of the last step",
         JoinNode { AsOf.Time: not null } it => $"{it.Kind} as-of join on {it.Condition}",
         JoinNode { AsOf: not null } it => $"{it.Kind} lookup join on {it.Condition}",
         JoinNode { Interval: not null } it => $"{it.Kind} interval join on {it.Condition}",
@@ -74,7 +83,8 @@ public static class Explain
     {
         ScanNode => node.IsAppendOnly ? Growth.Unbounded : Growth.Keys,
         AggregateNode { Window: >= 0 } or TopNode { Window: >= 0 } => Growth.Unbounded,
-        AggregateNode or TopNode or ValuesNode => Growth.Keys,
+        AggregateNode or TopNode or ValuesNode or WorkingNode => Growth.Keys,
+        SharedNode => node.Nodes.OfType<ScanNode>().Select(GrowthOf).Append(Growth.Keys).Max(),
         ClockFilterNode { Expires: true } when GrowthOf(node.Input) == Growth.Unbounded => Growth.Time,
         _ => node.Inputs.Max(GrowthOf),
     };
@@ -88,7 +98,8 @@ public static class Explain
         AggregateNode it when it.Groups.Any(key => key.Name is "window_start" or "window_end") =>
             (Growth.Unbounded, "UNBOUNDED, no watermark closes the windows"),
         AggregateNode it => (Growth.Keys, "one row for each group" + (it.Calls.Any(
-            call => call.IsDistinct || (call.Name is "min" or "max" && !it.Input.IsAppendOnly))
+            call => call.IsDistinct || call.Name is "mode" or Percentiles.Continuous or Percentiles.Discrete
+                || (call.Name is "min" or "max" && !it.Input.IsAppendOnly))
             ? ", and its distinct values" : "")),
         WindowNode { Kind: WindowKind.Session } => (Growth.Time, "the rows of open sessions"),
         WindowNode { Kind: WindowKind.Absent } => (Growth.Time, "the last rows of each key until its silence"),
@@ -100,6 +111,8 @@ public static class Explain
             (Growth.Keys, "the rows of each partition's possible match"),
         MatchNode => (Growth.Unbounded, "UNBOUNDED, no WITHIN ends a possible match"),
         ClockFilterNode it => (Growth.Time, it.Expires ? "the rows that have not expired" : "the rows of the future"),
+        ClockNode { Forgets: true } => (Growth.Time, "the rows that the clock has not passed"),
+        ClockNode or RecursionNode => Rows(node),
         JoinNode { Interval: not null } => (Growth.Time, "the rows within the interval"),
         JoinNode { AsOf: not null } => (Growth.Keys, "the versions of each key since the watermark"),
         JoinNode or TopNode or OverNode or ModelNode { IsAppendOnly: false } => Rows(node),

@@ -10,8 +10,11 @@ public abstract class PlanNode(params PlanNode[] inputs)
     private const int MaxKeys = 16;
 
     /// <summary>Plans are walked recursively, so their size is limited.</summary>
-    private readonly int _steps = 1 + inputs.Sum(input => input._steps) is <= Limits.Steps and var steps ? steps
+    private readonly int _steps =
+        1 + inputs.Sum(input => input is SharedNode ? 1 : input._steps) is <= Limits.Steps and var steps ? steps
         : throw new SqlException(SqlState.TooComplex, $"the query's plan has more than {Limits.Steps} steps");
+
+    private bool? _isCorrelated;
 
     public IReadOnlyList<PlanNode> Inputs => inputs;
 
@@ -25,8 +28,25 @@ public abstract class PlanNode(params PlanNode[] inputs)
     /// <summary>Sets of columns that each identify a row. The empty set means that there is at most one row.</summary>
     public IReadOnlyList<int[]> Keys { get; protected init => field = [.. value.Take(MaxKeys)]; } = [];
 
-    /// <summary>This node and all nodes below it.</summary>
-    public IEnumerable<PlanNode> Nodes => inputs.SelectMany(input => input.Nodes).Prepend(this);
+    /// <summary>This node and all nodes below it, each before its inputs. A shared part is listed once.</summary>
+    public IEnumerable<PlanNode> Nodes
+    {
+        get
+        {
+            HashSet<PlanNode>? shared = null;
+            for (var open = new Stack<PlanNode>([this]); open.TryPop(out var node);)
+            {
+                if (node is SharedNode && !(shared ??= []).Add(node))
+                    continue;
+                yield return node;
+                for (var i = node.Inputs.Count - 1; i >= 0; i--)
+                    open.Push(node.Inputs[i]);
+            }
+        }
+    }
+
+    /// <summary>Greater than that of every node below it.</summary>
+    internal int Height { get; } = inputs.Length == 0 ? 0 : 1 + inputs.Max(input => input.Height);
 
     public Expr Reference(int column) => Expr.Column(column, Columns[column].Type, Columns[column].Name);
 
@@ -47,6 +67,7 @@ public abstract class PlanNode(params PlanNode[] inputs)
         WindowNode it => it.PartitionBy.Append(it.Time),
         ModelNode it => [it.Instance],
         ClockFilterNode it => [it.Value],
+        ClockNode { Test: { } test } => [test.Value],
         MatchNode it => it.PartitionBy.Concat(it.OrderBy.Select(key => key.Expr)),
         _ => [],
     };
@@ -55,7 +76,7 @@ public abstract class PlanNode(params PlanNode[] inputs)
     internal bool ReadsOuterRow => Expressions.Any(expr => expr.Has(ExprKind.Outer));
 
     /// <summary>Whether this node or one below it reads the row around a subquery.</summary>
-    internal bool IsCorrelated => Nodes.Any(node => node.ReadsOuterRow);
+    internal bool IsCorrelated => _isCorrelated ??= ReadsOuterRow || inputs.Any(input => input.IsCorrelated);
 
     internal IEnumerable<string> Names => Columns.Select(column => column.Name);
 
@@ -348,6 +369,12 @@ public sealed record QueryPlan(PlanNode Root, IReadOnlyList<Column> Columns)
     public long Limit { get; init; } = long.MaxValue;
 
     public long Offset { get; init; }
+
+    /// <summary>Whether its result can change without a change of its inputs.</summary>
+    public bool FollowsClock => Root.Nodes.Any(node => node is ClockFilterNode or ClockNode);
+
+    /// <summary>The microseconds to a multiple of which now() is rounded down; null if it is not.</summary>
+    public long? ClockStep { get; init; }
 
     /// <summary>The relations that the query names, directly or through views that it expands.</summary>
     public IReadOnlyList<string> Uses { get; init; } = [];

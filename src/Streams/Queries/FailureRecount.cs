@@ -16,7 +16,7 @@ internal sealed class FailureRecount(
     private QueryPlan Plan => view.Plan!;
 
     private bool DependsOnlyOnTables => Plan.Inputs.All(input => input.Key is not null)
-        && !Plan.Root.Nodes.Any(node => node is ModelNode or ClockFilterNode);
+        && !Plan.FollowsClock && !Plan.Root.Nodes.Any(node => node is ModelNode);
 
     /// <summary>It blocks. Its changes commit with the view's next epoch.</summary>
     public void ApplyIfDue(CancellationToken cancellation)

@@ -23,6 +23,8 @@ internal sealed class ConditionLifting(Rewriter rewriter)
         ProjectNode project => Project(project),
         AggregateNode { Groups.Count: > 0 } aggregate => Grouped(aggregate),
         TopNode top => Top(top),
+        ClockNode clock => Lift(clock.Input) is { } input
+            ? Extended(clock, input, new ClockNode(input.Node, clock.Reading, clock.Test)) : null,
         ClockFilterNode clock =>
             Lift(clock.Input) is { } input ? input with { Node = clock.Over(input.Node, clock.Value) } : null,
         _ => null,
@@ -100,8 +102,14 @@ internal sealed class ConditionLifting(Rewriter rewriter)
             return null;
         var keys = equalities.Select(equality => equality.Inner.AsKey());
         var top = new TopNode(input.Node, [.. node.PartitionBy, .. keys], node.OrderBy, node.Limit, node.EmitsOnClose);
+        return Extended(node, input, top);
+    }
+
+    /// <summary>Lifts the conditions over a node that adds one column, given its copy over the lifted input.</summary>
+    private Lifted Extended(PlanNode node, Lifted input, PlanNode copy)
+    {
         var width = node.Input.Columns.Count;
-        return new Lifted(rewriter.MoveToEnd(top, width, input.Node.Columns.Count - width),
+        return new Lifted(rewriter.MoveToEnd(copy, width, input.Node.Columns.Count - width),
             [.. input.Conditions.Select(condition => condition.ShiftFrom(width, 1))]);
     }
 

@@ -12,13 +12,32 @@ namespace Millrace.Streams.Rewriting;
 /// <param name="domain">The distinct arguments.</param>
 internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
 {
+    /// <summary>The results for the nodes that must stay one node: shared steps, and the rows of recursions.</summary>
+    private readonly Dictionary<PlanNode, PlanNode> _pushed = [];
+
     private int Width => domain.Columns.Count;
+
+    /// <summary>Whether the one argument is the depth of a recursion, which no expression reads.</summary>
+    private bool IsOfDepths { get; init; }
+
+    /// <summary>Computes the step of a recursion for all depths at once, as if each were an outer row.</summary>
+    public static RecursionNode Recursion(
+        PlanNode seed, PlanNode step, WorkingNode working, RecursionRules rules, Rewriter rewriter)
+    {
+        var rows = new WorkingNode([.. working.Columns, RecursionNode.Depth]);
+        var depths = new AggregateNode(rows, [rows.Reference(working.Columns.Count)], [], onClose: false);
+        var pushdown = new DomainPushdown(depths, rewriter) { IsOfDepths = true, _pushed = { [working] = rows } };
+        return new RecursionNode(seed, pushdown.Push(step), rows, rules);
+    }
 
     /// <summary>Returns a node with the same columns, and then the arguments for which each row is a result.</summary>
     public PlanNode Push(PlanNode node) => node switch
     {
+        _ when _pushed.TryGetValue(node, out var known) => known,
         ValuesNode { Rows: [_] } or ValuesNode { IsCorrelated: true } => Values((ValuesNode)node),
-        { IsCorrelated: false } => rewriter.Join(JoinKind.Inner, node, domain, []),
+        _ when !Depends(node) => rewriter.Join(JoinKind.Inner, node, domain, []),
+        SharedNode => _pushed[node] = new SharedNode(Push(node.Input)),
+        RecursionNode recursion => Recursion(recursion),
         UnionNode => new UnionNode(Push(node.Inputs[0]), Push(node.Inputs[1])),
         JoinNode { AsOf: null } join => Join(join),
         MatchNode => throw SqlException.Unsupported("a reference to the outer query below MATCH_RECOGNIZE"),
@@ -27,11 +46,27 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
         _ => Over(node, Push(node.Input)),
     };
 
+    private bool Depends(PlanNode node) =>
+        (node.IsCorrelated && !IsOfDepths) || (_pushed.Count > 0 && node.Nodes.Any(_pushed.ContainsKey));
+
+    private Expr WithArguments(Expr expr, List<Expr> arguments) => IsOfDepths ? expr : expr.WithOuter(arguments);
+
+    /// <summary>The arguments become columns of the recursion, before its depth.</summary>
+    private PlanNode Recursion(RecursionNode node)
+    {
+        var width = node.Seed.Columns.Count;
+        var working = new WorkingNode([.. node.Columns.Take(width), .. domain.Columns, RecursionNode.Depth]);
+        _pushed[node.Working] = rewriter.MoveToEnd(working, width, Width);
+        var step = rewriter.MoveToEnd(Push(node.Step), width, 1);
+        var recursion = new RecursionNode(Push(node.Seed), step, working, node.Rules);
+        return _pushed[node] = rewriter.MoveToEnd(recursion, width, Width);
+    }
+
     private List<Expr> ArgumentsOf(PlanNode pushed) => [.. pushed.References().TakeLast(Width)];
 
     private PlanNode Values(ValuesNode node) => node.Rows
         .Select(row => rewriter.Project(
-            domain, [.. row.Select(value => value.WithOuter(ArgumentsOf(domain))), .. domain.References()]))
+            domain, [.. row.Select(value => WithArguments(value, ArgumentsOf(domain))), .. domain.References()]))
         .Aggregate((all, row) => new UnionNode(all, row));
 
     /// <summary>Builds a node of one input again, so that it keeps the rows of different arguments apart.</summary>
@@ -46,6 +81,9 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
                 return rewriter.Project(input, [.. project.Exprs.Select(Bound), .. arguments]);
             case ClockFilterNode clock:
                 return clock.Over(input, Bound(clock.Value));
+            case ClockNode clock:
+                var test = clock.Test is null ? null : clock.Test with { Value = Bound(clock.Test.Value) };
+                return Reordered(new ClockNode(input, clock.Reading, test));
             case UnnestNode unnest:
                 return Reordered(new UnnestNode(input, Bound(unnest.Array)));
             case TopNode top:
@@ -64,7 +102,7 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
                     : rewriter.MoveToEnd(grouped, aggregate.Groups.Count, Width);
         }
 
-        Expr Bound(Expr expr) => expr.WithOuter(arguments);
+        Expr Bound(Expr expr) => WithArguments(expr, arguments);
 
         PlanNode Reordered(PlanNode built) => rewriter.MoveToEnd(built, node.Input.Columns.Count, Width);
     }
@@ -81,14 +119,14 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
     private PlanNode Join(JoinNode node)
     {
         // A side whose unmatched rows are results needs them once for each list of arguments.
-        var pushesRight = node.Right.IsCorrelated || node.Kind is JoinKind.Right or JoinKind.Full;
-        var pushesLeft = node.Left.IsCorrelated || node.Kind != JoinKind.Inner || !pushesRight;
+        var pushesRight = Depends(node.Right) || node.Kind is JoinKind.Right or JoinKind.Full;
+        var pushesLeft = Depends(node.Left) || node.Kind != JoinKind.Inner || !pushesRight;
         var left = pushesLeft ? Push(node.Left) : node.Left;
         var right = pushesRight ? Push(node.Right) : node.Right;
         var ofLeft = pushesLeft ? ArgumentsOf(left) : [];
         var ofRight = pushesRight ? ArgumentsOf(right).ConvertAll(it => it.Shift(left.Columns.Count)) : [];
         var width = node.Left.Columns.Count;
-        var condition = node.Condition.ShiftFrom(width, ofLeft.Count).WithOuter(pushesLeft ? ofLeft : ofRight);
+        var condition = WithArguments(node.Condition.ShiftFrom(width, ofLeft.Count), pushesLeft ? ofLeft : ofRight);
         var join = rewriter.Join(node.Kind, left, right, [condition, .. ofLeft.Zip(ofRight, Functions.Identical)]);
         var arguments = node.Kind switch
         {

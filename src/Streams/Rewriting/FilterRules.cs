@@ -35,6 +35,14 @@ internal static class FilterRules
         return Keep(new ModelNode(rewriter.Filter(model.Input, moved), model.Endpoint, model.Instance), kept);
     }
 
+    public static PlanNode? PushBelowClock(PlanNode node, Rewriter rewriter)
+    {
+        if (node is not FilterNode { Input: ClockNode clock } filter)
+            return null;
+        var (moved, kept) = Split(filter, clock.Input.Provides);
+        return Keep(new ClockNode(rewriter.Filter(clock.Input, moved), clock.Reading, clock.Test), kept);
+    }
+
     public static PlanNode? MergeWithInnerJoin(PlanNode node, Rewriter rewriter) =>
         node is FilterNode { Input: JoinNode { Kind: JoinKind.Inner, AsOf: null } join } filter
             ? rewriter.Join(JoinKind.Inner, join.Left, join.Right, [join.Condition, filter.Condition])

@@ -35,6 +35,7 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
         ClockRules.PushBelowProject,
         ClockRules.PushIntoJoin,
         ClockRules.FilterFirst,
+        FilterRules.PushBelowClock,
         TopRules.FromLimitOnRowNumber,
         JoinRules.PushConditionsIntoSides,
     ];

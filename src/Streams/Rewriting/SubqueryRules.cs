@@ -48,26 +48,20 @@ internal static class SubqueryRules
             return null;
 
         // The arguments come from a second copy of the left side, which must compute the same rows.
-        RequireSameRowsInCopy(apply.Left);
+        var left = Repeatable(apply.Left);
 
         // Without the wrapper, a watermark would close the groups of a window's bound, and drop late arguments.
         var keys = apply.Arguments.Select(it => apply.Left.BoundOf(it) is null ? it : Functions.Call("coalesce", it));
-        var domain = new AggregateNode(apply.Left, [.. keys], [], onClose: false);
+        var domain = new AggregateNode(left, [.. keys], [], onClose: false);
         var right = new DomainPushdown(domain, rewriter).Push(apply.Right);
         var matches = apply.Arguments.Zip(right.References().Skip(apply.Right.Columns.Count),
             (argument, column) => Functions.Identical(argument, column.Shift(apply.Left.Columns.Count)));
-        var join = rewriter.Join(apply.Kind, apply.Left, right, [.. matches, apply.Condition]);
+        var join = rewriter.Join(apply.Kind, left, right, [.. matches, apply.Condition]);
         return rewriter.FirstColumns(join, apply.Columns.Count);
     }
 
-    /// <exception cref="SqlException">A second copy of the node may compute other rows.</exception>
-    public static void RequireSameRowsInCopy(PlanNode node)
-    {
-        if (node.Nodes.Any(MayDifferInCopy))
-            throw SqlException.Unsupported(
-                "this correlated subquery over predict, ABSENT, or rows that are chosen or numbered with ties",
-                hint: "Add a key to their ORDER BY, or compute them in a materialized view first.");
-    }
+    /// <summary>Returns a node that has the same rows for each of several readers.</summary>
+    public static PlanNode Repeatable(PlanNode node) => node.Nodes.Any(MayDifferInCopy) ? new SharedNode(node) : node;
 
     /// <summary>The result of an aggregate from a column that is NULL if there were no rows.</summary>
     public static Expr OrOfNoRows(AggregateCall call, Expr result) => call.Name == "count"

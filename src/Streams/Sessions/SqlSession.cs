@@ -58,7 +58,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             if (await new KsqlStatements(_session).CheckAsync(statement, catalog, cancellation) is not null)
                 statement = KsqlStatements.Translate(statement, catalog);
-            var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], cancellation) with
+            var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))]) with
             {
                 Inferred = (index, type) => types[index] = types[index].Kind == TypeKind.Unknown ? type : types[index],
             };
@@ -79,7 +79,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
             await _session.Hidden.RequireSubjectAsync(statement, catalog, cancellation);
-            var context = ContextOf(catalog, parameters, cancellation);
+            var context = ContextOf(catalog, parameters);
             var continuous = Continuous(context);
             return statement switch
             {
@@ -131,7 +131,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         _session.Guard(() => _session.Permissions.VisibleAsync(SearchPath, hasPrivileges, cancellation), cancellation);
 
     private static BindContext Continuous(BindContext context) =>
-        context with { IsBatch = false, Function = null, Evaluate = null };
+        context with { IsBatch = false, Function = null };
 
     private static IReadOnlyList<Column>? ColumnsOf(Statement statement, BindContext context)
     {
@@ -175,8 +175,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         }
     }
 
-    private BindContext ContextOf(
-        Catalog catalog, IReadOnlyList<SqlParameter> parameters, CancellationToken cancellation)
+    private BindContext ContextOf(Catalog catalog, IReadOnlyList<SqlParameter> parameters)
     {
         var stored = catalog.Context;
         var system = SystemCatalog;
@@ -187,7 +186,6 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             Find = name => stored.Find(name) ?? system?.Find($"{name}"),
             FindType = name => stored.FindType(name) ?? system?.FindType(name),
             Cast = (value, type) => system?.Cast(value, type),
-            Evaluate = plan => ConstantQuery.Run(plan, _session.Engine.Host, cancellation),
             IsBatch = true,
             Parameters = parameters,
             Function = (name, args) => system?.Bind(name, args) ?? name switch

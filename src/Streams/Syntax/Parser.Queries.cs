@@ -6,7 +6,28 @@ public sealed partial class Parser
 {
     private static readonly string[] WindowFunctions = ["tumble", "hop", "session", "absent"];
 
-    private bool IsQuery() => Is("select") || Is("with") || (Is("values") && Is("(", 1));
+    private bool IsQuery() => BeginsQuery(0) || AfterQueryInParentheses(0) is "union" or "intersect" or "except";
+
+    private bool BeginsQuery(int ahead) =>
+        Is("select", ahead) || Is("with", ahead) || (Is("values", ahead) && Is("(", ahead + 1));
+
+    /// <summary>The token after parentheses that hold just a query; null if they hold anything else.</summary>
+    private string? AfterQueryInParentheses(int ahead)
+    {
+        if (!Is("(", ahead) || ahead > Limits.Depth)
+            return null;
+        var holdsQuery = BeginsQuery(ahead + 1) || AfterQueryInParentheses(ahead + 1)
+            is ")" or "union" or "intersect" or "except" or "order" or "limit" or "offset" or "fetch";
+        if (!holdsQuery)
+            return null;
+        for (var open = 0; _index + ahead + 1 < _tokens.Count; ahead++)
+        {
+            open += Is("(", ahead) ? 1 : 0;
+            if (Is(")", ahead) && --open == 0)
+                return _tokens[_index + ahead + 1] is { Kind: not TokenKind.QuotedName } next ? next.Text : "";
+        }
+        return "";
+    }
 
     private Query ParseQuery()
     {
@@ -19,7 +40,11 @@ public sealed partial class Parser
                 var name = ParseName();
                 var columns = ParseNames();
                 Expect("as");
-                return new NamedQuery(name, columns, InParentheses(ParseQuery), isRecursive);
+                _ = Accept("materialized") || Accept("not", "materialized");
+                var named = new NamedQuery(name, columns, InParentheses(ParseQuery), isRecursive);
+                Refuse("search", "SEARCH in a recursive query", "Collect the path in an array, and order by it.");
+                Refuse("cycle", "CYCLE in a recursive query", "Collect the path in an array, and test id <> ALL (path).");
+                return named;
             });
         }
         var query = ParseSetOperations(ParseIntersections, SetOperator.Union, SetOperator.Except);
@@ -37,8 +62,12 @@ public sealed partial class Parser
             }
             else if (query.Limit is null && (Accept("fetch", "first") || Accept("fetch", "next")))
             {
-                query = query with { Limit = Is("only", 1) ? new Term(TermKind.Number, "1", Current.At) : ParseTerm() };
-                Expect(Is("row") ? "row" : "rows", "only");
+                var hasCount = !Is("row") && !Is("rows");
+                query = query with { Limit = hasCount ? ParseTerm() : new Term(TermKind.Number, "1", Current.At) };
+                Expect(Is("row") ? "row" : "rows");
+                query = query with { HasTies = query.OrderBy.Count > 0 && Accept("with", "ties") };
+                if (!query.HasTies)
+                    Expect("only");
             }
             else
             {
@@ -144,21 +173,28 @@ public sealed partial class Parser
         for (var depth = _depth; ; depth++)
         {
             var at = depth < Limits.Depth ? Current.At : throw Limits.TooDeep(Current.At);
-            Refuse("natural", "NATURAL JOIN", "Use JOIN with USING.");
             if (Accept("cross", "join"))
             {
                 left = new FromJoin(at, JoinKind.Inner, left, ParseFromItem());
                 continue;
             }
+            var isNatural = Accept("natural");
             var kind = AcceptJoinKind();
             if (kind is null)
-                return left;
+                return isNatural ? throw Unexpected() : left;
             _ = kind != JoinKind.Inner && Accept("outer");
             Expect("join");
-            var join = new FromJoin(at, kind.Value, left, ParseFromItem());
-            left = Accept("using") ? join with { Using = InParentheses(() => Separated(ParseName)) }
-                : Accept("on") ? join with { On = ParseTerm() } : throw Unexpected();
+            left = isNatural ? new FromJoin(at, kind.Value, left, ParseFromItem()) { IsNatural = true }
+                : WithCondition(new FromJoin(at, kind.Value, left, Nested(ParseJoins)));
         }
+    }
+
+    private FromJoin WithCondition(FromJoin join)
+    {
+        if (Accept("using"))
+            return join with { Using = InParentheses(() => Separated(ParseName)) };
+        Expect("on");
+        return join with { On = ParseTerm() };
     }
 
     private FromItem ParseFromItem()
@@ -168,8 +204,8 @@ public sealed partial class Parser
         if (isLateral && !IsFunction() && !Is("("))
             throw SqlException.Unsupported("LATERAL with anything but a function or a subquery", at);
         FromItem item;
-        if (Is("(") && !(Is("select", 1) || Is("with", 1) || Is("values", 1) || (Is("(", 1) && Is("select", 2))))
-            return InParentheses(ParseJoins);
+        if (Is("(") && AfterQueryInParentheses(0) is null)
+            return WithAlias(InParentheses(ParseJoins));
         if (Is("("))
             item = new FromQuery(InParentheses(ParseQuery), isLateral);
         else if (IsFunction())

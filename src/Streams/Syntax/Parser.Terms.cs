@@ -103,8 +103,7 @@ public sealed partial class Parser
             case "[":
                 return ParseSubscripts(left, at);
             case ".":
-                return left.Kind == TermKind.Name && Accept("*") ? new Term(TermKind.Star, left.Text, left.At)
-                    : new Term(TermKind.Member, ParseLabel().Text, left.At, left);
+                return ParseMember(left);
             case "=" when IsQuantifier() && (Accept("any") || Accept("some")):
                 return ParseAny(left, at);
             case "<>" or "!=" when Accept("all"):
@@ -114,6 +113,14 @@ public sealed partial class Parser
                 return IsQuantifier() ? ParseQuantifier(name, left, at)
                     : Shorthands.Operator(name, at, left, ParseTerm(precedence));
         }
+    }
+
+    private Term ParseMember(Term left)
+    {
+        if (!Accept("*"))
+            return new Term(TermKind.Member, ParseLabel().Text, left.At, left);
+        return left.Kind == TermKind.Name ? new Term(TermKind.Star, left.Text, left.At)
+            : new Term(TermKind.Star, "", left.At, left);
     }
 
     private Term ParseBetween(Term value, Position at)
@@ -290,11 +297,11 @@ public sealed partial class Parser
         var (function, args) = ParseArguments(name);
         var order = ParseOrderBy();
         Expect(")");
-        Refuse("within", "WITHIN GROUP");
         return Term.Call(function, name.At, [.. args]) with
         {
             IsDistinct = isDistinct,
             OrderBy = order,
+            WithinGroup = Accept("within", "group") ? InParentheses(ParseOrderBy) : [],
             Filter = Is("(", 1) && Accept("filter") ? InParentheses(() =>
             {
                 Expect("where");

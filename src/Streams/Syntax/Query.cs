@@ -30,6 +30,9 @@ public abstract record Query(Position At)
 
     public Term? Offset { get; init; }
 
+    /// <summary>Whether the rows that tie with the last within the limit are returned too.</summary>
+    public bool HasTies { get; init; }
+
     /// <summary>Whether it has an ORDER BY that does not decide which rows it returns.</summary>
     public bool OnlyOrdersResult =>
         OrderBy.Count > 0 && Limit is null && this is not SelectQuery { DistinctOn: [_, ..] };
@@ -117,4 +120,6 @@ public sealed record FromJoin(Position At, JoinKind Kind, FromItem Left, FromIte
     public Term? On { get; init; }
 
     public IReadOnlyList<Name> Using { get; init; } = [];
+
+    public bool IsNatural { get; init; }
 }

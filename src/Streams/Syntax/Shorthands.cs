@@ -45,11 +45,13 @@ internal static class Shorthands
     {
         return IsRow(value) ? Term.Call("and", at, [.. value.Args.Select(Test)]) : Test(value);
 
-        Term Test(Term it) => isNegated ? Term.Call("not", at, Term.Call("is null", at, it))
+        Term Test(Term it) => isNegated
+            ? Term.Call("not", at, Term.Call("is null", at, it)) with { IsNotNullTest = true }
             : Term.Call("is null", at, it);
     }
 
-    private static bool IsRow(Term term) => term is { Kind: TermKind.Call, Text: "row", Args: [_, ..] };
+    private static bool IsRow(Term term) =>
+        term is { Kind: TermKind.Call, Text: "row", Args: [_, ..] } && term.Args.All(it => it.Kind != TermKind.Star);
 
     /// <summary>Compares field by field, so that a NULL field makes the result NULL unless another decides it.
     /// </summary>

@@ -16,7 +16,7 @@ public enum TermKind
     /// <summary>The member of its one argument that the text names: a table's column or a struct's field.</summary>
     Member,
 
-    /// <summary>All columns, of the table that the text names if it is not empty.</summary>
+    /// <summary>All columns, of the table that the text names if it is not empty, or of its one argument.</summary>
     Star,
 
     /// <summary>A function or an operator.</summary>
@@ -41,6 +41,11 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
 
     /// <summary>The ORDER BY among the arguments of an aggregate.</summary>
     public IReadOnlyList<OrderTerm> OrderBy { get; init; } = [];
+
+    public IReadOnlyList<OrderTerm> WithinGroup { get; init; } = [];
+
+    /// <summary>Whether a call of NOT is written as IS NOT NULL, which for a row is another test.</summary>
+    public bool IsNotNullTest { get; init; }
 
     public Term? Filter { get; init; }
 

@@ -10,6 +10,11 @@ public readonly record struct Position(int Offset, int Line, int Column);
 public sealed class SqlException(string state, string message, Position at = default, Exception? cause = null)
     : Exception(message, cause)
 {
+    /// <summary>The place in a view or function that the statement uses, as the end of the message.</summary>
+    private string? _inner;
+
+    public override string Message => base.Message + _inner;
+
     public string State { get; } = state;
 
     public Position At { get; private set; } = at;
@@ -34,6 +39,14 @@ public sealed class SqlException(string state, string message, Position at = def
 
     internal static string? Nearest(string name, IEnumerable<string> known) =>
         NearestName.Of(name, known, Math.Max(2, name.Length / 3)) is { } near ? $"Did you mean \"{near}\"?" : null;
+
+    /// <summary>Moves a place in the text of a view or function into the message. Returns false.</summary>
+    internal bool Leave(string definition)
+    {
+        _inner ??= $", in {definition}" + (At.Line > 0 ? $" at line {At.Line}, column {At.Column}" : "");
+        At = default;
+        return false;
+    }
 
     /// <summary>Gives the error a place if it has none. Returns false, for use in an exception filter.</summary>
     internal bool Locate(Position at)

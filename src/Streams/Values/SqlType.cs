@@ -61,6 +61,9 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>Writes a value of a type of the catalog whose text is not its kind's, such as regclass.</summary>
     public Func<Datum, string>? Output { get; init; }
 
+    /// <summary>Whether a struct is a whole row, which has PostgreSQL's JSON, text and tests for NULL.</summary>
+    internal bool IsRow { get; private init; }
+
     /// <summary>Where the name of an unresolved type is written.</summary>
     internal Position At { get; init; }
 
@@ -87,6 +90,8 @@ public sealed record SqlType(TypeKind Kind)
     public static SqlType MapOf(SqlType value) => new(TypeKind.Map) { Element = value };
 
     public static SqlType StructOf(IEnumerable<SqlField> fields) => new(TypeKind.Struct) { Fields = [.. fields] };
+
+    internal static SqlType RowOf(IEnumerable<SqlField> fields) => StructOf(fields) with { IsRow = true };
 
     /// <summary>Writes a name so that the parser reads it unchanged.</summary>
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
