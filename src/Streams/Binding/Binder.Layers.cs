@@ -7,9 +7,6 @@ namespace Millrace.Streams.Binding;
 // Views, WITH queries and functions, whose definitions are bound where they are used.
 public sealed partial class Binder
 {
-    /// <summary>A view that uses more objects is not expanded just to find the columns of another.</summary>
-    private const int MaxDescribedUses = 16;
-
     private readonly Dictionary<(Query Query, Emission Emit), Scope> _sharedViews = [];
     private readonly Dictionary<Definitions, Scope> _sharedQueries = new(ReferenceEqualityComparer.Instance);
     private int _layer;
@@ -34,11 +31,6 @@ public sealed partial class Binder
 
     private Scope BindView(Relation relation, CreateView view, string table)
     {
-        if (_context.OnlyDescribes && relation is { Outline: { } outline, Uses.Count: > MaxDescribedUses })
-        {
-            _uses.AddRange(relation.Uses);
-            return Scope.Of(outline, table);
-        }
         var rows = Once(_sharedViews, (view.Query, _emit),
             () => Inside($"view \"{relation.Name}\"", () => BindSubselect(view.Query, table)));
         return Renamed(Called(rows, table), view.Columns);

@@ -254,7 +254,7 @@ internal static class Definitions
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
-        var plan = PlanOf(view, options, context with { OnlyDescribes = !isMaterialized }) with { ChosenKey = entry.Key };
+        var plan = PlanOf(view, context) with { ChosenKey = entry.Key };
         plan = entry.Result?.Keyed(plan) ?? plan;
         if (entry.Source is { } source && plan.Inputs.FirstOrDefault(it => it.Source != source) is { } foreign)
             throw new SqlException(
@@ -269,7 +269,6 @@ internal static class Definitions
         {
             Columns = columns,
             Uses = plan.Uses,
-            Outline = isMaterialized ? null : new OutlineNode(plan.Root, columns),
             ColumnsIn = ColumnHistory.OfView(columns.ConvertAll(it => it.Name), entry.FormerColumns),
         };
         var format = Encodings.First(it => it.Value == relation.Encoding).Key;
@@ -286,8 +285,9 @@ internal static class Definitions
         };
     }
 
-    private static QueryPlan PlanOf(CreateView view, Options options, BindContext context)
+    private static QueryPlan PlanOf(CreateView view, BindContext context)
     {
+        var options = new Options(LayoutOptions.Others(view), ViewOptions);
         var step = options.Value("clock_granularity", SqlType.Interval)?.Interval;
         if (step is { FixedLength: not (>= Times.Second and <= Times.Day) })
             throw options.Invalid("clock_granularity", "must be from 1 second to 1 day");

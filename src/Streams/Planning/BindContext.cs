@@ -45,9 +45,6 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
 
     public int RecursionLimit { get; init; } = Limits.RecursiveSteps;
 
-    /// <summary>Whether the plan is never run, and serves only to find the columns and what the query uses.</summary>
-    public bool OnlyDescribes { get; init; }
-
     /// <summary>Returns the type with a name that the parser does not know, or null.</summary>
     public Func<string, SqlType?> FindType { get; init; } = _ => null;
 

@@ -143,9 +143,6 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>The statement of a view.</summary>
     public CreateView? View { get; init; }
 
-    /// <summary>Set for a view that is not materialized.</summary>
-    internal OutlineNode? Outline { get; init; }
-
     /// <summary>For a view, the catalog's generation at its creation. Its query cannot name later columns.</summary>
     internal int Generation { get; init; }
 
