@@ -59,7 +59,7 @@ internal static class FoldedTopics
                     rows.Clear();
                     keyless.Clear();
                     break;
-                case "c" or "r" or "u" or "d" when key == "null":
+                case "c" or "r" or "u" or "d" when key == "null" && record.Value is not null:
                     ApplyWithoutKey(change, keyless);
                     break;
                 case "d" when rows.Remove(key, out var deleted):
