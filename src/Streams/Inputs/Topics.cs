@@ -91,6 +91,27 @@ internal static class Topics
         (await router.SettingAsync([topic], "cleanup.policy", cancellation))
             .Any(value => value.Contains("compact", StringComparison.Ordinal));
 
+    /// <summary>Has a topic's later records encrypted on disk.</summary>
+    public static async Task EncryptAsync(this RequestRouter router, string topic, CancellationToken cancellation)
+    {
+        var request = new IncrementalAlterConfigsRequest();
+        request.Resources.Add(new()
+        {
+            ResourceType = TopicResource,
+            ResourceName = topic,
+            Configs = [new() { Name = Encryption, Value = "true" }],
+        });
+        var result = (await router.ControllerAsync(new Request<IncrementalAlterConfigsResponse>(
+            ApiKey.IncrementalAlterConfigs, request, 1, all => all.Responses[0].ErrorCode), cancellation)).Responses[0];
+        ClusterException.Check(result.ErrorCode, topic, result.ErrorMessage);
+    }
+
+    public static SqlException Deleted(string topic) =>
+        new(SqlState.NotInPrerequisiteState, $"the view's topic {topic} was deleted")
+        {
+            Hint = "Rebuild it with CREATE OR REPLACE MATERIALIZED VIEW.",
+        };
+
     public static SqlException CreatedAgain(string topic) =>
         new(SqlState.NotInPrerequisiteState, $"topic {topic} was deleted and created again")
         {
@@ -195,6 +216,26 @@ internal static class Topics
                 return stable;
             if (backoff.IsExpired)
                 throw ClusterException.Of(ErrorCode.RequestTimedOut, topic, "a transaction is still open");
+        }
+    }
+
+    /// <summary>The same for many topics of one partition, with few requests while none has an open transaction.
+    /// </summary>
+    public static async Task AwaitAllMarkersAsync(
+        this RequestRouter router, IEnumerable<string> topics, CancellationToken cancellation)
+    {
+        var partitions = topics.Select(topic => new TopicPartition(topic, 0)).ToList();
+        if (partitions.Count == 0)
+            return;
+        var ends = await router.OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
+        while (partitions.Count > 0)
+        {
+            var stable = await router.OffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
+            partitions.RemoveAll(it => stable.GetValueOrDefault(it, -1) >= ends.GetValueOrDefault(it, long.MaxValue));
+            if (partitions is not [var open, ..])
+                return;
+            await router.AwaitMarkersAsync(open.Topic, cancellation);
+            partitions.RemoveAt(0);
         }
     }
 

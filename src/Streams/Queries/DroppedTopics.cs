@@ -2,6 +2,7 @@ using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
 
 namespace Millrace.Streams.Queries;
@@ -11,6 +12,15 @@ internal static class DroppedTopics
 {
     public static IReadOnlyCollection<string> SourcesOf(Relation query) =>
         [.. query.Plan!.Inputs.Select(input => input.Topic).OfType<string>().Distinct()];
+
+    /// <summary>Says which rows a view's result lacks or may have wrong; null if none.</summary>
+    public static string? WarningOf(Relation view, StaleRows stale, LastingFailures failures)
+    {
+        if (failures.Warning is not { } failed)
+            return stale.Warning;
+        failed += $". Correct the rows, which topic {view.OutputTopic}{ViewWriter.DroppedSuffix} lists, or the query";
+        return stale.IsEmpty ? failed : $"{stale.Warning}; {failed}";
+    }
 
     /// <summary>Whether a query has ever dropped a record.</summary>
     public static async Task<bool> ExistsAsync(RequestRouter server, Relation query, CancellationToken cancellation) =>

@@ -1,9 +1,10 @@
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Queries;
 
-/// <summary>Writes a source's tables from its journal until it is cancelled, on the node that runs the source.</summary>
+/// <summary>Writes a source's tables from its journal until it is cancelled, on the source's node.</summary>
 /// <param name="open">Begins a session, once the store is restored. The previous one must have been disposed of.</param>
 internal delegate Task FeedSource(
     CatalogEntry source, Func<CancellationToken, Task<ISourceSession>> open, CancellationToken cancellation);
@@ -25,12 +26,13 @@ internal interface ISourceSession : IDisposable
     /// <exception cref="MissingRowException">A change needs a row that its table lacks.</exception>
     Task WriteAsync(IReadOnlyList<TableChange> changes, CancellationToken cancellation);
 
-    /// <summary>Applies the last changes, and ends the epoch. A new position alone is stored only now and then.</summary>
+    /// <summary>Applies the last changes, and ends the epoch. A new position alone is seldom stored.</summary>
     /// <exception cref="MissingRowException">A change needs a row that its table lacks.</exception>
     Task CommitAsync(IReadOnlyList<TableChange> changes, SourceCheckpoint checkpoint, CancellationToken cancellation);
 
     /// <summary>Begins to collect the rows of a copy. Other tables can be written meanwhile.</summary>
-    IStagedTable Stage(CapturedTable table);
+    /// <param name="layout">Has the columns and the key of the rows.</param>
+    IStagedTable Stage(CapturedTable table, Relation layout);
 }
 
 /// <summary>The rows of a copy, in a temporary store. Thread-safe.</summary>
@@ -56,7 +58,11 @@ internal sealed record TableTruncated(string Table) : TableChange(Table);
 
 /// <summary>Creates, renames or alters a table. Columns keep their values by their ids, and new ones are NULL.</summary>
 /// <param name="Definition">Null drops the table.</param>
-internal sealed record TableDefined(string Table, CapturedTable? Definition) : TableChange(Table);
+internal sealed record TableDefined(string Table, CapturedTable? Definition) : TableChange(Table)
+{
+    /// <summary>With a definition, it has the columns and the key of the later rows.</summary>
+    public Relation? Layout { get; init; }
+}
 
 /// <summary>Gives a table the definition and the rows of a copy. Views get only the difference.</summary>
 internal sealed record TableCopied(string Table, IStagedTable Rows) : TableChange(Table);

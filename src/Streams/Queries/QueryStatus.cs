@@ -36,6 +36,18 @@ public sealed record QueryStatus(string Name, string Id, QueryState State)
     /// <summary>Whether it is a replacement that failed before its swap, so that the old definition returns.</summary>
     public bool IsAbandoned { get; init; }
 
+    /// <summary>For a source's view, the definition that this status is about.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Fingerprint { get; init; }
+
+    /// <summary>Whether a source's view cannot run, because an input is paused, has failed or is not copied.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsWaiting { get; init; }
+
+    /// <summary>In a heartbeat's status of a source, the position that its store has reached.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Position { get; init; }
+
     /// <summary>Its error, or what it is waiting for.</summary>
     public string? Message { get; init; }
 

@@ -47,6 +47,9 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
     /// <summary>Calls the models of predict(); null refuses that function.</summary>
     public ModelClient? Models { get; init; }
 
+    /// <summary>Null in a program without connectors, whose sources keep their last rows.</summary>
+    internal FeedSource? Feed { get; init; }
+
     internal Predict? Model => Models is null ? null : Models.Predict;
 
     /// <summary>A statement may keep a quarter of a view's memory, since there can be many.</summary>

@@ -6,7 +6,7 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Queries;
 
-/// <summary>Turns a view's changes into the records of its topic. A result is valid until the next of its kind.</summary>
+/// <summary>Turns a view's changes into the records of its topic. Each call reuses its buffer.</summary>
 internal sealed class ViewEncoder
 {
     private readonly IRowEncoder _keys;

@@ -128,10 +128,7 @@ internal sealed class ViewRun : IDisposable
             return;
         var id = Wait(_server.AwaitTopicAsync(_view.Topic!, _cancellation));
         if (id is null || (_topicId ?? id) != id)
-            throw new SqlException(SqlState.NotInPrerequisiteState, $"the view's topic {_view.Topic} was deleted")
-            {
-                Hint = "Rebuild it with CREATE OR REPLACE MATERIALIZED VIEW.",
-            };
+            throw Topics.Deleted(_view.Topic!);
         _topicId = id;
         _checkedAt = Stopwatch.GetTimestamp();
     }
@@ -251,11 +248,7 @@ internal sealed class ViewRun : IDisposable
     {
         if (!_writer.IsLive && positions.Rebuilds is not null)
             return "it is being rebuilt after an upgrade, so its rows may be out of date";
-        var stale = _execution.StaleRows.Warning;
-        if (_execution.Failures.Warning is not { } failed)
-            return stale;
-        failed += $". Correct the rows, which topic {_view.OutputTopic}{ViewWriter.DroppedSuffix} lists, or the query";
-        return stale is null ? failed : $"{stale}; {failed}";
+        return DroppedTopics.WarningOf(_view, _execution.StaleRows, _execution.Failures);
     }
 
     private Positions CatchUp(Positions start, Positions until)

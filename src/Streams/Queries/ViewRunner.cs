@@ -50,7 +50,19 @@ internal sealed class ViewRunner : IDisposable
         _stop.Dispose();
     }
 
-    private static string StateOf(Exception error, bool isRetriable) => error switch
+    public static string MessageOf(Exception error) =>
+        error is SqlException { Hint: { } hint } ? $"{error.Message}. {hint}" : error.Message;
+
+    public static void LogError(Action<Notice> log, string view, Exception error, bool isRetriable)
+    {
+        if (isRetriable)
+            log($"view {view.As("view")} restarts after an error: {error.Message.As("reason")}");
+        else
+            log.Error($"view {view.As("view")} failed: "
+                + $"{(error is SqlException ? MessageOf(error) : $"{error}").As("reason")}");
+    }
+
+    public static string StateOf(Exception error, bool isRetriable) => error switch
     {
         SqlException it => it.State,
         ClusterException { Code: ErrorCode.TopicAuthorizationFailed } => SqlState.InsufficientPrivilege,
@@ -75,21 +87,16 @@ internal sealed class ViewRunner : IDisposable
         catch (Exception e)
         {
             var isRetriable = e is ClusterException or IOException or InvalidDataException;
-            var log = services.Host.Log;
             if (_status is { State: QueryState.Running, Epochs: > 1 })
                 _restarts = 0;
             Report(_status with
             {
                 State = isRetriable ? QueryState.Retrying : QueryState.Failed,
-                Message = e is SqlException { Hint: { } hint } ? $"{e.Message}. {hint}" : e.Message,
+                Message = MessageOf(e),
                 ErrorState = StateOf(e, isRetriable),
                 IsAbandoned = !isRetriable && _status.State == QueryState.Replacing,
             });
-            if (isRetriable)
-                log($"view {entry.Name.As("view")} restarts after an error: {e.Message.As("reason")}");
-            else
-                log.Error($"view {entry.Name.As("view")} failed: "
-                    + $"{(e is SqlException ? _status.Message : $"{e}").As("reason")}");
+            LogError(services.Host.Log, entry.Name, e, isRetriable);
             return isRetriable;
         }
     }

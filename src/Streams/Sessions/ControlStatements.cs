@@ -47,6 +47,7 @@ internal sealed class ControlStatements(SessionContext session)
         var visible = objects.Select(it => it.Entry.Name).ToHashSet();
         foreach (var entry in catalog.Entries.Values.Where(it => it.IsContinuous && visible.Contains(it.Name)))
             await AfterInputsAsync(entry);
+        await session.Lifecycle.AwaitMarkersAsync(objects.Select(it => it.Entry), catalog, cancellation);
         return new SqlResult("FLUSH");
 
         async Task AfterInputsAsync(CatalogEntry query)

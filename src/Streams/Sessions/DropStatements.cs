@@ -43,7 +43,7 @@ internal sealed class DropStatements(SessionContext session)
             return WithoutEmptySchemas(dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null)));
         }, cancellation);
         dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
-        foreach (var query in dropped.Where(entry => entry.IsContinuous))
+        foreach (var query in dropped.Where(entry => entry.IsContinuous || entry.Capture is not null))
             await session.Lifecycle.DeleteTopicsAsync(query, before);
         return result;
     }

@@ -90,9 +90,10 @@ internal sealed class FlinkStatements(SessionContext session)
         var next = entry with { Engine = FlinkEngine, IsPaused = false };
         if (target == OwnEngine)
         {
-            next = next with { Engine = null, Id = CatalogEntry.NewId() };
-            await session.Engine.Server.CreateTopicAsync(
-                next.Changelog, isCompacted: true, cancellation, isEncrypted: next.IsEncrypted);
+            next = next with { Engine = null, Id = CatalogEntry.NewId(), FirstId = null };
+            if (next.Source is null)
+                await session.Engine.Server.CreateTopicAsync(
+                    next.Changelog, isCompacted: true, cancellation, isEncrypted: next.IsEncrypted);
         }
         catalog = await ChangeEngineAsync(entry with { Engine = NoEngine }, next, name, cancellation);
         await session.Engine.Server.DeleteTopicAsync(entry.Changelog, CancellationToken.None);
@@ -156,7 +157,7 @@ internal sealed class FlinkStatements(SessionContext session)
         {
             if (own.RelationOf(other).Plan is { } plan
                 && (UndeclaredState.ShapeOf(plan) != UndeclaredState.ShapeOf(external.RelationOf(other).Plan!)
-                    || plan.Inputs.Any(input => input.Name == from.Name && input.Key is null)))
+                    || plan.Inputs.Any(it => it.Name == from.Name && (it.Key is null || other.Source is not null))))
                 throw new SqlException(SqlState.DependentObjects,
                     $"cannot change the engine of \"{name}\": the state of \"{other.Name}\" depends on it", name.At)
                 {

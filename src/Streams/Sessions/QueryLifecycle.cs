@@ -10,6 +10,8 @@ namespace Millrace.Streams.Sessions;
 /// <summary>Waits for continuous queries, fences them, and deletes their topics.</summary>
 internal sealed class QueryLifecycle(SessionContext session)
 {
+    private static readonly TimeSpan MaxHeartbeatAge = TimeSpan.FromSeconds(3), MaxRetries = TimeSpan.FromSeconds(30);
+
     /// <summary>
     /// Waits until a new query has caught up, as PostgreSQL does. A view that fails meanwhile is removed, and a
     /// replacement is taken back. A continuous INSERT stays, because its rows so far would be written again.
@@ -56,6 +58,7 @@ internal sealed class QueryLifecycle(SessionContext session)
     {
         if (await CatchUpAsync(view, catalog, reportsWaits: true, cancellation) is { } error)
             throw error;
+        await AwaitMarkersAsync([view], catalog, cancellation);
     }
 
     /// <summary>Returns the view's error if it cannot catch up without a user's help.</summary>
@@ -64,7 +67,11 @@ internal sealed class QueryLifecycle(SessionContext session)
     {
         var relation = catalog.RelationOf(view);
         var ends = new List<(string Input, int Partition, long End)>();
-        foreach (var input in relation.Plan!.Inputs)
+
+        // A source's view that runs is always at its source's last commit.
+        var inputs = view.Source is null ? relation.Plan!.Inputs : [];
+        await AwaitMarkersAsync(inputs.Select(input => catalog.Entries[input.Name]), catalog, cancellation);
+        foreach (var input in inputs)
         {
             var offsets = await session.Engine.Server.OffsetsAsync(input.Topic!, OffsetSpec.LastStable, cancellation);
             ends.AddRange(offsets.Select(end => (catalog.FirstNameOf(input.Name), end.Key, end.Value)));
@@ -83,6 +90,7 @@ internal sealed class QueryLifecycle(SessionContext session)
                 return Failed(status.ErrorState!, status.Message!);
             var isDone = status.State == QueryState.Running && ends.TrueForAll(
                 it => status.Offsets.GetValueOrDefault(it.Input)?.GetValueOrDefault(it.Partition) >= it.End);
+            isDone |= view.Source is not null && IsStuck(status, session.Engine.Host.Time.GetElapsedTime(began));
 
             // The first status may be older than the records that the caller has just written.
             if (reportsWaits && status.Message is { } message && message != reported
@@ -92,6 +100,8 @@ internal sealed class QueryLifecycle(SessionContext session)
                 break;
             await changed.WaitAsync(cancellation);
         }
+        if (view.Source is not null)
+            return null;
         await session.Engine.Server.AwaitMarkersAsync(relation.OutputTopic!, cancellation);
         await session.Engine.Server.AwaitMarkersAsync(relation.OutputTopic + ViewWriter.DroppedSuffix, cancellation);
         return null;
@@ -100,11 +110,22 @@ internal sealed class QueryLifecycle(SessionContext session)
     }
 
     /// <summary>Ends what a view's writer on another node, or on one that crashed, has left open.</summary>
-    public Task FenceAsync(CatalogEntry view) => Topics.Blocking(() =>
+    public async Task FenceAsync(CatalogEntry view)
     {
-        foreach (var each in new[] { view, view.Previous }.OfType<CatalogEntry>())
-            ViewWriter.Fence(session.Engine.Server, each, session.Engine.Host.Log, CancellationToken.None);
-    });
+        foreach (var each in view.Definitions)
+            await (each.Source is not null ? session.Engine.Sources.ReleaseAsync(each) : Topics.Blocking(
+                () => ViewWriter.Fence(session.Engine.Server, each, session.Engine.Host.Log, CancellationToken.None)));
+    }
+
+    /// <summary>Waits until consumers can read what the sources' views among some objects have committed.</summary>
+    public Task AwaitMarkersAsync(IEnumerable<CatalogEntry> objects, Catalog catalog, CancellationToken cancellation)
+    {
+        var views = objects.Where(it => it is { IsContinuous: true, Source: not null, Engine: null });
+        return session.Engine.Server.AwaitAllMarkersAsync(views.SelectMany(TopicsOf), cancellation);
+
+        string[] TopicsOf(CatalogEntry view) => catalog.RelationOf(view).Topic is not { } topic ? []
+            : session.Engine.Supervisor.StatusOf(view).Dropped > 0 ? [topic, topic + ViewWriter.DroppedSuffix] : [topic];
+    }
 
     /// <summary>Deletes the topics of a query that has left the catalog. The target of an INSERT stays.</summary>
     public async Task DeleteTopicsAsync(CatalogEntry query, Catalog before)
@@ -114,4 +135,9 @@ internal sealed class QueryLifecycle(SessionContext session)
         foreach (var each in own.Append(query.Changelog).Append(query.Previous?.Changelog).OfType<string>())
             await session.Engine.Server.DeleteTopicAsync(each, CancellationToken.None);
     }
+
+    /// <summary>Whether a source's view waits for something that may need a user.</summary>
+    private bool IsStuck(QueryStatus status, TimeSpan waited) => status.IsWaiting
+        ? status.Node == session.Engine.Host.NodeId || waited > MaxHeartbeatAge
+        : status.State == QueryState.Retrying && waited > MaxRetries;
 }

@@ -1,6 +1,8 @@
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Sources;
+using Millrace.Streams.Supervising;
 
 namespace Millrace.Streams.Sessions;
 
@@ -16,7 +18,7 @@ public sealed class SqlEngine : IAsyncDisposable
         Server = new RequestRouter(host.ClientOf(null));
         Statements = new StatementSlots(host);
         Catalog = new CatalogTopic(Server, host.Registry, host.SourceOf, host.Time, host.Log);
-        Supervisor = new Supervisor(host, Server, Catalog);
+        Supervisor = new Supervisor(host, Server, Catalog, AwaitDatabaseAsync);
         Replicas = new Replicas(host, Server);
         InsertIds = new TransactionalIds($"millrace-sql-insert-{host.NodeId ?? 0}");
         Follower = new SourceFollower(this);
@@ -35,6 +37,8 @@ public sealed class SqlEngine : IAsyncDisposable
     internal CatalogTopic Catalog { get; }
 
     internal Supervisor Supervisor { get; }
+
+    internal SourceRuns Sources => Supervisor.Sources;
 
     internal Replicas Replicas { get; }
 
@@ -83,4 +87,7 @@ public sealed class SqlEngine : IAsyncDisposable
         await Supervisor.ReconcileAsync();
         return changed;
     }
+
+    private Task<string?> AwaitDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
+        Host.Captures!.AwaitAsync(source.Connector, _ => { }, cancellation);
 }

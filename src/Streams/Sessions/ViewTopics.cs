@@ -1,3 +1,5 @@
+using Millrace.Streams.Catalogs;
+
 namespace Millrace.Streams.Sessions;
 
 /// <summary>The topics that one continuous query reads and writes.</summary>
@@ -17,9 +19,9 @@ public static class ViewTopicListing
             {
                 var view = catalog.RelationOf(entry);
                 List<string> inputs = [.. view.Plan!.Inputs.Select(input => input.Topic!)];
-                views.Add(new(inputs, view.OutputTopic!, entry.Changelog, OwnsOutput: view.Insertion is null));
+                views.Add(new(inputs, view.OutputTopic!, ChangelogOf(entry), OwnsOutput: view.Insertion is null));
                 if (entry.Previous is { } previous)
-                    views.Add(views[^1] with { Changelog = previous.Changelog });
+                    views.Add(views[^1] with { Changelog = ChangelogOf(previous) });
             }
             catch (Values.SqlException)
             {
@@ -28,5 +30,7 @@ public static class ViewTopicListing
         }
 
         return views;
+
+        string ChangelogOf(CatalogEntry view) => (view.Source is { } source ? catalog.Entries[source] : view).Changelog;
     }
 }

@@ -3,12 +3,18 @@ using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sources;
 using Millrace.Streams.State;
 
-namespace Millrace.Streams.Queries;
+namespace Millrace.Streams.Supervising;
 
-/// <summary>Keeps the views that the catalog and the placement give to this node running. Thread-safe.</summary>
-internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopic catalog) : IAsyncDisposable
+/// <summary>
+/// Keeps the views and sources that the catalog and the placement give to this node running. Thread-safe.
+/// </summary>
+/// <param name="awaitDatabase">See <see cref="SourceServices.AwaitDatabase"/>.</param>
+internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopic catalog,
+    Func<CatalogEntry, CancellationToken, Task<string?>> awaitDatabase) : IAsyncDisposable
 {
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
@@ -16,18 +22,24 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     private readonly Nodes? _nodes = host.NodeId is null ? null : new Nodes(host, server);
     private readonly CancellationTokenSource _stop = new();
     private readonly SemaphoreSlim _reconciling = new(1);
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ChangeSignal _changes = new();
     private Task _loop = Task.CompletedTask;
     private Task? _covering;
     private Catalog? _cleanedFor;
 
     /// <summary>Completes when a status may have changed.</summary>
-    public Task Changed => Volatile.Read(ref _changed).Task;
+    public Task Changed => _changes.Next;
+
+    /// <summary>Exists from the start on.</summary>
+    public SourceRuns Sources { get; private set; } = null!;
 
     public void Start()
     {
         foreach (var file in Files(32, ".tmp"))
             File.Delete(file);
+        Sources = new SourceRuns(
+            new SourceServices(host, server, catalog) { AwaitDatabase = awaitDatabase, Reconcile = ReconcileAsync },
+            _nodes, _changes);
         _loop = Task.Run(RunAsync);
     }
 
@@ -35,6 +47,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     {
         { Engine: not null } => new QueryStatus(view.Name, view.Id, QueryState.External),
         { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused),
+        { Source: not null } => Sources.StatusOf(view),
         _ when _runners.TryGetValue(view.Id, out var runner) => runner.Status with { Node = host.NodeId },
         _ when _nodes?.StatusOf(view.Id) is { } reported => reported with { Name = view.Name },
         _ => new QueryStatus(view.Name, view.Id, QueryState.Starting),
@@ -49,7 +62,8 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             var current = catalog.Current;
             var wanted = current.Entries.Values.Where(entry => !_stop.IsCancellationRequested
                 && entry is { IsContinuous: true, IsPaused: false, Engine: null }
-                && _nodes?.Owns(entry.Name) != false).ToDictionary(entry => entry.Id);
+                && _nodes?.Owns(entry.Name) != false).Select(OverTopics).OfType<CatalogEntry>()
+                .ToDictionary(entry => entry.Id);
 
             // A view that was renamed starts again under its new name.
             var stopping = _runners
@@ -63,6 +77,8 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             }
             foreach (var (id, entry) in wanted.Where(entry => !_runners.ContainsKey(entry.Key)))
                 _runners[id] = new ViewRunner(new ViewServices(host, server, catalog), current, entry, Notify);
+            await Sources.ReconcileAsync(
+                current.Entries.Values.Where(entry => entry.Capture is not null && !_stop.IsCancellationRequested));
             RemoveSnapshots(current);
         }
         finally
@@ -89,7 +105,8 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             await server.DeleteTopicAsync(removed.Changelog, cancellation);
 
         CatalogEntry? Replacement(Catalog all) =>
-            all.Entries.GetValueOrDefault(status.Name) is { Previous: not null } it && it.Id == status.Id ? it : null;
+            all.Entries.GetValueOrDefault(status.Name) is { Previous: not null, Source: null } it && it.Id == status.Id
+                ? it : null;
     }
 
     public async ValueTask DisposeAsync()
@@ -108,10 +125,20 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
         _reconciling.Dispose();
     }
 
-    private bool HasViews => catalog.Current.Entries.Values.Any(entry => entry.IsContinuous);
+    private bool HasViews => catalog.Current.Entries.Values.Any(it => it.IsContinuous || it.Capture is not null);
 
-    private void Notify() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously))
-        .SetResult();
+    private IEnumerable<QueryStatus> Statuses =>
+        _runners.Values.Select(it => it.Status).Concat(Sources.Statuses).Select(it => it with { Node = host.NodeId });
+
+    /// <summary>A view over topics runs until the source's view that replaces it is ready. Null if none runs.</summary>
+    private static CatalogEntry? OverTopics(CatalogEntry entry) => entry switch
+    {
+        { Source: null } => entry,
+        { IsSwapping: false, Previous: { Source: null } previous } => previous,
+        _ => null,
+    };
+
+    private void Notify() => _changes.Notify();
 
     private async Task RunAsync()
     {
@@ -124,8 +151,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
                     await catalog.RefreshAsync(_stop.Token);
                 _covering ??= DroppedTopics.CoverExistingAsync(server, catalog.Current, _stop.Token);
                 if (_nodes is not null && HasViews)
-                    await _nodes.BeatAsync([.. _runners.Values.Select(it => it.Status with { Node = host.NodeId })],
-                        _stop.Token);
+                    await _nodes.BeatAsync([.. Statuses], _stop.Token);
                 await ReconcileAsync();
                 foreach (var runner in _runners.Values)
                     await SettleAsync(runner.Status, _stop.Token);

@@ -1,0 +1,100 @@
+namespace Millrace.Streams.Sources;
+
+/// <summary>What keeps a view from being filled, apart from other views.</summary>
+internal enum Obstacle
+{
+    None,
+    Paused,
+    Failed,
+
+    /// <summary>The store lacks one of its tables, or that table's latest columns.</summary>
+    Table,
+}
+
+/// <summary>A view as the catalog wants it.</summary>
+/// <param name="Id">Its name in the store.</param>
+/// <param name="Fingerprint">Differs between views, and changes with that of each input.</param>
+/// <param name="Inputs">The ids of the views that it reads.</param>
+internal sealed record WantedView(string Id, string Fingerprint, IReadOnlyList<string> Inputs)
+{
+    public Obstacle Obstacle { get; init; }
+
+    /// <summary>The replacements that change it. Each changes all its views or none.</summary>
+    public IReadOnlyList<string> Replacements { get; init; } = [];
+}
+
+/// <summary>
+/// Compares the wanted views of a source with those that run, and decides what to stop and to fill. Pure. Invariants:
+/// 1. A view is filled only if each view that it reads is live as wanted, or is in the same fill.
+/// 2. Views that are due together, and read each other or share a replacement, are in one fill.
+/// </summary>
+internal sealed class FillPlan
+{
+    private readonly Dictionary<string, string> _blocked = [];
+
+    /// <param name="wanted">Each after the views that it reads.</param>
+    /// <param name="live">The fingerprints of the views that advance with the tables, by id.</param>
+    /// <param name="fills">The fingerprints in each fill that is in progress.</param>
+    public FillPlan(IReadOnlyList<WantedView> wanted, IReadOnlyDictionary<string, string> live,
+        IReadOnlyList<IReadOnlySet<string>> fills)
+    {
+        var byId = wanted.ToDictionary(view => view.Id);
+        var failed = wanted.Where(view => view.Obstacle == Obstacle.Failed).ToList();
+        foreach (var view in wanted)
+        {
+            var hasObstacle = view.Obstacle != Obstacle.None && !(view.Obstacle == Obstacle.Table && IsLive(view));
+            var cause = hasObstacle ? view.Id
+                : view.Inputs.FirstOrDefault(input => _blocked.ContainsKey(input) || !byId.ContainsKey(input))
+                    ?? failed.Find(other => !IsLive(view) && ShareReplacement(view, other))?.Id;
+            if (cause is not null)
+                _blocked[view.Id] = cause;
+        }
+
+        // While a replacement can still be taken back, the old definition continues.
+        Stop = [.. live.Keys.Where(id => byId.GetValueOrDefault(id)
+            is null or { Obstacle: Obstacle.Paused } or { Obstacle: Obstacle.Failed, Replacements: [] })];
+        var due = wanted.Where(view => !_blocked.ContainsKey(view.Id) && !IsLive(view)).ToList();
+        Cancel = [.. fills.Where(fill => !IsValid(fill, due))];
+        var filling = fills.Except(Cancel).SelectMany(fill => fill).ToHashSet();
+        Start = [.. Groups(due.FindAll(view => !filling.Contains(view.Fingerprint))).Where(group =>
+            !group.SelectMany(view => view.Inputs).Any(input => filling.Contains(byId[input].Fingerprint)))];
+
+        bool IsLive(WantedView view) => live.GetValueOrDefault(view.Id) == view.Fingerprint;
+    }
+
+    /// <summary>The views that cannot be filled, each with its own id or that of the view for which it waits.</summary>
+    public IReadOnlyDictionary<string, string> Blocked => _blocked;
+
+    /// <summary>The ids of the live views to stop. Those that read them stop too.</summary>
+    public IReadOnlyList<string> Stop { get; }
+
+    public IReadOnlyList<IReadOnlySet<string>> Cancel { get; }
+
+    /// <summary>The views of each fill that can start, in the wanted order.</summary>
+    public IReadOnlyList<IReadOnlyList<WantedView>> Start { get; }
+
+    private static bool ShareReplacement(WantedView one, WantedView other) =>
+        one.Replacements.Any(other.Replacements.Contains);
+
+    private static bool Needs(WantedView view, WantedView other) =>
+        view.Inputs.Contains(other.Id) || ShareReplacement(view, other);
+
+    private static bool IsValid(IReadOnlySet<string> fill, List<WantedView> due)
+    {
+        var isMember = due.ToLookup(view => fill.Contains(view.Fingerprint));
+        return isMember[true].Count() == fill.Count
+            && !isMember[true].Any(view => isMember[false].Any(other => Needs(view, other)));
+    }
+
+    private static List<List<WantedView>> Groups(List<WantedView> views)
+    {
+        var groups = new List<List<WantedView>>();
+        foreach (var view in views)
+        {
+            var needed = groups.FindAll(group => group.Exists(other => Needs(view, other)));
+            groups.RemoveAll(needed.Contains);
+            groups.Add([.. needed.SelectMany(group => group), view]);
+        }
+        return groups;
+    }
+}

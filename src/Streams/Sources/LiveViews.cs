@@ -1,0 +1,114 @@
+using Millrace.Client;
+using Millrace.Protocol;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sources;
+
+/// <summary>
+/// The views that advance with a source's tables. Invariants:
+/// 1. Each comes after the views that it reads, and those are live too.
+/// 2. Between epochs, its stored rows and its topic equal its query at the last commit.
+/// </summary>
+internal sealed class LiveViews(RunContext run) : IDisposable
+{
+    private readonly List<ViewFlow> _flows = [];
+    private readonly Dictionary<string, ViewFlow> _byId = [];
+
+    public IReadOnlyList<ViewFlow> All => _flows;
+
+    public ViewFlow? Find(string id) => _byId.GetValueOrDefault(id);
+
+    /// <summary>Writes what the open epoch and the clock change. Returns false if a view has failed.</summary>
+    public bool Advance(long now)
+    {
+        var step = new Step(run.Store.Last, run.Store.Open);
+        var count = _flows.Count;
+        for (var i = 0; i < _flows.Count;)
+        {
+            if (TryCompute(_flows[i], step, now))
+                Send(_flows[i++]);
+        }
+        return _flows.Count == count;
+    }
+
+    /// <summary>Puts filled views in place of their earlier definitions, in the open epoch.</summary>
+    public void Join(IReadOnlyList<Fill.Member> members)
+    {
+        Stop(members.Select(it => it.Flow.View.Id));
+        foreach (var (flow, swap) in members)
+        {
+            _flows.Add(_byId[flow.View.Id] = flow);
+            run.Guard.Watch(flow.View, swap.TopicId);
+        }
+        foreach (var (flow, swap) in members)
+        {
+            run.Failures.Remove(flow.View);
+            swap.Install(run.Store);
+            Send(flow);
+        }
+    }
+
+    /// <summary>Stops some views and all that read them. Their stored rows stay.</summary>
+    public void Stop(IEnumerable<string> ids)
+    {
+        var stopped = ids.ToHashSet();
+        foreach (var flow in _flows.ToList().Where(it => stopped.Contains(it.View.Id) || it.View.ReadsAny(stopped)))
+        {
+            stopped.Add(flow.View.Id);
+            _flows.Remove(flow);
+            _byId.Remove(flow.View.Id);
+            run.Guard.Forget(flow.View);
+            flow.Dispose();
+        }
+    }
+
+    public void Fail(PlannedView view, Exception error)
+    {
+        if (Find(view.Id)?.View != view)
+            return;
+        run.Failures.Add(view, error);
+        Stop([view.Id]);
+    }
+
+    /// <summary>A record that a view's topic refuses ends the run, so the next run leaves that view out.</summary>
+    public void Blame(ClusterException error)
+    {
+        var isRefusal = error.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge
+            or ErrorCode.InvalidRecord or ErrorCode.TopicAuthorizationFailed;
+        if (isRefusal && _flows.Find(it => it.View.Topic == error.Subject) is { } flow)
+            run.Failures.Add(flow.View, new SqlException(SqlState.IoError, error.Message)
+            {
+                Hint = "Change the topic's settings, and then PAUSE and RESUME the view.",
+            });
+    }
+
+    public void Dispose() => _flows.ForEach(flow => flow.Dispose());
+
+    private bool TryCompute(ViewFlow flow, Step step, long now)
+    {
+        try
+        {
+            foreach (var change in flow.Advance(step, step, now))
+                flow.Outbox.Add(change);
+            return true;
+        }
+        catch (Exception e) when (e is not InvalidDataException && !run.Cancellation.IsCancellationRequested)
+        {
+            Fail(flow.View, e);
+            return false;
+        }
+    }
+
+    private void Send(ViewFlow flow)
+    {
+        try
+        {
+            flow.Outbox.Send(run.Store, run.Producer);
+        }
+        catch (SqlException full) // The store has a part of the result, so only the next run can do without it.
+        {
+            run.Failures.Add(flow.View, full);
+            throw;
+        }
+    }
+}
