@@ -111,14 +111,17 @@ internal sealed class ViewRun : IDisposable
             throw Superseded();
     }
 
+    /// <summary>A source's run that is fenced starts again, and then leaves out the view.</summary>
     private void FencePrevious()
     {
-        if (_host.NodeId is not null)
+        var previous = _entry.Previous!;
+        if (_host.NodeId is not null || previous.Source is not null)
             Wait(_catalog.ChangeAsync(latest =>
                 latest.Entries.GetValueOrDefault(_entry.Name) is { } now && now.Id == _entry.Id
                     ? Task.FromResult(latest.With(now.Name, now with { IsSwapping = true })) : throw Superseded(),
                 _cancellation));
-        ViewWriter.Fence(_server, _entry.Previous!, _host.Log, _cancellation);
+        var writer = previous.Source is { } source ? _catalog.Current.Find(source) ?? throw Superseded() : previous;
+        ViewWriter.Fence(_server, writer, _host.Log, _cancellation);
     }
 
     /// <summary>An updating view publishes only changes, so a topic that was created again would lack rows.</summary>
@@ -267,7 +270,7 @@ internal sealed class ViewRun : IDisposable
     {
         if (_entry.Previous is not null && start.Rebuilds is null)
         {
-            using (startPrevious())
+            using (_entry.Previous.Source is null ? startPrevious() : null)
                 start = CatchUpWithWholeRows(start);
             RequireWholeRows();
             FencePrevious();

@@ -43,6 +43,8 @@ internal sealed class CreateStatements(SessionContext session)
             (catalog, id, undo) => DefineAsync(
                 statement, draft with { Id = id, Generation = catalog.Generation }, catalog, undo, cancellation),
             cancellation);
+        if (entry.Awaited is not null)
+            await session.Lifecycle.AwaitReplacedAsync(entry, cancellation);
         if (entry.IsContinuous)
             await session.Lifecycle.AwaitCreatedAsync(entry, cancellation);
         return result;

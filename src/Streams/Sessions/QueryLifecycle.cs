@@ -52,6 +52,23 @@ internal sealed class QueryLifecycle(SessionContext session)
         await session.Engine.Supervisor.SettleAsync(status, cancellation);
     }
 
+    /// <summary>Waits until a source's views serve with a new definition, unless they cannot run.</summary>
+    /// <exception cref="SqlException">One has failed, and the old definition continues.</exception>
+    public async Task AwaitReplacedAsync(CatalogEntry entry, CancellationToken cancellation)
+    {
+        var catalog = session.Engine.Catalog.Current;
+        var views = catalog.Entries.Values.Where(it => it.IsContinuous && entry.Awaited!.Contains(it.StoreId)).ToList();
+        foreach (var view in views)
+            await CatchUpAsync(view, catalog, reportsWaits: false, cancellation);
+        await session.Engine.Supervisor.SettleSourcesAsync(cancellation);
+        var now = (await session.Engine.CatalogAsync(cancellation)).Entries.GetValueOrDefault(entry.Name);
+        if (now?.Failure is { } failure && failure.Id == entry.Id)
+            throw new SqlException(failure.State, $"cannot replace \"{entry.Name}\": {failure.Message}");
+        if (now?.Previous is not null)
+            session.Notice($"\"{entry.Name}\" is still being replaced; SHOW QUERIES has the progress");
+        await AwaitMarkersAsync(views, catalog, cancellation);
+    }
+
     /// <summary>Waits until a view's topic reflects what its inputs hold now, unless it is not meant to run.</summary>
     /// <exception cref="SqlException">The view has failed.</exception>
     public async Task AwaitViewAsync(CatalogEntry view, Catalog catalog, CancellationToken cancellation)

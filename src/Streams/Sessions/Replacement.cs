@@ -122,6 +122,8 @@ internal sealed class Replacement(Catalog catalog, CatalogEntry old, Position at
 
     private string? ObstacleInTopic(Relation view)
     {
+        if (old.Source is not null && view.Source is not null && old.Source != view.Source)
+            return "it cannot move to another source";
         if (Before.Topic != view.Topic)
             return "its topic cannot change";
         if (Before.Encoding != view.Encoding || Before.EmbedsSchemas != view.EmbedsSchemas

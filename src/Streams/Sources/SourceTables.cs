@@ -110,7 +110,7 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
                 Catalog = Catalog.With(copy.Name, null);
                 _declared.Remove(copy.CapturedTable!);
             }
-            Put(matches[heir] = entry with { FirstId = copy?.StoreId ?? entry.FirstId });
+            matches[heir] = entry;
         }
         else if (entry.Divergence != reason)
         {

@@ -109,6 +109,28 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
                 ? it : null;
     }
 
+    /// <summary>Ends the replacements whose views in a source have been swapped or have failed.</summary>
+    public async Task SettleSourcesAsync(CancellationToken cancellation)
+    {
+        var current = catalog.Current;
+        var ended = current.Entries.Values.Where(
+            entry => entry.Awaited is not null && OutcomeIn(current, entry.Name) is not null).ToList();
+        if (ended.Count == 0)
+            return;
+        var after = await catalog.ChangeAsync(latest => Task.FromResult(ended.Aggregate(latest,
+            (all, it) => OutcomeIn(latest, it.Name) is { } outcome ? all.With(it.Name, outcome) : all)), cancellation);
+        await ReconcileAsync();
+        foreach (var entry in ended)
+        {
+            var isKept = after.Entries.GetValueOrDefault(entry.Name) is { Previous: null } now && now.Id == entry.Id;
+            if (isKept && entry.Previous is { IsContinuous: true, Source: null } overTopics)
+                await server.DeleteTopicAsync(overTopics.Changelog, cancellation);
+        }
+
+        CatalogEntry? OutcomeIn(Catalog all, string name) => all.Entries.GetValueOrDefault(name) is { } entry
+            ? SourceReplacements.OutcomeOf(entry, all, StatusOf) : null;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
@@ -155,6 +177,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
                 await ReconcileAsync();
                 foreach (var runner in _runners.Values)
                     await SettleAsync(runner.Status, _stop.Token);
+                await SettleSourcesAsync(_stop.Token);
                 failures = 0;
             }
             catch (Exception e)
