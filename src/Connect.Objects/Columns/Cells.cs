@@ -146,8 +146,7 @@ internal sealed class Cells(Loss allowed, bool isOfTable = true)
         (LogicalKind.ZonedTimestamp, 0) => time.ToUtc().Micros,
         (_, 0) => time.Micros,
         (LogicalKind.Time, _) => throw new OverflowException(),
-        (LogicalKind.Date, var sign) => sign > 0 ? 2_146_033_979 : -2_147_472_691,
-        (_, var sign) => sign > 0 ? 9_223_372_036_825_200_000 : -9_223_372_036_832_400_000,
+        (_, var sign) => Temporal.InfiniteUnits(kind, sign),
     };
 }
 

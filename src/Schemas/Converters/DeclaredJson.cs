@@ -85,8 +85,9 @@ public sealed class DeclaredJson : IRecordConverter
             LogicalKind.Json => Value.OfUtf8(value.ToJson()),
             LogicalKind.Duration => Value.Of(MicrosOf(value.Text!)),
             LogicalKind.ZonedTimestamp => Value.Of(type.ReadTemporal(value).ToString()),
-            _ when type.NanosPerUnit > 0 =>
-                Value.Of(checked((long)(type.ReadTemporal(value).TotalNanos / type.NanosPerUnit))),
+            _ when type.NanosPerUnit > 0 && type.ReadTemporal(value) is var time => Value.Of(time.Infinity == 0
+                ? checked((long)(time.TotalNanos / type.NanosPerUnit))
+                : Temporal.InfiniteUnits(type.Kind, time.Infinity)),
             LogicalKind.Array => Value.OfItems([.. value.Items.Select(item => Typed(schema.Items!, item))]),
             LogicalKind.Map => Value.OfEntries([.. ObjectOf(value).Schema.Fields!.Zip(ObjectOf(value).Values,
                 (field, member) => KeyValuePair.Create(Value.Of(field.Name), Typed(schema.Values!, member)))]),

@@ -30,6 +30,11 @@ public readonly record struct Temporal(LogicalKind Kind, long Seconds, int Nanos
     public static Temporal Infinite(LogicalKind kind, int sign) =>
         new(kind, sign < 0 ? long.MinValue : long.MaxValue, 0, null);
 
+    /// <summary>The number that Debezium has for an infinite date or timestamp.</summary>
+    public static long InfiniteUnits(LogicalKind kind, int sign) => kind == LogicalKind.Date
+        ? sign > 0 ? 2_146_033_979 : -2_147_472_691
+        : sign > 0 ? 9_223_372_036_825_200_000 : -9_223_372_036_832_400_000;
+
     /// <summary>Reads ISO 8601, PostgreSQL's output, or an infinity. The text's form gives the kind.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out Temporal time)
     {

@@ -19,17 +19,19 @@ public sealed partial class Binder
         CheckOperands(
             [.. args, filter, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
         var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
-        if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey())))
+        if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey().AsOrdered())))
             throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
-        if (name == "string_agg" && value.Type.IsPadded)
+        if (name == "string_agg" && (value.Type.IsPadded || value.Type == SqlType.Citext))
             value = value.Cast(SqlType.Text);
+        order = OwnOrderOf(term, value) is { } own ? [new SortKey(own, IsDescending: false, NullsFirst: false)] : order;
 
         // These aggregate pairs of a sort key and the value, which are never NULL.
-        if ((name == "string_agg" && order.Count > 0) || (name is "min" or "max" && value.Type.Labels is not null))
+        if (name is "string_agg" or "min" or "max" && order.Count > 0)
             filter = Functions.And([.. filter.Conjuncts, Functions.Call("not", Functions.Call("is null", value))]);
         return (name, args.Length) switch
         {
-            ("array_agg", 1) when order.Count > 0 => Ordered(name),
+            ("array_agg", 1) when order.Count > 0 =>
+                term.IsDistinct ? Functions.DistinctIgnoringCase(Ordered(name)) : Ordered(name),
             ("last_value", 1) when frame is { IsRows: true, Extent: null } => value,
             ("first_value" or "last_value", 1) => Ordered(name == "first_value" ? "min" : "max"),
             ("count", 0) or ("row_number" or "rank" or "dense_rank", 0) => Make(name, value, SqlType.BigInt),
@@ -49,8 +51,7 @@ public sealed partial class Binder
             ("sum" or "avg", 1) when value.Type.Kind == TypeKind.Interval => _context.HasReleasedFunctions
                 ? Make(name, Functions.AsReleasedInterval(value))
                 : Functions.IntervalTotal(name, value, term.IsDistinct, (of, arg) => Make(of, arg)),
-            ("min" or "max", 1) when value.Type.Labels is not null => Functions.Unkeyed(
-                Make(name, Functions.Keyed(value, [new SortKey(value.AsOrdered(), false, false)]))),
+            ("min" or "max", 1) when order.Count > 0 => Ordered(name),
             ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
                 Make(name, term.IsDistinct ? value.AsKey() : value),
             (AggregateCall.LastingCount or AggregateCall.FirstValues, 1) when frame is null => Make(name, value),

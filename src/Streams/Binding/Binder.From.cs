@@ -71,7 +71,8 @@ public sealed partial class Binder
                     SqlState.UndefinedTable, "relation", $"{name}", _context.Names(), name.At);
             _uses.Add(relation.Name);
             _with = null;
-            scope = AsSeenIn(generation, relation, Within(null, () => BindRelation(relation, name.Text)));
+            scope = AsSeenIn(generation, relation,
+                Within(null, () => WithMeaningOf(relation, it => BindRelation(it, name.Text))));
         }
         _with = with;
         _emit = emit;

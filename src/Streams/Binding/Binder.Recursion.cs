@@ -57,7 +57,7 @@ public sealed partial class Binder
         {
             var values = ValuesOf(rows).Zip(
                 working.Columns, (value, column) => value.Expect(column.Type, $"column \"{column.Name}\""));
-            return _rewriter.Project(rows, union.IsAll ? values : values.Select(Coercions.AsKey), seed.Names);
+            return _rewriter.Project(rows, union.IsAll ? values : values.Select(AsRecursiveKey), seed.Names);
         }
     }
 

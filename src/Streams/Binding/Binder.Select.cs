@@ -123,9 +123,10 @@ public sealed partial class Binder
     /// <summary>Returns the index of an ORDER BY expression, which is added if the select list lacks it.</summary>
     private int Target(Term term, List<Item> items, List<Expr> exprs, Scope scope)
     {
-        if (ItemOf(term, items) is { } index)
+        var item = ItemOf(term, items);
+        var expr = item is null ? BindTerm(term, scope).Typed() : Collated(items[item.Value].Expr, term);
+        if (item is { } index && expr == items[index].Expr)
             return index;
-        var expr = BindTerm(term, scope).Typed();
         if (!exprs.Exists(expr.IsSame))
             exprs.Add(expr);
         return exprs.FindIndex(expr.IsSame);
@@ -158,7 +159,7 @@ public sealed partial class Binder
         var key = (term.Kind == TermKind.Name ? scope.Find(null, term.Text, term.At) : null)
             ?? (ItemOf(term, items) is { } index ? items[index].Expr : BindTerm(term, scope).Typed());
         Clauses.Forbid(key, "GROUP BY", ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction);
-        return key;
+        return Collated(key, term);
     }
 
     /// <summary>Turns Flink's older form, GROUP BY SESSION(time, gap), into a window and its two columns.</summary>

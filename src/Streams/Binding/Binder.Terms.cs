@@ -58,7 +58,7 @@ public sealed partial class Binder
             expr = Functions.AsReleasedInterval(expr);
         if (_hasPendingClock && expr?.Size <= Limits.Terms)
             expr = PendingClock.Gather(expr);
-        return expr?.Size <= Limits.Terms ? expr
+        return expr?.Size <= Limits.Terms ? Collated(expr, term)
             : throw new SqlException(SqlState.TooComplex, $"the statement has more than {Limits.Terms} terms");
     });
 
@@ -134,6 +134,7 @@ public sealed partial class Binder
         if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
             return value;
         var type = Resolve(term.Type!);
+        value = OperandOfCast(value, type);
         if (value.Type.IsRow && type.Kind == TypeKind.Text)
             value = Functions.RowText(value);
         if (term.Text == "cast")
@@ -181,7 +182,7 @@ public sealed partial class Binder
             return BindAggregate(term, args, scope);
         if (term.IsDistinct || term.Filter is not null)
             throw new SqlException(SqlState.WrongObjectType, $"{term.Text} is not an aggregate function");
-        return _context.Function?.Invoke(term.Text, args) ?? term.Text switch
+        return BindZoneSetting(term, args) ?? _context.Function?.Invoke(term.Text, args) ?? term.Text switch
         {
             "now" or "current_timestamp" or "transaction_timestamp" or "statement_timestamp" or "clock_timestamp"
                 or "localtimestamp" or "localtime" or "current_date" => BindClock(term, args),

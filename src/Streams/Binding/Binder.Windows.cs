@@ -60,6 +60,7 @@ public sealed partial class Binder
     private static bool HasFixedStart(FrameClause clause, FrameEdge start, List<SortKey> order) => clause.Unit switch
     {
         FrameUnit.Groups => false,
+        FrameUnit.Range when start.IsOutside is { } test && Functions.IsZoned(test) => false,
         FrameUnit.Range when start.Offset is { } offset => order[0].Expr.Type.IsInteger
             || (order[0].Expr.Type.IsTimestamp && offset.Value.Interval.FixedLength is not null),
         _ => true,

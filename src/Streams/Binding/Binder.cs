@@ -44,18 +44,22 @@ public sealed partial class Binder
     /// </summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
     public static QueryPlan Plan(Query query, Emit emit, BindContext context) =>
-        Attempt(context, binder => binder.Plan(query, emit));
+        PlanWithMeaning(context, () => Attempt(context, binder => binder.Plan(query, emit)));
 
     /// <summary>Binds an expression over the columns of a relation.</summary>
     public static Expr Bind(Term term, IEnumerable<Column> columns, BindContext context) =>
-        Attempt(context, it => it.BindScalar(term, Scope.Of(new ValuesNode(columns, [])), "a column definition"));
+        context.NewMeaning().Apply(() => Attempt(
+            context, it => it.BindScalar(term, Scope.Of(new ValuesNode(columns, [])), "a column definition")));
 
     /// <summary>Plans the rows of an INSERT, converted to the types of their columns.</summary>
-    public static QueryPlan PlanInsert(Query query, Emit emit, IReadOnlyList<Column> columns, BindContext context)
+    public static QueryPlan PlanInsert(Query query, Emit emit, IReadOnlyList<Column> columns, BindContext context) =>
+        PlanWithMeaning(context, () => PlanRows(query, emit, columns, context));
+
+    private static QueryPlan PlanRows(Query query, Emit emit, IReadOnlyList<Column> columns, BindContext context)
     {
         if (query is ValuesQuery { Limit: null, Offset: null } values)
             return Attempt(context, binder => binder.PlanValues(values, columns));
-        var plan = Plan(query, emit, context);
+        var plan = Attempt(context, binder => binder.Plan(query, emit));
         CheckWidth(plan.Columns.Count, columns.Count, query.At);
         var root = new ProjectNode(plan.Root,
             [.. plan.Root.References().Select((it, i) => i >= columns.Count ? it
@@ -220,7 +224,8 @@ public sealed partial class Binder
 
     private PlanNode Distinct(PlanNode input)
     {
-        var node = new AggregateNode(input, [.. input.References().Select(Coercions.AsKey)], [], _emit.OnClose);
+        var node = new AggregateNode(input, [.. input.References().Select(Coercions.AsKey)], [], _emit.OnClose)
+            .WithSpellings(_rewriter);
         return _rewriter.Project(node, node.References(), input.Names);
     }
 

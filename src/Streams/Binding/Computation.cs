@@ -32,7 +32,8 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         var operands = JoinSubqueries(groups);
         var computed = JoinSubqueries(calls).ConvertAll(call => PendingCall.Of(call).Call);
         Node = rewriter.Rewrite(new AggregateNode(
-            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count));
+            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count)
+            .WithSpellings(rewriter));
         groups.AddRange(dependents);
         Replace(expr => IsGrouping(expr) ? GroupingBits(expr, groups, _ => true) : GroupedColumn(expr, groups, calls));
     }

@@ -165,6 +165,8 @@ public sealed record CatalogEntry(
     {
         OrdersJoins = OrdersJoins,
         SharesSlices = Rules >= SliceRules,
+        HasReleasedMeaning = Rules < SourceRules,
+        StoredName = Name,
         ReadsStoredViews = context.ReadsStoredViews || Source is not null,
 
         // A view that is not materialized has no state, and is computed by the rules of the query that reads it.

@@ -271,6 +271,7 @@ internal static class Definitions
             Uses = plan.Uses,
             ColumnsIn = ColumnHistory.OfView(columns.ConvertAll(it => it.Name), entry.FormerColumns),
         };
+        relation = SourceMeanings.OfView(relation, plan);
         var format = Encodings.First(it => it.Value == relation.Encoding).Key;
         if (format is "avro" or "protobuf" && names.Find(name => !IsFieldName(name.Text)) is { } odd)
             throw new SqlException(SqlState.InvalidName, $"\"{odd.Text}\" cannot be a field's name in {format}", odd.At)

@@ -84,6 +84,8 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
         if (statement is not CreateRelation)
             return relation;
         var capture = entry.Input is { } source ? Entry(source)?.Capture : null;
+        if (capture?.Facts is { } database)
+            relation = SourceMeanings.OfTable(relation, database, entry.Table?.Columns ?? []);
         return relation with
         {
             Connector = ConnectorOf(relation, catalog.SourceOf, capture?.Connector),

@@ -118,7 +118,7 @@ internal static class SourceViews
     private static IEnumerable<string> PartsOf(CatalogEntry entry, Planned planned, Catalog catalog)
     {
         var view = planned.Relation;
-        yield return $"{view.Problem?.Message} {string.Join(' ', planned.Types)}";
+        yield return $"{view.Problem?.Message} {string.Join(' ', planned.Types)} {view.Meaning}";
         var expanded = view.Uses.Select(name => catalog.Entries[name]).Where(it => it.Source is null);
         foreach (var definition in expanded.Prepend(entry))
             yield return $"{definition.Id} {definition.Sql}";
@@ -128,7 +128,7 @@ internal static class SourceViews
             var key = input.Key!.Select(index => input.Columns[index].Name);
             yield return $"{input.StoreId} {version} {input.HasCopies} {string.Join(' ', key)}";
             foreach (var column in input.Columns.Where((_, index) => columns.Contains(index)))
-                yield return $"{column.Name} {column.AddedIn} {column.Type}";
+                yield return $"{column.Name} {column.AddedIn} {column.Type} {column.Type.Leaf.Collation}";
         }
     }
 

@@ -49,7 +49,7 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
         "sum" or "avg" when argument.Kind == TypeKind.Interval => argument,
         "min" or "max" when argument.Kind is not (TypeKind.Json or TypeKind.Map) => argument,
         "array_agg" or FirstValues => SqlType.ArrayOf(argument),
-        "string_agg" when argument.Kind == TypeKind.Text => SqlType.Text,
+        "string_agg" when argument.Kind == TypeKind.Text => SqlType.Text.With(argument.Collation),
         _ => null,
     };
 

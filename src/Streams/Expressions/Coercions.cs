@@ -9,7 +9,8 @@ public static class Coercions
     public static Expr Cast(this Expr value, SqlType to)
     {
         if (value.Type == to)
-            return value;
+            return to.Leaf.Collation is { Origin: > CollationOrigin.Database } own
+                ? Collations.Labeled(value, own) : value;
         if (value.Type.Kind == TypeKind.Unknown)
         {
             (value.Detail as UntypedParameter)?.Infer(to.Plain);
@@ -18,6 +19,11 @@ public static class Coercions
         }
         var convert = Casts.Find(value.Type, to)
             ?? throw new SqlException(SqlState.CannotCoerce, $"cannot cast type {value.Type} to {to}");
+        if (Functions.ZonedCast(value, to, convert) is { } zoned)
+            return zoned;
+        if (value.Type.Kind == TypeKind.Text && (to.IsTimestamp || to.Kind == TypeKind.Date)
+            && Meaning.Current.IsReleased && convert is var parse)
+            convert = text => Datum.Of(Times.Checked(parse(text).Long));
         return value.Kind == ExprKind.Literal && value.Type.Kind == TypeKind.Unknown
             ? Expr.Literal(value.Value.IsNull ? default : convert(value.Value), to)
             : Expr.Call("cast", to, [value], Functions.Strict(convert));
@@ -48,11 +54,16 @@ public static class Coercions
         { Kind: TypeKind.Numeric, Precision: null } => Functions.Call("trim_scale", value),
         { IsPadded: true, Precision: null } => value.Cast(SqlType.Text).Cast(value.Type),
         { Kind: TypeKind.Interval } => Functions.Folded(value),
-        _ => value.Typed(),
+        _ => Collations.Equatable(value.Typed())[0],
     };
 
-    /// <summary>Replaces the labels of an enum by their positions, by which they sort.</summary>
-    public static Expr AsOrdered(this Expr value)
+    /// <summary>Replaces an enum or text with a collation by a key that sorts as it does.</summary>
+    public static Expr AsOrdered(this Expr value) => AsOrdered([value])[0];
+
+    /// <summary>The same for values that are compared with each other, and so need one collation.</summary>
+    internal static Expr[] AsOrdered(Expr[] values) => Array.ConvertAll(Collations.Ordered(values), AsPosition);
+
+    private static Expr AsPosition(Expr value)
     {
         if ((value.Type.Element ?? value.Type) is not { Labels: not null } type || value.Type.Kind == TypeKind.Map)
             return value;
@@ -87,7 +98,7 @@ public static class Coercions
     public static SqlType CommonType(IEnumerable<SqlType> types, string what)
     {
         var common = types.Aggregate(SqlType.Unknown, Wider);
-        return common.Kind == TypeKind.Unknown ? SqlType.Text : common;
+        return common.Kind == TypeKind.Unknown ? SqlType.Text : Collations.Derive(common, types);
 
         SqlType Wider(SqlType a, SqlType b)
         {
@@ -119,6 +130,6 @@ public static class Coercions
     /// <summary>Casts only if that changes how the value is held, so that a column stays a column in a join key.
     /// </summary>
     internal static Expr Widen(this Expr value, SqlType to) => value.Type.Plain == to.Plain
-        || (value.Type.IsInteger && to.IsInteger) || (value.Type.IsTimestamp && to.IsTimestamp)
-        ? value : value.Cast(to);
+        || (value.Type.IsInteger && to.IsInteger)
+        || (value.Type.IsTimestamp && to.IsTimestamp && Meaning.Current.Zone().IsUtc) ? value : value.Cast(to);
 }

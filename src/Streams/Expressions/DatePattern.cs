@@ -10,6 +10,8 @@ internal sealed class DatePattern
     /// <summary>PostgreSQL pads the names of months and days to the longest.</summary>
     private const int NameWidth = 9;
 
+    private static readonly ZonePeriod NoZone = new(0, "");
+
     /// <summary>The fields and their digits. A field comes before those that are a prefix of it.</summary>
     private static readonly (string Name, int Digits)[] Fields =
     [
@@ -56,14 +58,19 @@ internal sealed class DatePattern
 
     public List<Part> Parts { get; } = [];
 
-    public string Format(long micros, bool hasZone)
+    /// <summary>Returns null for an infinite time.</summary>
+    /// <param name="zone">Null if the time is local already.</param>
+    public string? Format(long micros, SqlTimeZone? zone)
     {
-        var time = Times.ToDateTime(micros);
-        return Format(new Moment(time.Year, time.Month, time.Day, time.TimeOfDay.Ticks / 10, time, hasZone));
+        if (!Times.IsFinite(micros))
+            return null;
+        var period = zone?.PeriodAt(micros) ?? NoZone;
+        var time = Times.ToDateTime(micros + period.Offset);
+        return Format(new Moment(time.Year, time.Month, time.Day, time.TimeOfDay.Ticks / 10, time, period));
     }
 
     public string Format(SqlInterval span) =>
-        Format(new Moment(span.Months / 12, span.Months % 12, span.Days, span.Micros, null, false));
+        Format(new Moment(span.Months / 12, span.Months % 12, span.Days, span.Micros, null, NoZone));
 
     private static long? NumberOf(string field, Moment at) => field switch
     {
@@ -90,7 +97,7 @@ internal sealed class DatePattern
         "IW" => ISOWeek.GetWeekOfYear(at.Date),
         "IDDD" => ((ISOWeek.GetWeekOfYear(at.Date) - 1) * 7) + TimeFields.IsoDayOfWeek(at.Date),
         ['I', ..] => ISOWeek.GetYear(at.Date) % (long)Numeric.Power(field.Length),
-        "TZM" => 0,
+        "TZM" => Math.Abs(at.Zone.Offset) % Times.Hour / Times.Minute,
         _ => null,
     };
 
@@ -109,11 +116,13 @@ internal sealed class DatePattern
             "Day" => names.GetDayName(at.Date.DayOfWeek).PadRight(part.IsPadded ? NameWidth : 0),
             "Dy" => names.GetAbbreviatedDayName(at.Date.DayOfWeek),
             "RM" => RomanMonths[at.Date.Month - 1].PadRight(part.IsPadded ? 4 : 0),
-            "TZ" => at.HasZone ? "UTC" : "",
-            "OF" => part.IsPadded ? "+00" : "+0",
-            "TZH" => "+00",
+            "TZ" => at.Zone.Abbreviation,
+            "OF" => Offset(Times.Minute) is var text && !part.IsPadded && text[1] == '0' ? text.Remove(1, 1) : text,
+            "TZH" => Offset(Times.Second).Split(':')[0],
             _ => "",
         };
+
+        string Offset(long unit) => SqlTimeZone.OffsetText(at.Zone.Offset / unit * unit);
     }
 
     private string Format(Moment at)
@@ -155,7 +164,7 @@ internal sealed class DatePattern
     }
 
     /// <param name="Time">Null for an interval.</param>
-    private readonly record struct Moment(int Year, int Month, int Day, long Micros, DateTime? Time, bool HasZone)
+    private readonly record struct Moment(int Year, int Month, int Day, long Micros, DateTime? Time, ZonePeriod Zone)
     {
         public DateTime Date => Time ?? throw new SqlException(
             SqlState.InvalidDateTime, "the pattern has a field of the calendar, which an interval lacks");

@@ -36,9 +36,9 @@ internal sealed class DateScanner(string text)
         return pattern;
     }
 
-    /// <summary>Returns the local time and its offset from UTC, in microseconds.</summary>
+    /// <summary>Returns the local time and any offset from UTC, in microseconds.</summary>
     /// <exception cref="SqlException">The text does not match, or a field is out of range.</exception>
-    public (long Local, long Offset) Read(DatePattern pattern)
+    public (long Local, long? Offset) Read(DatePattern pattern)
     {
         var parts = pattern.Parts;
         for (var i = 0; i < parts.Count && _at < text.Length; i++)
@@ -59,7 +59,8 @@ internal sealed class DateScanner(string text)
         }
         var offset = Value("TZH") is >= 0 and <= 15 && Value("TZM") is >= 0 and < 60
             ? (Value("TZH") * Times.Hour) + (Value("TZM") * Times.Minute) : throw Times.FieldOutOfRange();
-        return (Times.Checked(((Int128)Days() * Times.Day) + TimeOfDay()), _isWestOfUtc ? -offset : offset);
+        return (Times.Checked(((Int128)Days() * Times.Day) + TimeOfDay()),
+            !_values.ContainsKey("TZH") && offset == 0 ? null : _isWestOfUtc ? -offset : offset);
     }
 
     private static SqlException Mismatch(string what) =>

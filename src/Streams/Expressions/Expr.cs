@@ -90,7 +90,7 @@ public sealed class Expr
     private Func<Eval[], Eval>? Compiler { get; init; }
 
     public static Expr Column(int index, SqlType type, string name, Position at = default) =>
-        new(ExprKind.Column, type, name) { Index = index, At = at };
+        new(ExprKind.Column, Collations.OfColumn(type), name) { Index = index, At = at };
 
     public static Expr Literal(Datum value, SqlType type) => new(ExprKind.Literal, type, "") { Value = value };
 
@@ -98,6 +98,8 @@ public sealed class Expr
     /// <param name="compiler">Combines the compiled arguments.</param>
     public static Expr Call(string name, SqlType type, Expr[] args, Func<Eval[], Eval> compiler, int index = 0)
     {
+        if (name != Collations.ClauseName)
+            type = Collations.Derive(type, args.Select(arg => arg.Type));
         var call = new Expr(ExprKind.Call, type, name, args) { Compiler = compiler, Index = index };
         try
         {
@@ -146,7 +148,8 @@ public sealed class Expr
     {
         if (Kind != other.Kind || Index != other.Index || Size != other.Size || Type != other.Type)
             return false;
-        var hasSameName = Kind == ExprKind.Column || Name == other.Name;
+        var hasSameName = Kind == ExprKind.Column
+            || (Name == other.Name && Type.Leaf.Collation == other.Type.Leaf.Collation);
         var hasSameDetail = Detail is null ? other.Detail is null : other.Detail is { } detail && Detail.IsSame(detail);
         var hasSameValue = Datum.Compare(Value, other.Value) == 0
             && (Type.Kind != TypeKind.Interval || Value.Interval == other.Value.Interval);

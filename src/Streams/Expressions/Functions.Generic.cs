@@ -116,7 +116,14 @@ public static partial class Functions
         };
     });
 
+    /// <summary>Replaces values by keys whose bytes compare as the values do.</summary>
     private static Expr[] Comparable(string name, Expr[] args)
+    {
+        var keys = Collations.Equatable(OfOneType(name, args));
+        return name is "=" or "<>" ? keys : Coercions.AsOrdered(keys);
+    }
+
+    private static Expr[] OfOneType(string name, Expr[] args)
     {
         if (Array.Find(args, arg => !Casts.IsImplicit(arg.Type, args[0].Type)
             && !Casts.IsImplicit(args[0].Type, arg.Type)) is { } odd)
@@ -128,7 +135,7 @@ public static partial class Functions
             throw SqlException.Unsupported("ordering jsonb values", hint: "Cast the value to its type.");
         if (type.Kind == TypeKind.Real && args.Any(arg => arg.Type.IsNumber && !arg.Type.IsFloat))
             type = SqlType.Double;
-        return Array.ConvertAll(args, arg => name is "=" or "<>" ? arg.Widen(type) : arg.Widen(type).AsOrdered());
+        return Array.ConvertAll(args, arg => arg.Widen(type));
     }
 
     /// <summary>Beside character(n), the trailing spaces of a literal or a varchar do not count either.</summary>
@@ -183,7 +190,10 @@ public static partial class Functions
         var type = Coercions.CommonType([value.Type, array.Type.Element ?? SqlType.Unknown], "ANY").Plain;
         if (type.IsPadded)
             return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));
-        return Expr.Call("any", SqlType.Boolean, [value.Widen(type), array.Cast(SqlType.ArrayOf(type))],
+        Collations.NoteOtherType(type);
+        Expr[] keys =
+            [.. Collations.Equatable(value.Widen(type)), .. Collations.Equatable(array.Cast(SqlType.ArrayOf(type)))];
+        return Expr.Call("any", SqlType.Boolean, keys,
             all => row => all[1](row) is { IsNull: false } items ? Contains(items.Items, all[0](row)) : default);
     }
 
@@ -213,10 +223,17 @@ public static partial class Functions
         return default;
     };
 
-    private static Expr Extreme(string name, Expr[] args, SqlType type) => Expr.Call(name, type, args, all =>
+    private static Expr Extreme(string name, Expr[] args, SqlType type) =>
+        Collations.SortKeyOf(Expr.Column(0, type, "")) is { } key
+            ? Expr.Call($"{name}_{key.Name}", type, args, all => Extreme(name, all, OfValue(key.Compile())))
+            : Expr.Call(name, type, args,
+                all => Extreme(name, all, type.Labels is null ? value => value : Enums.Positions(type)));
+
+    private static Func<Datum, Datum> OfValue(Eval ofColumn) => value => ofColumn([value]);
+
+    private static Eval Extreme(string name, Eval[] all, Func<Datum, Datum> rank)
     {
         var sign = name == "least" ? -1 : 1;
-        var rank = type.Labels is null ? value => value : Enums.Positions(type);
         return row =>
         {
             Datum best = default;
@@ -228,7 +245,7 @@ public static partial class Functions
             }
             return best;
         };
-    });
+    }
 
     private static Expr Row(Expr[] args) => Expr.Call(
         "row", SqlType.StructOf(args.Select((arg, i) => new SqlField($"f{i + 1}", arg.Type))), args,

@@ -15,8 +15,8 @@ public static partial class Functions
     /// <summary>The result of jsonb_object_agg, given the array of its keys and values.</summary>
     internal static Expr ObjectOfPairs(Expr pairs)
     {
-        var key = pairs.Type.Element!.Fields[0].Type;
-        var value = pairs.Type.Element.Fields[1].Type;
+        var key = InZone(pairs.Type.Element!.Fields[0].Type);
+        var value = InZone(pairs.Type.Element.Fields[1].Type);
         return Expr.Call("jsonb_object_agg", SqlType.Json, [pairs], Strict(all => Jsonb.ObjectOf(all.Items.Select(
             it => (KeyOf(it.Items[0], key), it.Items[1].IsNull ? default : ToJsonb(it.Items[1], value))))));
     }
@@ -27,7 +27,7 @@ public static partial class Functions
         ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var rows]) when LeafType(rows.Type).IsRow =>
             RowsAsJson(rows),
         ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var arg]) when arg.Typed() is var value =>
-            Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
+            ZonedJson(value) ?? Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
         ("jsonb_build_array" or "json_build_array", _) =>
             Call("to_jsonb", Call("array", Array.ConvertAll(args, arg => Call("to_jsonb", arg)))),
         ("jsonb_build_object" or "json_build_object", _) => BuildObject(args),
@@ -145,9 +145,9 @@ public static partial class Functions
     /// <summary>Writes timestamps in ISO 8601, as PostgreSQL does. In a topic they have Flink's form.</summary>
     private static Datum ToJsonb(Datum value, SqlType type) => type.Kind switch
     {
-        TypeKind.Timestamp or TypeKind.TimestampTz => Datum.Of(
-            $"\"{Times.FormatTimestamp(value.Long).Replace(' ', 'T')}"
-            + (type.Kind == TypeKind.Timestamp ? "\"" : "+00:00\"")),
+        TypeKind.Timestamp => Datum.Of($"\"{Times.FormatTimestamp(value.Long).Replace(' ', 'T')}\""),
+        TypeKind.TimestampTz =>
+            Datum.Of($"\"{(type.Zone ?? SqlTimeZone.Utc).Format(value.Long, hasMinutes: true).Replace(' ', 'T')}\""),
         TypeKind.Array when type.Element!.IsTimestamp => ToJsonb(
             Datum.Of(Array.ConvertAll(value.Items, it => it.IsNull ? it : ToJsonb(it, type.Element))),
             SqlType.ArrayOf(SqlType.Json)),

@@ -12,6 +12,7 @@ public static partial class Functions
             throw new SqlException(SqlState.UndefinedFunction, $"function {name} takes one argument of type jsonb");
         var json = argument.Cast(SqlType.Json);
         var type = SqlType.ArrayOf(columns is [var only] ? only.Type : SqlType.StructOf(columns));
+        var types = columns.Select(column => InZone(column.Type)).ToArray();
         var keys = columns.Select(column => Datum.Of(column.Name)).ToArray();
         return name.EndsWith("set", StringComparison.Ordinal)
             ? Expr.Call(name, type, [json], Strict(Rows))
@@ -28,7 +29,7 @@ public static partial class Functions
                 throw Invalid($"{name} needs an object for a row, not a value of type {Jsonb.TypeOf(value)}");
             var fields = new Datum[keys.Length];
             for (var i = 0; i < fields.Length; i++)
-                fields[i] = ColumnOf(Member(value, keys[i]), columns[i].Type);
+                fields[i] = ColumnOf(Member(value, keys[i]), types[i]);
             return fields is [var field] ? field : Datum.Of(fields);
         }
     }

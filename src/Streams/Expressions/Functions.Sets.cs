@@ -36,7 +36,7 @@ public static partial class Functions
             Set(name, array, dimension)),
         ("generate_series", [{ Type.Kind: TypeKind.Date } start, var end, _]) when !end.Type.IsTimestamp =>
             Set(name, [start.Cast(SqlType.TimestampTz), .. args[1..]]),
-        _ => Overloaded(Sets, name, args) ?? throw Undefined(name, args),
+        _ => CitextCall(name, args) ?? Overloaded(Sets, name, args) ?? throw Undefined(name, args),
     };
 
     private static IEnumerable<Overload> SeriesFunctions()

@@ -16,7 +16,7 @@ public static partial class Functions
             Of("octet_length", text, number, a => Datum.Of(a.Bytes.Length)),
             Of("lower", text, text, Lower),
             Of("upper", text, text, a => Datum.Of(a.Text.ToUpperInvariant())),
-            Of("initcap", text, text, InitCap),
+            Of("initcap", text, text, a => Datum.Of(TextCase.Invariant.InitCap(a.Text))),
             Of("substring substr", text, number, text, (a, from) => Substring(a, from.Long, int.MaxValue)),
             Of("substring substr", [text, number, number], text, a => Substring(a[0], a[1].Long, CountOf(a[2]))),
             Of("left", text, number, text, (a, n) =>
@@ -73,18 +73,6 @@ public static partial class Functions
             from.IndexOf(character) is >= 0 and var index ? index < to.Count ? $"{to[index]}" : "" : $"{character}")));
     }
 
-    private static Datum InitCap(Datum text)
-    {
-        var result = new StringBuilder();
-        var isInWord = false;
-        foreach (var rune in text.Text.EnumerateRunes())
-        {
-            result.Append((isInWord ? Rune.ToLowerInvariant(rune) : Rune.ToUpperInvariant(rune)).ToString());
-            isInWord = Rune.IsLetterOrDigit(rune);
-        }
-        return Datum.Of(result.ToString());
-    }
-
     private static Datum Replace(Datum text, ReadOnlySpan<byte> old, ReadOnlySpan<byte> by)
     {
         var rest = 0;
@@ -104,7 +92,7 @@ public static partial class Functions
         return Datum.Of(result[..length]);
     }
 
-    private static Datum Lower(Datum text)
+    internal static Datum Lower(Datum text)
     {
         if (!text.Bytes.ContainsAnyInRange((byte)'A', (byte)'Z') && Ascii.IsValid(text.Bytes))
             return text;

@@ -16,20 +16,20 @@ public static partial class Functions
         var clock = SqlType.Time;
         return
         [
-            Of("+", date, number, date, (a, b) => Days(a.Long + b.Long)),
-            Of("+", number, date, date, (a, b) => Days(a.Long + b.Long)),
-            Of("-", date, number, date, (a, b) => Days(a.Long - b.Long)),
-            Of("-", date, date, number, (a, b) => Datum.Of(a.Long - b.Long)),
-            Of("+", date, clock, SqlType.Timestamp, (a, b) => Moment((a.Long * Times.Day) + b.Long)),
-            Of("+", clock, date, SqlType.Timestamp, (a, b) => Moment((b.Long * Times.Day) + a.Long)),
-            Of("-", date, clock, SqlType.Timestamp, (a, b) => Moment((a.Long * Times.Day) - b.Long)),
+            Of("+", date, number, date, (a, b) => Days(a, b.Long)),
+            Of("+", number, date, date, (a, b) => Days(b, a.Long)),
+            Of("-", date, number, date, (a, b) => Days(a, -b.Long)),
+            Of("-", date, date, number, Elapsed),
+            Of("+", date, clock, SqlType.Timestamp, (a, b) => After(a, b.Long)),
+            Of("+", clock, date, SqlType.Timestamp, (a, b) => After(b, a.Long)),
+            Of("-", date, clock, SqlType.Timestamp, (a, b) => After(a, -b.Long)),
             Of("+", clock, span, clock, (a, b) => TimeOfDay(a.Long + (b.Interval.Micros % Times.Day))),
             Of("+", span, clock, clock, (a, b) => TimeOfDay(b.Long + (a.Interval.Micros % Times.Day))),
             Of("-", clock, span, clock, (a, b) => TimeOfDay(a.Long - (b.Interval.Micros % Times.Day))),
             Of("-", clock, clock, span, (a, b) => Datum.Of(new SqlInterval(0, 0, a.Long - b.Long))),
             .. Extracting(clock, (unit, a) => TimeFields.OfTime(unit, a.Long)),
-            Prepared("to_timestamp", SqlType.Text, SqlType.TimestampTz, DateScanner.Prepare, (pattern, a) =>
-                new DateScanner(a.Text).Read(pattern) is var (local, offset) ? Moment(local - offset) : default),
+            Prepared("to_timestamp", SqlType.Text, SqlType.TimestampTz, DateScanner.Prepare,
+                (pattern, a) => Scanned(pattern, a, SqlTimeZone.Utc)),
             Prepared("to_date", SqlType.Text, date, DateScanner.Prepare, (pattern, a) =>
                 Datum.Of(Times.Floor(new DateScanner(a.Text).Read(pattern).Local, Times.Day) / Times.Day)),
             Prepared("to_char", clock, SqlType.Text, text => new DatePattern(text),
@@ -37,14 +37,16 @@ public static partial class Functions
 
             // PostgreSQL converts a date to timestamptz, where the nearest type would be timestamp.
             ByName("timezone", date, SqlType.Timestamp, SqlTimeZone.Parse,
-                (zone, a) => Datum.Of(zone.LocalOf(a.Long * Times.Day))),
+                (zone, a) => Datum.Of(zone.LocalOf(Times.StartOf(a.Long)))),
             ByName("date_trunc", date, SqlType.TimestampTz, TimeUnits.Parse,
-                (unit, a) => Datum.Of(TimeFields.Truncate(unit, a.Long * Times.Day))),
+                (unit, a) => Datum.Of(TimeFields.Truncate(unit, Times.StartOf(a.Long)))),
         ];
 
         static Datum TimeOfDay(long micros) => Datum.Of(micros - Times.Floor(micros, Times.Day));
 
-        static Datum Days(long days) => Datum.Of(Times.Checked((Int128)days * Times.Day) / Times.Day);
+        static Datum After(Datum date, Int128 micros) => Datum.Of(Times.Add(Times.StartOf(date.Long), micros));
+
+        static Datum Days(Datum date, long days) => Datum.Of(Times.DateOf(After(date, (Int128)days * Times.Day).Long));
     }
 
     private static Overload[] TimestampFunctions(SqlType time) =>
@@ -52,19 +54,19 @@ public static partial class Functions
         Of("+", time, SqlType.Interval, time, (a, b) => Moved(a, b, 1)),
         Of("+", SqlType.Interval, time, time, (a, b) => Moved(b, a, 1)),
         Of("-", time, SqlType.Interval, time, (a, b) => Moved(a, b, -1)),
-        Of("-", time, time, SqlType.Interval, (a, b) => Datum.Of(a.Long - b.Long)),
+        Of("-", time, time, SqlType.Interval, Elapsed),
         Of("add_months", time, SqlType.Integer, time, (a, b) => Datum.Of(Times.AddMonths(a.Long, b.Long))),
         Of("age", time, time, SqlType.Interval, (a, b) => Datum.Of(TimeFields.Age(a.Long, b.Long))),
-        Of("isfinite", time, SqlType.Boolean, _ => Datum.Of(true)),
+        Of("isfinite", time, SqlType.Boolean, a => Datum.Of(Times.IsFinite(a.Long))),
         ByName("date_trunc", time, time, TimeUnits.Parse, (unit, a) => Datum.Of(TimeFields.Truncate(unit, a.Long))),
-        Of("date_bin", [SqlType.Interval, time, time], time,
-            a => Moment((Int128)a[2].Long + Times.Floor(a[1].Long - a[2].Long, Stride(a[0])))),
+        Of("date_bin", [SqlType.Interval, time, time], time, a => !Times.IsFinite(a[1].Long) ? a[1]
+            : Moment((Int128)Times.Checked(a[2].Long) + Times.Floor(a[1].Long - a[2].Long, Stride(a[0])))),
         .. Extracting(time, (unit, a) => TimeFields.OfTimestamp(unit, a.Long, time)),
         .. new[] { TimeUnit.Year, TimeUnit.Month, TimeUnit.Hour, TimeUnit.Minute, TimeUnit.Second }.Select(unit =>
-            Of(unit.ToString().ToLowerInvariant(), time, SqlType.BigInt, a => Datum.Of(
+            Of($"{unit}".ToLowerInvariant(), time, SqlType.BigInt, a => !Times.IsFinite(a.Long) ? default : Datum.Of(
                 TimeFields.OfTimestamp(unit, a.Long, time).Long / (unit == TimeUnit.Second ? Times.Second : 1)))),
         Prepared("to_char", time, SqlType.Text, text => new DatePattern(text),
-            (pattern, a) => Datum.Of(pattern.Format(a.Long, time.Kind == TypeKind.TimestampTz))),
+            (pattern, a) => Datum.Of(pattern.Format(a.Long, time.HasInstant ? SqlTimeZone.Utc : null))),
         Prepared("date_format", time, SqlType.Text, pattern => new DateFormat(pattern),
             (format, a) => format.Apply(a.Long)),
     ];
@@ -73,8 +75,8 @@ public static partial class Functions
     [
         ByName("timezone", instant, local, SqlTimeZone.Parse, (zone, a) => Datum.Of(zone.LocalOf(a.Long))),
         ByName("timezone", local, instant, SqlTimeZone.Parse, (zone, a) => Datum.Of(zone.InstantOf(a.Long))),
-        Of("timezone", SqlType.Interval, instant, local, (zone, a) => Moment((Int128)a.Long + OffsetOf(zone))),
-        Of("timezone", SqlType.Interval, local, instant, (zone, a) => Moment((Int128)a.Long - OffsetOf(zone))),
+        Of("timezone", SqlType.Interval, instant, local, (zone, a) => Datum.Of(Times.Add(a.Long, OffsetOf(zone)))),
+        Of("timezone", SqlType.Interval, local, instant, (zone, a) => Datum.Of(Times.Add(a.Long, -OffsetOf(zone)))),
         new("date_trunc", [SqlType.Text, instant, SqlType.Text], instant, args =>
         {
             var units = Remembering(TimeUnits.Parse);
@@ -89,7 +91,9 @@ public static partial class Functions
         SqlType[] time = [SqlType.Integer, SqlType.Integer, SqlType.Double];
         return
         [
-            Of("to_timestamp", SqlType.Double, SqlType.TimestampTz, a => Moment(MicrosOf(a))),
+            Of("to_timestamp", SqlType.Double, SqlType.TimestampTz,
+                a => double.IsInfinity(a.Double) ? Datum.Of(Times.InfinityOf(Math.Sign(a.Double)))
+                    : Moment(MicrosOf(a))),
             Of("make_date", date, SqlType.Date, a => Datum.Of(Times.DaysOf(a[0].Long, a[1].Long, a[2].Long))),
             Of("make_time", time, SqlType.Time, a => Datum.Of(Time(a))),
             Of("make_timestamp", [.. date, .. time], SqlType.Timestamp, a => Moment(Local(a))),
@@ -149,14 +153,25 @@ public static partial class Functions
     private static Overload[] Extracting(SqlType time, Func<TimeUnit, Datum, Datum> extract) =>
     [
         ByName("extract", time, SqlType.Numeric, TimeUnits.Parse, extract),
-        ByName("date_part", time, SqlType.Double, TimeUnits.Parse,
-            (unit, a) => Datum.Of(extract(unit, a).Numeric.ToDouble())),
+        ByName("date_part", time, SqlType.Double, TimeUnits.Parse, (unit, a) =>
+            !time.IsTimestamp || Times.IsFinite(a.Long) ? Datum.Of(extract(unit, a).Numeric.ToDouble())
+            : TimeFields.Grows(unit) ? Datum.Of(a.Long * double.PositiveInfinity) : default),
     ];
 
     private static Datum Moment(Int128 micros) => Datum.Of(Times.Checked(micros));
 
     private static Datum Moved(Datum time, Datum by, int sign) => by.Kind == DatumKind.Long
-        ? Moment(time.Long + ((Int128)sign * by.Long)) : Datum.Of(by.Interval.AddTo(time.Long, sign));
+        ? Datum.Of(Times.Add(time.Long, (Int128)sign * by.Long)) : Datum.Of(by.Interval.AddTo(time.Long, sign));
+
+    private static Datum Elapsed(Datum a, Datum b) => Times.IsFinite(a.Long) && Times.IsFinite(b.Long)
+        ? Datum.Of(a.Long - b.Long)
+        : throw new SqlException(SqlState.DateTimeOverflow, "cannot subtract infinite dates or timestamps");
+
+    private static Datum Scanned(DatePattern pattern, Datum text, SqlTimeZone zone)
+    {
+        var (local, offset) = new DateScanner(text.Text).Read(pattern);
+        return Moment(local - offset ?? zone.InstantOf(local));
+    }
 
     private static Int128 MicrosOf(Datum seconds) => double.IsNaN(seconds.Double)
         ? throw new SqlException(SqlState.DateTimeOverflow, "the seconds of a time cannot be NaN")

@@ -33,8 +33,10 @@ public static partial class Functions
     /// <exception cref="SqlException">There is no such function for these types.</exception>
     public static Expr Call(string name, params Expr[] args)
     {
-        var special = ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args) ?? JsonCall(name, args)
-            ?? TimeCall(name, args);
+        foreach (var arg in Table.Contains(name) ? args : [])
+            Collations.NoteOtherType(arg.Type);
+        var special = CitextCall(name, args) ?? ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args)
+            ?? JsonCall(name, args) ?? TimeCall(name, args);
         if (special is not null)
             return special;
         if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
@@ -92,7 +94,8 @@ public static partial class Functions
         if (best.Subject is { } subject
             && args.Index().All(it => it.Index == subject || it.Item.Kind == ExprKind.Literal))
             CheckConstants(best, args, subject);
-        return Expr.Call(best.Names.Split(' ')[0], best.Result, args, best.Compiler);
+        name = best.Names.Split(' ')[0];
+        return Zoned(name, args) ?? Expr.Call(name, best.Result, args, Collated(name, args) ?? best.Compiler);
     }
 
     private static string? HintFor(string name)

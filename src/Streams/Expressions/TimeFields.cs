@@ -8,6 +8,9 @@ internal static class TimeFields
 {
     public static Datum OfTimestamp(TimeUnit unit, long micros, SqlType type)
     {
+        if (!Times.IsFinite(micros))
+            return !Grows(unit) ? default : throw SqlException.Unsupported(
+                "an infinite numeric", hint: "Use date_part, or test the time with isfinite.");
         var sinceMidnight = micros - Times.Floor(micros, Times.Day);
         if (unit < TimeUnit.Day)
             return OfTime(unit, sinceMidnight);
@@ -32,6 +35,24 @@ internal static class TimeFields
             TimeUnit.Doy => time.DayOfYear,
             TimeUnit.IsoYear => ISOWeek.GetYear(time),
             _ => type.Kind == TypeKind.TimestampTz ? 0 : throw unit.NotFor(type),
+        });
+    }
+
+    /// <summary>Whether a field grows with the time, and so is infinite if that is.</summary>
+    public static bool Grows(TimeUnit unit) =>
+        unit is (>= TimeUnit.Year and <= TimeUnit.Epoch) or TimeUnit.IsoYear or TimeUnit.Julian;
+
+    public static Datum OfInstant(string field, long instant, SqlTimeZone zone)
+    {
+        var unit = TimeUnits.Parse(field);
+        if (unit != TimeUnit.Timezone || !Times.IsFinite(instant))
+            return OfTimestamp(unit, unit == TimeUnit.Epoch ? instant : zone.LocalOf(instant), SqlType.TimestampTz);
+        var offset = zone.PeriodAt(instant).Offset;
+        return Whole(field.ToLowerInvariant() switch
+        {
+            "timezone" => offset / Times.Second,
+            "timezone_h" or "timezone_hour" => offset / Times.Hour,
+            _ => offset % Times.Hour / Times.Minute,
         });
     }
 
@@ -61,6 +82,8 @@ internal static class TimeFields
 
     public static long Truncate(TimeUnit unit, long micros)
     {
+        if (!Times.IsFinite(micros))
+            return micros;
         if (unit <= TimeUnit.Day)
             return Times.Floor(micros, unit.Length()!.Value);
         var time = Times.ToDateTime(micros);
@@ -79,7 +102,7 @@ internal static class TimeFields
     {
         var local = zone.LocalOf(instant);
         var start = Truncate(unit, local);
-        return unit < TimeUnit.Day ? Times.Checked(instant - (local - start)) : zone.InstantOf(start);
+        return unit < TimeUnit.Day ? Times.Add(instant, start - local) : zone.InstantOf(start);
     }
 
     /// <summary>Subtracts field by field. A borrowed month has the days of the earlier time's month.</summary>

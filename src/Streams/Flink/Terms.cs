@@ -28,6 +28,12 @@ internal static class Terms
         if (expr.Name is "stddev_of" or "variance_of")
             return Of(expr.Name == "variance_of" ? expr.Args[0]
                 : Functions.Call("sqrt", expr.Args[0]).Cast(SqlType.Numeric), column);
+        if (expr.Name == Collations.ClauseName)
+            return Of(expr.Args[0], column);
+        if (expr.Name.Contains(Collations.KeyName, StringComparison.Ordinal))
+            throw Refused("the order of a collation", "Order by bytes with COLLATE \"C\".");
+        if (expr.Name == Collations.FoldName)
+            throw Refused("comparing citext", "Use lower().");
         if (expr.Name == "enum_position")
             throw Refused("the order of an enum");
         if (expr.Name is "zipped" or "numbered" or "or_null_element")
@@ -77,6 +83,8 @@ internal static class Terms
                 throw Refused($"a constant of more than {MaxDigits} digits"),
             TypeKind.Real or TypeKind.Double when !double.IsFinite(value.Double) =>
                 throw Refused("an infinite or NaN constant"),
+            TypeKind.Date or TypeKind.Timestamp or TypeKind.TimestampTz when !Times.IsFinite(value.Long) =>
+                throw Refused("an infinite time"),
             TypeKind.Integer => text[0] == '-' ? $"({text})" : text,
             TypeKind.Numeric when scale > 0 => $"({text})",
             TypeKind.SmallInt or TypeKind.BigInt or TypeKind.Numeric => $"CAST({text} AS {Type(type)})",

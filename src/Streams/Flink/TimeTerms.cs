@@ -109,6 +109,9 @@ internal static class TimeTerms
         "add_months" => $"TIMESTAMPADD(MONTH, CAST({call[1]} AS INT), {call[0]})",
         "date_trunc" when call.Args.Length == 2 && call.Type.IsTimestamp && UnitOf(call) is { } unit =>
             Truncated(unit, AsTimestamp(call, 1)),
+        "date_trunc" + Functions.ZoneSuffix when TimeUnits.Find(call.Text(1) ?? "")?.Length() is { } size
+            && InZone(call[0].Text, call.Text(2)!, isToLocal: true) is var local =>
+            FromMicros($"({Micros(call[0].Text)} - {Rest(Micros(local), size)})"),
 
         // On Flink an interval is only its microseconds.
         Functions.FoldedName or Functions.LengthName or "interval_micros" => call[0].Text,

@@ -24,7 +24,7 @@ internal static class KsqlValues
     };
 
     public static Datum Store(Datum value, SqlType type) =>
-        Convert(value, type, static micros => Times.Floor(micros, Times.Millisecond) / Times.Millisecond);
+        Convert(value, type, static time => Times.Floor(Times.Checked(time), Times.Millisecond) / Times.Millisecond);
 
     /// <exception cref="SqlException">A time is out of range.</exception>
     public static Datum Load(Datum value, SqlType type) =>

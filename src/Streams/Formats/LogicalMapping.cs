@@ -69,7 +69,7 @@ internal static class LogicalMapping
                 new(LogicalKind.ZonedTimestamp) { Scale = digits, Range = (FirstSecond, LastSecond) },
             _ => new(LogicalKind.Other),
         };
-        return target with { Label = $"{type}" };
+        return target with { Label = $"{type}", HasInfinity = type.IsTimestamp || type.Kind == TypeKind.Date };
     }
 
     /// <summary>The schema of a record with these fields, in Debezium's types.</summary>

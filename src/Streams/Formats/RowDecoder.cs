@@ -253,6 +253,8 @@ internal sealed class RowDecoder
             row[index] = unchanged == 0 ? value(row) : unchanged == inputs.Length ? Source.Unchanged
                 : throw NotComputed(index);
         }
+        if (_relation.Watermark is { } watermark && !Times.IsFinite(row[watermark.Column].Long))
+            throw Invalid("a time with a watermark cannot be infinite");
     }
 
     /// <summary>A change of key is a deletion and an insertion, each with the other's key in a header.</summary>

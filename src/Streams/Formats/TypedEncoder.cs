@@ -1,5 +1,6 @@
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
@@ -77,6 +78,9 @@ internal sealed class TypedEncoder : IRowEncoder
             TypeKind.Real => Value.OfFloat((float)value.Double),
             TypeKind.Double => Value.OfDouble(value.Double),
             TypeKind.Bytea => Value.OfBytes(value.Bytes.ToArray()),
+            TypeKind.Date or TypeKind.Timestamp when !Times.IsFinite(value.Long) =>
+                Value.Of(Temporal.InfiniteUnits(schema.Logical.Kind, Math.Sign(value.Long))),
+            TypeKind.TimestampTz when !Times.IsFinite(value.Long) => Value.Of(Times.FormatTimestamp(value.Long)),
             TypeKind.TimestampTz => Value.Of($"{Times.FormatTimestamp(value.Long).Replace(' ', 'T')}Z"),
             TypeKind.Interval => Value.Of(value.Interval.ToDuration()),
             TypeKind.Array =>

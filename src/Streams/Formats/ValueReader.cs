@@ -162,6 +162,8 @@ internal sealed class ValueReader(SqlType type, Relation relation, EventModes? m
         if (type.Kind == TypeKind.Interval)
             return ReadInterval(from.ReadInterval(value), isLength: from.Kind == LogicalKind.Duration);
         var time = from.ReadTemporal(value);
+        if (time.Infinity != 0)
+            return Datum.Of(Times.InfinityOf(time.Infinity));
         if (type.Kind == TypeKind.Date)
             return Datum.Of(time.Days);
         var micros = (type.Kind == TypeKind.TimestampTz ? time.ToUtc() : time).Micros;

@@ -31,10 +31,11 @@ internal sealed record FrameReach(Reaches Back, Reaches Ahead, bool CountsGroups
         _ => null,
     };
 
-    /// <summary>An edge that is months away can move back while the time rises, as from March 30 to 31.</summary>
+    /// <summary>An edge that is months or local days away can move back while the time rises.</summary>
     private static bool IsBounded(FrameEdge edge) =>
         edge.Kind is not (EdgeKind.UnboundedPreceding or EdgeKind.UnboundedFollowing)
-        && edge.Offset is not { Type.Kind: TypeKind.Interval, Value.Interval.Months: not 0 };
+        && edge.Offset is not { Type.Kind: TypeKind.Interval, Value.Interval.Months: not 0 }
+        && (edge.IsOutside is null || !Functions.IsZoned(edge.IsOutside));
 
     private static Reaches Within(long limit) => (_, _, distance) => distance <= limit;
 

@@ -29,6 +29,15 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether functions have the results of release 0.2.0, which a view's state from then holds.</summary>
     public bool HasReleasedFunctions { get; init; }
 
+    /// <summary>Whether a source's zone and collations have no effect, as in releases before 0.4.0.</summary>
+    public bool HasReleasedMeaning { get; init; }
+
+    /// <summary>The name under which the catalog has the query; null for a statement.</summary>
+    public string? StoredName { get; init; }
+
+    /// <summary>The session's zone. A stored query has its source's.</summary>
+    internal SqlTimeZone TimeZone { get; init; } = SqlTimeZone.Utc;
+
     /// <summary>Columns that were added after this generation of the catalog cannot be named.</summary>
     public int Generation { get; init; } = int.MaxValue;
 
@@ -51,6 +60,12 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Binds an explicit cast that needs the catalog, such as one to regclass; null for any other.</summary>
     public Func<Expr, SqlType, Expr?>? Cast { get; init; }
 
+    internal Meaning NewMeaning() => new(StoredName is null ? TimeZone : null)
+    {
+        IgnoresSource = HasReleasedMeaning,
+        IsReleased = HasReleasedMeaning,
+    };
+
     /// <summary>Looks up the names in a type.</summary>
     /// <exception cref="SqlException">A type does not exist.</exception>
     public SqlType Resolve(SqlType type) => type switch
@@ -58,6 +73,7 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
         { Kind: TypeKind.Unknown, Name: { } name } => FindType(name) ?? name switch
         {
             "oid" => SqlType.BigInt,
+            _ when name.Split('.')[^1] == SqlType.Citext.Name => SqlType.Citext,
             "name" or "jsonpath" => SqlType.Text,
             "char" => SqlType.Text with { IsPadded = true, Precision = 1 },
             _ => throw SqlException.Unknown(SqlState.UndefinedObject, "type", name, Parser.KnownTypes, type.At),

@@ -234,6 +234,9 @@ public sealed class AggregateNode : PlanNode
 
     /// <summary>Whether its input is a HOP whose windows it computes from slices. The result is the same.</summary>
     internal bool SharesSlices { get; init; }
+
+    /// <summary>Declares that some columns, among which are aggregates, identify a group too.</summary>
+    internal AggregateNode WithKey(int[] key) => new(Input, Groups, Calls, EmitsOnClose) { Keys = [.. Keys, key] };
 }
 
 public enum WindowKind
@@ -385,6 +388,9 @@ public sealed record QueryPlan(PlanNode Root, IReadOnlyList<Column> Columns)
 
     /// <summary>A view's key, if it is not the smallest of the root's.</summary>
     public ViewKey? ChosenKey { get; init; }
+
+    /// <summary>The zone and the collations under which it was bound.</summary>
+    internal Meaning Meaning { get; init; } = Meaning.Current;
 
     /// <summary>Whether a view keeps numbering equal rows, even if a table has gained a key since.</summary>
     public bool HasCopies { get; init; }

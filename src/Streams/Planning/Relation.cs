@@ -1,5 +1,6 @@
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Lookup;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
@@ -157,6 +158,12 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
 
     /// <summary>Identifies its rows in that store.</summary>
     internal string StoreId { get; init; } = "";
+
+    /// <summary>The database of the one source that has all its rows' origins; null if there is none.</summary>
+    internal DatabaseFacts? Database { get; init; }
+
+    /// <summary>That of a view's query; null if it has the meaning of the query that reads it.</summary>
+    internal Meaning? Meaning { get; init; }
 
     /// <summary>Why a view can no longer be planned. It then has the columns that it was defined with, and no inputs.
     /// </summary>

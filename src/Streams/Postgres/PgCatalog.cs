@@ -28,6 +28,7 @@ internal sealed partial class PgCatalog(PgSettings settings, int processId) : IS
     {
         session.SystemCatalog = this;
         session.SearchPath = settings.SearchPath;
+        session.TimeZone = settings.TimeZone;
         while (true)
         {
             try

@@ -184,7 +184,8 @@ public sealed partial class PgConnection
         if (copy.HasHeader)
             WriteLine(columns.Select(column => column.Name));
         var (count, _) = await SendAsync(portal,
-            row => WriteLine(columns.Select((column, i) => PgValues.Format(row[i], column.Type))), long.MaxValue);
+            row => WriteLine(columns.Select((column, i) => PgValues.Format(row[i], InZone(column.Type)))),
+            long.MaxValue);
         wire.Begin('c').End();
         Complete($"COPY {count}");
 
@@ -244,7 +245,7 @@ public sealed partial class PgConnection
         try
         {
             for (var i = 0; i < columns.Count; i++)
-                PgValues.Write(wire, row[i], columns[i].Type, Portal.IsBinary(formats, i));
+                PgValues.Write(wire, row[i], InZone(columns[i].Type), Portal.IsBinary(formats, i));
         }
         catch
         {
@@ -253,6 +254,8 @@ public sealed partial class PgConnection
         }
         wire.End();
     }
+
+    private SqlType InZone(SqlType type) => type.Leaf.Kind == TypeKind.TimestampTz ? type.In(_settings.TimeZone) : type;
 
     private void Complete(string tag)
     {

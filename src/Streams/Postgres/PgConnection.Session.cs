@@ -59,6 +59,17 @@ public sealed partial class PgConnection
         }
     }
 
+    /// <summary>Returns null for the session's first zone.</summary>
+    private static string? ZoneOf(string[] words) => words switch
+    {
+        ["local" or "default"] => null,
+        ["interval", "(", _, ")", var length] => ZoneOf(["interval", length]),
+        ["interval", var length, .. var fields and ([] or ["hour"] or ["hour", "to", "minute"])]
+            when (fields is [] ? TimeUnit.Second : TimeUnits.Parse(fields[^1])) is var last
+                && IntervalText.Parse(length, last) is { } span => $"INTERVAL '{span.Truncate(last)}'",
+        _ => string.Join(words[0] is "+" or "-" ? "" : " ", words),
+    };
+
     private void Set(string[] words, bool isLocal)
     {
         switch (words)
@@ -87,9 +98,13 @@ public sealed partial class PgConnection
             case ["role", var role]:
                 _settings.Set("role", role == user ? null : role, isLocal);
                 break;
-            case ["time", "zone", _, ..] or [_, "to" or "=", _, ..]:
+            case ["time", "zone", _, ..]:
+            case [_, "to" or "=", _, ..] when words[0].Equals("TimeZone", StringComparison.OrdinalIgnoreCase):
+                _settings.Set("TimeZone", ZoneOf(words[2..]), isLocal);
+                break;
+            case [_, "to" or "=", _, ..]:
                 var value = string.Join(' ', words[2..]).Replace(" ,", ",").Replace("- ", "-");
-                _settings.Set(words[0] == "time" ? "TimeZone" : words[0], value == "default" ? null : value, isLocal);
+                _settings.Set(words[0], value, isLocal);
                 break;
             case ["names", var encoding]:
                 _settings.Set("client_encoding", encoding, isLocal);

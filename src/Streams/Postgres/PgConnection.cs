@@ -241,7 +241,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         if (results.Count > 1 && results.Count != ColumnsOf(prepared)?.Count)
             throw PgMessage.Violation("bind message has not one result format for each column");
         var parameters = values.Select((value, i) => new SqlParameter(
-            types[i], PgValues.Read(value, prepared.ParameterTypes[i], types[i], Portal.IsBinary(formats, i))));
+            types[i], PgValues.Read(value, prepared.ParameterTypes[i], InZone(types[i]), Portal.IsBinary(formats, i))));
         if (name == "")
             await ClosePortalAsync(name);
         RequireFreePortal(name);

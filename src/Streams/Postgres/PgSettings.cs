@@ -29,7 +29,7 @@ internal sealed class PgSettings(string user)
         new("application_name", "", true, text => text[..Math.Min(text.Length, 63)]),
         Only("client_encoding", "UTF8", true, "utf-8", "'utf-8'", "'utf8'", "unicode", "sql_ascii"),
         Only("DateStyle", "ISO, MDY", true, "iso", "iso,mdy", "iso, ymd", "iso, dmy"),
-        Only("TimeZone", "UTC", true, "etc/utc", "gmt", "etc/gmt", "z", "+00", "+00:00", "0", "local"),
+        new("TimeZone", SqlTimeZone.Utc.Name, true, text => ZoneOf(text).Name),
         Only("IntervalStyle", "postgres", true), Only("standard_conforming_strings", "on", true, "true"),
         Only("integer_datetimes", "on", true), Only("server_encoding", "UTF8", true),
         Only("server_version", Version, true), Only("millrace_version", Release, true),
@@ -77,6 +77,8 @@ internal sealed class PgSettings(string user)
     /// </summary>
     public bool ListsMaterializedViews => this[MaterializedViews] == "auto"
         ? !this["application_name"].StartsWith("Metabase", StringComparison.Ordinal) : this[MaterializedViews] == "on";
+
+    public SqlTimeZone TimeZone => this["TimeZone"] is var name && field?.Name == name ? field : field = ZoneOf(name);
 
     public bool ShowsNotices => this["client_min_messages"] != "error";
 
@@ -134,6 +136,12 @@ internal sealed class PgSettings(string user)
                 to.Begin('S').Text(name).Text(_reported[name] = value).End();
         }
     }
+
+    private static SqlTimeZone ZoneOf(string text) => SqlTimeZone.OfSetting(text)
+        ?? throw new SqlException(SqlState.InvalidParameter, $"invalid value for parameter \"TimeZone\": \"{text}\"")
+        {
+            Hint = "Use a name such as 'UTC' or 'America/New_York'.",
+        };
 
     private static bool IsOfTransaction(string key) => key.StartsWith("transaction_", StringComparison.Ordinal);
 

@@ -17,7 +17,8 @@ internal static class GroupingRules
         var rows = new UnionNode(Marked(node.Inputs[0], true, rewriter), Marked(node.Inputs[1], false, rewriter));
         var isLeft = rows.Reference(width);
         var counts = new AggregateNode(rows, [.. node.References().Select(Coercions.AsKey)],
-            [AggregateCall.Count(isLeft), AggregateCall.Count(Functions.Call("not", isLeft))], operation.OnClose);
+            [AggregateCall.Count(isLeft), AggregateCall.Count(Functions.Call("not", isLeft))], operation.OnClose)
+            .WithSpellings(rewriter);
         var inLeft = counts.Reference(width);
         var inRight = counts.Reference(width + 1);
         var zero = Functions.Integer(0);
@@ -49,7 +50,8 @@ internal static class GroupingRules
             var isInput = rows.Reference(rows.Columns.Count - 1);
             calls = [.. calls.Select(it => it with { Filter = Functions.And([isInput, .. it.Filter.Conjuncts]) })];
         }
-        return new AggregateNode(rows, [.. grouping.Groups.Select(InItsSets), set], calls, grouping.OnClose);
+        return new AggregateNode(rows, [.. grouping.Groups.Select(InItsSets), set], calls, grouping.OnClose)
+            .WithSpellings(rewriter);
 
         Expr InItsSets(Expr key, int position)
         {

@@ -43,6 +43,9 @@ internal sealed class FlinkStatements(SessionContext session)
         if (topic == view.Topic && entry.Engine != FlinkEngine)
             session.Notice("the script writes the view's topic; before you run it, hand the view over with "
                 + $"ALTER VIEW {SqlType.Quote(view.Name)} SET (engine = 'flink')");
+        if (view.Plan.Meaning.Uses.Count > 0)
+            session.Notice($"the view uses {view.Plan.Meaning}; Flink has its own rules for the case of letters and "
+                + "for local times that occur twice, and does not follow a change of the source's settings");
         foreach (var table in view.Plan.Inputs.Where(MayHaveUnseenPlaceholders))
             session.Notice(
                 $"Flink takes the placeholder of an unchanged bytea, array or map of \"{table.Name}\" for data; "

@@ -76,7 +76,7 @@ internal sealed class InsertStatements(SessionContext session)
             {
                 Owner = session.Caller.User,
                 Bindings = insert.Bindings,
-                Rules = CatalogEntry.SliceRules,
+                Rules = CatalogEntry.SourceRules,
                 Generation = catalog.Generation,
             };
             CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);

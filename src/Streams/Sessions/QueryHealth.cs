@@ -73,6 +73,8 @@ internal sealed class QueryHealth(SessionContext session)
     public async Task WarnOfInputsAsync(
         QueryPlan plan, Catalog catalog, CancellationToken cancellation, bool isRebuilt = false)
     {
+        foreach (var difference in plan.Meaning.Differences)
+            session.Notice($"the result can differ from the source's: {difference}");
         foreach (var input in plan.Inputs)
         {
             // This comes first, so that a view which finishes its start meanwhile has its warning in the status.

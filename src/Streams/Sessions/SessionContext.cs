@@ -27,6 +27,9 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
     /// <inheritdoc cref="SqlSession.Notice"/>
     public Action<string> Notice { get; set; } = _ => { };
 
+    /// <summary>The zone of statements. Views do not take it.</summary>
+    public SqlTimeZone TimeZone { get; set; } = SqlTimeZone.Utc;
+
     public Permissions Permissions => field ??= new Permissions(this);
 
     public HiddenObjects Hidden => field ??= new HiddenObjects(this);

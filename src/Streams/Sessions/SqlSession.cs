@@ -31,6 +31,8 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     /// </summary>
     internal IReadOnlyList<string> SearchPath { get; set; } = [SchemaNames.Public];
 
+    internal SqlTimeZone TimeZone { get => _session.TimeZone; set => _session.TimeZone = value; }
+
     /// <summary>Set while a transaction's queries must repeat their results.</summary>
     internal RepeatableReads? Reads
     {
@@ -187,6 +189,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             FindType = name => stored.FindType(name) ?? system?.FindType(name),
             Cast = (value, type) => system?.Cast(value, type),
             IsBatch = true,
+            TimeZone = TimeZone,
             Parameters = parameters,
             Function = (name, args) => system?.Bind(name, args) ?? name switch
             {

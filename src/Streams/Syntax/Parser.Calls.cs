@@ -103,12 +103,7 @@ public sealed partial class Parser
         return Current.Kind == TokenKind.Symbol ? Advance().Text : throw Unexpected("an operator");
     });
 
-    private void ParseCollation()
-    {
-        Accept("pg_catalog", ".");
-        if (ParseLabel() is { Text: not ("C" or "POSIX" or "default" or "ucs_basic" or "C.UTF-8" or "C.utf8") } name)
-            throw SqlException.Unsupported($"the collation \"{name}\"", name.At, "Text is ordered by its UTF-8 bytes.");
-    }
+    private Name ParseCollation() => ParseLabel() is var first && Accept(".") ? ParseLabel() : first;
 
     /// <summary>Whether a string follows the type whose name is the last token, as in char(2) 'a'.</summary>
     private bool IsTypedLiteral()

@@ -93,8 +93,7 @@ public sealed partial class Parser
                 return Term.Call("~", at, left, Term.Call("similar_to_escape", at, ParseTerm(Range),
                     Accept("escape") ? ParseTerm(Range) : new Term(TermKind.String, @"\", at)));
             case "collate":
-                ParseCollation();
-                return left;
+                return left with { Collation = ParseCollation() };
             case "at":
                 Expect("time", "zone");
                 return Term.Call("timezone", at, ParseTerm(Zone), left);

@@ -51,6 +51,9 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
 
     public WindowSpec? Over { get; init; }
 
+    /// <summary>The name after COLLATE, without its schema.</summary>
+    public Name? Collation { get; init; }
+
     /// <summary>Operators that associate to the left nest without recursion in the parser, so terms count.</summary>
     internal int Depth { get; } = Args.Length == 0 ? 0
         : Args.Max(arg => arg.Depth) is < Limits.Depth and var depth ? depth + 1 : throw Limits.TooDeep(At);

@@ -34,6 +34,11 @@ public static class Casts
             return to.Precision is not { } length ? text
                 : value => Fit(Datum.Of(string.Concat(text(value).Text.EnumerateRunes().Take(length))), to);
         }
+        if (from.Zone is { } origin && to.Zone is null && Find(SqlType.Timestamp, to) is { } ofLocal)
+            return value => ofLocal(Datum.Of(origin.LocalOf(value.Long)));
+        if (to.Zone is { } zone && from.Kind is TypeKind.Date or TypeKind.Timestamp
+            && Find(from, SqlType.Timestamp) is { } local)
+            return value => Fit(Datum.Of(zone.InstantOf(local(value).Long)), to);
         return Unfitted(from, to) is { } convert ? value => Fit(convert(value), to) : null;
     }
 
@@ -67,7 +72,8 @@ public static class Casts
                 throw new SqlException(SqlState.StringTooLong, $"value too long for type {type}");
             case TypeKind.Timestamp or TypeKind.TimestampTz when type.Precision is < 6 and var digits && !value.IsNull:
                 var unit = LastDigits[digits];
-                return Datum.Of(Times.Checked(Times.Floor(value.Long + (unit / 2), unit)));
+                return !Times.IsFinite(value.Long) ? value
+                    : Datum.Of(Times.Checked(Times.Floor(value.Long + (unit / 2), unit)));
             case TypeKind.Interval when type.Precision is < 6 and var digits && !value.IsNull:
                 var span = value.Interval;
                 var rounded = span.Micros + ((Int128)Math.Sign(span.Micros) * LastDigits[digits] / 2);
@@ -119,9 +125,10 @@ public static class Casts
         _ when from.IsInteger && to.IsFloat => value => Datum.Of((double)value.Long),
         _ when from.IsFloat && to.IsInteger => value => Math.Round(value.Double) is var whole
             && whole >= long.MinValue && whole < long.MaxValue ? Datum.Of((long)whole) : throw OutOfRange(to),
-        (TypeKind.Date, _) when to.IsTimestamp => value => Datum.Of(value.Long * Times.Day),
-        (_, TypeKind.Date) when from.IsTimestamp => value => Datum.Of(Times.Floor(value.Long, Times.Day) / Times.Day),
-        (_, TypeKind.Time) when from.IsTimestamp => value => Datum.Of(value.Long - Times.Floor(value.Long, Times.Day)),
+        (TypeKind.Date, _) when to.IsTimestamp => value => Datum.Of(Times.StartOf(value.Long)),
+        (_, TypeKind.Date) when from.IsTimestamp => value => Datum.Of(Times.DateOf(value.Long)),
+        (_, TypeKind.Time) when from.IsTimestamp =>
+            value => Times.IsFinite(value.Long) ? Datum.Of(value.Long - Times.Floor(value.Long, Times.Day)) : default,
         (TypeKind.Json, _) when to.IsInteger && Find(SqlType.Numeric, to) is { } round => value =>
             Numeric.TryParse(value.Text, out var number) ? round(Datum.Of(number)) : FromJson(value, to),
         (TypeKind.Json, _) => value => FromJson(value, to),

@@ -33,6 +33,8 @@ internal sealed partial class DateTimeText
     /// <exception cref="SqlException">A field is out of range, or the zone is unknown.</exception>
     public static Datum Parse(string text, SqlType type)
     {
+        if (type.Kind != TypeKind.Time && text.ToLowerInvariant() is "infinity" or "-infinity")
+            return Datum.Of(text[0] == '-' ? Times.MinusInfinity : Times.Infinity);
         var fields = new DateTimeText(type.Kind == TypeKind.Time);
         if (text.Length > MaxLength || !Field().Matches(text.ToLowerInvariant()).All(fields.Read))
             return default;
@@ -46,7 +48,7 @@ internal sealed partial class DateTimeText
         return Datum.Of(type.Kind switch
         {
             TypeKind.Date => days,
-            TypeKind.TimestampTz when fields._zone is { } zone => zone.InstantOf(local),
+            TypeKind.TimestampTz when (fields._zone ?? type.Zone) is { } zone => zone.InstantOf(local),
             _ => local,
         });
     }
@@ -108,10 +110,11 @@ internal sealed partial class DateTimeText
                 return true;
             case "epoch":
                 _days = 0;
+                _zone ??= SqlTimeZone.Utc;
                 return true;
             case "allballs":
                 return ReadClock(["0", "0"]);
-            case "bc" or "infinity":
+            case "bc":
                 throw Times.YearOutOfRange();
             case "now" or "today" or "tomorrow" or "yesterday":
                 throw new SqlException(SqlState.InvalidDateTime, $"\"{word}\" is not supported as a time")
@@ -200,6 +203,6 @@ internal sealed partial class DateTimeText
         + @"|(?<date>([0-9]+(?<by>[-/.])([0-9]+|[a-z]+)|[a-z]+(?<by>[-/.])[0-9]+)\k<by>[0-9]+)"
         + @"|(?<number>[0-9]+(\.[0-9]*)?)|(?<offset>[-+] *[0-9]+(:[0-9]+){0,2})"
         + @"|(?<zone>[a-z]+[/_][-+/_a-z0-9]*|[a-z]{3,}[-+][0-9][0-9:]*|[a-z]{3}[0-9][a-z]{3})"
-        + @"|-?(?<word>infinity)|(?<word>[a-z]+)|[^\s,]")]
+        + @"|(?<word>[a-z]+)|[^\s,]")]
     private static partial Regex Field();
 }

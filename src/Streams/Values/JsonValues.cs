@@ -275,7 +275,7 @@ public static class JsonValues
         Span<byte> text = stackalloc byte[32];
         text[0] = (byte)'"';
         var length = 1 + Times.FormatTimestamp(micros, text[1..]);
-        if (type.Kind == TypeKind.TimestampTz)
+        if (type.Kind == TypeKind.TimestampTz && Times.IsFinite(micros))
             text[length++] = (byte)'Z';
         text[length++] = (byte)'"';
         output.Raw(text[..length]);

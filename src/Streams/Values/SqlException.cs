@@ -105,6 +105,8 @@ public static class SqlState
     public const string DuplicateTable = "42P07";
     public const string InvalidDefinition = "42P16";
     public const string WindowingError = "42P20";
+    public const string CollationMismatch = "42P21";
+    public const string IndeterminateCollation = "42P22";
     public const string DiskFull = "53100";
     public const string OutOfMemory = "53200";
     public const string LimitExceeded = "54000";

@@ -80,7 +80,7 @@ public readonly record struct SqlInterval(int Months, int Days, long Micros)
     public long AddTo(long timestamp, int sign = 1)
     {
         var moved = Months == 0 ? timestamp : Times.AddMonths(timestamp, (long)sign * Months);
-        return Times.Checked(moved + (sign * (this with { Months = 0 }).Length));
+        return Times.Add(moved, sign * (this with { Months = 0 }).Length);
     }
 
     /// <summary>PostgreSQL's default style, in which a part after a negative one always has a sign.</summary>

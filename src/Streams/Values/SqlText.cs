@@ -18,10 +18,11 @@ public static class SqlText
         TypeKind.Real => Float(((float)value.Double).ToString(CultureInfo.InvariantCulture), 6),
         TypeKind.Double => Float(value.Double.ToString(CultureInfo.InvariantCulture), 15),
         TypeKind.Bytea => @"\x" + Convert.ToHexStringLower(value.Bytes),
-        TypeKind.Date => Times.FormatTimestamp(value.Long * Times.Day)[..10],
+        TypeKind.Date => Times.IsFinite(value.Long)
+            ? Times.FormatTimestamp(value.Long * Times.Day)[..10] : Times.FormatTimestamp(value.Long),
         TypeKind.Time => Times.FormatTime(value.Long),
         TypeKind.Timestamp => Times.FormatTimestamp(value.Long),
-        TypeKind.TimestampTz => Times.FormatTimestamp(value.Long) + "+00",
+        TypeKind.TimestampTz => (type.Zone ?? SqlTimeZone.Utc).Format(value.Long),
         TypeKind.Interval => value.Interval.ToString(),
         TypeKind.Array => $"{{{string.Join(',', value.Items.Select(item => Element(item, type.Element!)))}}}",
         TypeKind.Map or TypeKind.Struct => JsonValues.ToJson(value, type).Text,
@@ -64,7 +65,7 @@ public static class SqlText
     {
         if (type.Kind is TypeKind.Date or TypeKind.Timestamp or TypeKind.TimestampTz)
         {
-            if (!Times.TryParseTimestamp(utf8, out var micros, out var offset))
+            if (type.Zone is not null || !Times.TryParseTimestamp(utf8, out var micros, out var offset))
                 return DateTimeText.Parse(Encoding.UTF8.GetString(utf8), type);
             return Datum.Of(type.Kind switch
             {

@@ -39,6 +39,9 @@ public sealed record SqlType(TypeKind Kind)
         Time = new(TypeKind.Time), Interval = new(TypeKind.Interval), Date = new(TypeKind.Date),
         Timestamp = new(TypeKind.Timestamp), TimestampTz = new(TypeKind.TimestampTz);
 
+    /// <summary>Text that is compared without regard to case.</summary>
+    public static readonly SqlType Citext = Text with { Name = "citext" };
+
     /// <summary>The digits of a numeric, the fractional digits of a time, or the length of a varchar.</summary>
     public int? Precision { get; init; }
 
@@ -67,7 +70,22 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>Where the name of an unresolved type is written.</summary>
     internal Position At { get; init; }
 
-    public bool HasJson => Kind == TypeKind.Json || Element?.HasJson == true || Fields.Any(it => it.Type.HasJson);
+    /// <summary>That of text; null for the query's default. As in PostgreSQL, it does not make another type.</summary>
+    internal Collation? Collation { get; private init; }
+
+    /// <summary>The zone in which a timestamptz is converted; null for UTC. No expression's type has one.</summary>
+    internal SqlTimeZone? Zone { get; private init; }
+
+    /// <summary>The type of an array's innermost elements, or else this.</summary>
+    internal SqlType Leaf => Kind == TypeKind.Array ? Element!.Leaf : this;
+
+    internal bool IsCollatable => Leaf is { Kind: TypeKind.Text, Labels: null };
+
+    internal bool HasInstant => Has(static type => type.Kind == TypeKind.TimestampTz);
+
+    internal bool HasCitext => Has(static type => type == Citext);
+
+    public bool HasJson => Has(static type => type.Kind == TypeKind.Json);
 
     public bool IsInteger => Kind is >= TypeKind.SmallInt and <= TypeKind.BigInt;
 
@@ -78,7 +96,7 @@ public sealed record SqlType(TypeKind Kind)
     public bool IsTimestamp => Kind is TypeKind.Timestamp or TypeKind.TimestampTz;
 
     /// <summary>The type without precision and scale.</summary>
-    public SqlType Plain => Precision is null ? this : new SqlType(Kind) { IsPadded = IsPadded };
+    public SqlType Plain => Precision is null ? this : new SqlType(Kind) { IsPadded = IsPadded, Collation = Collation };
 
     public static SqlType Enum(IEnumerable<string> labels) => Text with { Labels = [.. labels] };
 
@@ -95,6 +113,20 @@ public sealed record SqlType(TypeKind Kind)
 
     /// <summary>Writes a name so that the parser reads it unchanged.</summary>
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    /// <summary>The same text or array of text with a collation.</summary>
+    internal SqlType With(Collation? collation) =>
+        Leaf.Collation == collation ? this : Map(text => text with { Collation = collation });
+
+    /// <summary>The same type, whose instants are written and read in a zone.</summary>
+    internal SqlType In(SqlTimeZone zone) => zone.IsUtc || !HasInstant ? this : Zoned(zone);
+
+    /// <summary>Replaces each type within it that has no elements or fields.</summary>
+    internal SqlType Map(Func<SqlType, SqlType> map) => Kind < TypeKind.Array ? map(this) : this with
+    {
+        Element = Element?.Map(map),
+        Fields = [.. Fields.Select(field => field with { Type = field.Type.Map(map) })],
+    };
 
     public bool Equals(SqlType? other) => other is not null && Kind == other.Kind && Precision == other.Precision
         && Scale == other.Scale && IsPadded == other.IsPadded && Element == other.Element
@@ -123,4 +155,10 @@ public sealed record SqlType(TypeKind Kind)
             _ => Kind.ToString().ToLowerInvariant() + size,
         };
     }
+
+    private bool Has(Func<SqlType, bool> isWanted) =>
+        isWanted(this) || Element?.Has(isWanted) == true || Fields.Any(field => field.Type.Has(isWanted));
+
+    private SqlType Zoned(SqlTimeZone zone) =>
+        Map(type => type.Kind == TypeKind.TimestampTz ? type with { Zone = zone } : type);
 }

@@ -10,6 +10,9 @@ public static class Times
     public const long Millisecond = 1000, Second = 1000 * Millisecond, Minute = 60 * Second, Hour = 60 * Minute,
         Day = 24 * Hour, Week = 7 * Day;
 
+    /// <summary>The infinite dates and timestamps.</summary>
+    public const long Infinity = long.MaxValue, MinusInfinity = long.MinValue;
+
     internal const long JulianDayOfEpoch = 2_440_588;
 
     private const long MinTimestamp = -62_135_596_800 * Second, MaxTimestamp = (253_402_300_800 * Second) - 1;
@@ -20,6 +23,18 @@ public static class Times
 
     public static long Checked(Int128 micros) => micros >= MinTimestamp && micros <= MaxTimestamp
         ? (long)micros : throw YearOutOfRange();
+
+    public static bool IsFinite(long time) => time is not (Infinity or MinusInfinity);
+
+    public static long InfinityOf(int sign) => sign < 0 ? MinusInfinity : Infinity;
+
+    /// <summary>Moves a timestamp, unless it is infinite.</summary>
+    public static long Add(long time, Int128 micros) => IsFinite(time) ? Checked(time + micros) : time;
+
+    /// <summary>The timestamp at which a date begins.</summary>
+    public static long StartOf(long date) => IsFinite(date) ? date * Day : date;
+
+    public static long DateOf(long time) => IsFinite(time) ? Floor(time, Day) / Day : time;
 
     public static long Clamp(long micros) => Math.Clamp(micros, MinTimestamp, MaxTimestamp);
 
@@ -71,6 +86,8 @@ public static class Times
     /// <summary>Writes "2024-01-31 10:00:00.5", which takes at most 26 bytes, and returns the length.</summary>
     public static int FormatTimestamp(long micros, Span<byte> to)
     {
+        if (!IsFinite(micros))
+            return Encoding.ASCII.GetBytes(micros < 0 ? "-infinity" : "infinity", to);
         ToDateTime(micros).TryFormat(to, out var length, "s", CultureInfo.InvariantCulture);
         to[10] = (byte)' ';
         var fraction = (int)(micros - Floor(micros, Second));
@@ -116,6 +133,8 @@ public static class Times
 
     internal static long AddMonths(long micros, long months)
     {
+        if (!IsFinite(micros))
+            return micros;
         var time = ToDateTime(micros);
         return (time.Year * 12) + time.Month - 1 + months is >= 12 and < 10_000 * 12 ? Of(time.AddMonths((int)months))
             : throw YearOutOfRange();

@@ -25,7 +25,7 @@ public sealed partial class SqlPortTests
         Expect("TDCE(42P01)Z", Message('Q', "SELECT 1; TABLE absent; SELECT 3"));
         Expect("E(22021)Z", Message('Q', new byte[] { 0xff, 0 }));
         Expect("E(54000)Z", Message('Q', new string(' ', 5 << 20)));
-        Expect("E(0A000)Z", Message('Q', "SET TIME ZONE 'Asia/Tokyo'"));
+        Expect("E(22023)Z", Message('Q', "SET TIME ZONE 'Asia/Nowhere'"));
         Expect("E(0A000)Z", Message('Q', "BEGIN ISOLATION LEVEL SERIALIZABLE"));
         client.Send(Message('Q', "SET statement_timeout = '100ms'; SUBSCRIBE spent WITH (snapshot = false)"));
         Assert.Matches(@"^CT?E\(57014\)Z$", client.Until('Z'));

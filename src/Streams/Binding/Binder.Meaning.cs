@@ -1,0 +1,113 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+/// <summary>Chooses the <see cref="Meaning"/> of a query, which follows from the relations that it reads.</summary>
+public sealed partial class Binder
+{
+    private static QueryPlan PlanWithMeaning(BindContext context, Func<QueryPlan> bind)
+    {
+        var plan = Under(context.NewMeaning(), bind);
+        if (plan.Meaning.IsStale)
+            plan = Under(plan.Meaning.Renewed(), bind);
+        if (plan.Meaning.Database is not { } database || context is not { StoredName: { } view, IsBatch: false })
+            return plan;
+        if (context.HasReleasedMeaning)
+        {
+            return WithDifferencesFrom(Tried(new Meaning(null).Read(database), bind), plan,
+                $"\"{view}\" is from an earlier release", "Drop it and create it again");
+        }
+
+        // The state of such a view is logged, and could not follow a change of the database's settings.
+        return plan.Inputs.All(input => ReferenceEquals(input.Database, database)) ? plan
+            : WithDifferencesFrom(plan.Meaning, Under(new Meaning(null) { IgnoresSource = true }, bind),
+                $"\"{view}\" reads more than one source's tables", "Use AT TIME ZONE, COLLATE, or lower() for citext");
+    }
+
+    private static QueryPlan Under(Meaning meaning, Func<QueryPlan> bind) =>
+        meaning.Apply(bind) with { Meaning = meaning };
+
+    /// <summary>Finds what a query would use of a meaning. It must keep running even if that would refuse it.</summary>
+    private static Meaning Tried(Meaning meaning, Func<QueryPlan> bind)
+    {
+        try
+        {
+            meaning.Apply(bind);
+        }
+        catch (SqlException refusal)
+        {
+            meaning.Differences.Add(refusal.Message);
+        }
+        return meaning;
+    }
+
+    private static QueryPlan WithDifferencesFrom(Meaning source, QueryPlan plan, string cause, string remedy)
+    {
+        plan.Meaning.Differences.UnionWith(source.Differences);
+        if (string.Join(" and ", source.Uses.Except(plan.Meaning.Uses)) is [_, ..] ignored)
+            plan.Meaning.Differences.Add($"{cause}, so it ignores {ignored}. {remedy}");
+        return plan;
+    }
+
+    /// <summary>Binds a relation. A view whose query is inlined keeps its own meaning.</summary>
+    private static Scope WithMeaningOf(Relation relation, Func<Relation, Scope> bind)
+    {
+        var outer = Meaning.Current.Read(relation.Database);
+        if (outer.IgnoresSource && relation.Database is not null)
+        {
+            relation = relation with
+            {
+                Columns = [.. relation.Columns.Select(it => it with { Type = it.Type.Map(AsPlainText) })],
+            };
+        }
+        if (relation.Meaning is not { } own)
+            return bind(relation);
+        var inner = own.Renewed();
+        var scope = inner.Apply(() => bind(relation));
+        outer.Uses.UnionWith(inner.Uses);
+        outer.Differences.UnionWith(own.Differences);
+        return scope;
+
+        static SqlType AsPlainText(SqlType type) => type == SqlType.Citext ? SqlType.Text : type.With(null);
+    }
+
+    private static Expr Collated(Expr value, Term term) => term.Collation is not { } name ? value
+        : Located(name.At, () => Collations.Collate(value, name.Text));
+
+    /// <summary>A cast makes real text of a value that only arrives as text. That of inet would add its mask.</summary>
+    private static Expr OperandOfCast(Expr value, SqlType to)
+    {
+        if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
+            return value;
+        if (!to.IsCollatable || other.Locale == "inet")
+            Collations.NoteOtherType(value.Type);
+        return Collations.Labeled(value, Meaning.Current.DefaultCollation());
+    }
+
+    /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>
+    private static Expr? OwnOrderOf(Term call, Expr value) => call switch
+    {
+        { Text: "min" or "max" } when value.Type.Labels is not null => value.AsOrdered(),
+        { Text: "min" or "max" } or { Text: "array_agg" or "string_agg", IsDistinct: true, OrderBy: [] } =>
+            Collations.SortKeyOf(value),
+        _ => null,
+    };
+
+    /// <summary>The keys of a recursive UNION are also its result, so a citext keeps its case.</summary>
+    private static Expr AsRecursiveKey(Expr value)
+    {
+        if (!value.Type.HasCitext)
+            return value.AsKey();
+        Meaning.Current.Differences.Add(
+            "a recursive UNION keeps rows that differ only in the case of a citext. Cast it to text, or use lower()");
+        return value;
+    }
+
+    private static Expr? BindZoneSetting(Term call, Expr[] args) =>
+        call.Text == "current_setting" && args is [{ Value.Kind: DatumKind.Bytes } name, .. { Length: <= 1 }]
+        && name.Value.Text.Equals("TimeZone", StringComparison.OrdinalIgnoreCase)
+            ? Expr.Literal(Datum.Of(Meaning.Current.Zone().Name), SqlType.Text) : null;
+}

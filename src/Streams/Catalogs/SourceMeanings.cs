@@ -1,0 +1,52 @@
+using Millrace.Schemas.Tables;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Catalogs;
+
+/// <summary>Gives the text columns of a source's tables and views the meaning that they have in its database.</summary>
+internal static class SourceMeanings
+{
+    public static Relation OfTable(Relation table, DatabaseFacts database, IReadOnlyList<ColumnFacts> columns)
+    {
+        var facts = columns.ToLookup(column => column.Name);
+        return WithTexts(table, database, (name, text) =>
+            facts[name].FirstOrDefault() is { } column ? TypeOf(text, column, database) : text);
+    }
+
+    /// <summary>A view that is not materialized has the meaning of its reader, unless it has a source's.</summary>
+    public static Relation OfView(Relation view, QueryPlan plan)
+    {
+        var meaning = plan.Meaning;
+        if (view.Kind != Syntax.ObjectKind.View || meaning is { Database: not null, IgnoresSource: false })
+            view = view with { Meaning = meaning };
+        return meaning.Database is { } database && plan.Inputs.All(input => ReferenceEquals(input.Database, database))
+            ? WithTexts(view, database, (_, text) => text) : view;
+    }
+
+    /// <summary>Each text gets a collation, so that the keys of an index follow from its columns alone.</summary>
+    private static Relation WithTexts(Relation relation, DatabaseFacts database, Func<string, SqlType, SqlType> typeOf)
+    {
+        var usual = database.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
+        var columns = relation.Columns.Select(column => column with
+        {
+            Type = column.Type.Map(
+                it => it.IsCollatable && typeOf(column.Name, it) is var text ? text.With(text.Collation ?? usual) : it),
+        });
+        return relation with { Database = database, Columns = [.. columns] };
+    }
+
+    private static SqlType TypeOf(SqlType text, ColumnFacts column, DatabaseFacts database)
+    {
+        var own = column.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Column) : null;
+        return column.Type.Split('(', '[')[0].Split('.')[^1].ToLowerInvariant() switch
+        {
+            "citext" => SqlType.Citext.With(own),
+            "name" or "\"char\"" when database.Product == "postgresql" =>
+                text.With(own ?? new(CollationProvider.Libc, "C") { Origin = CollationOrigin.Column }),
+            "" or "text" or "character" or "character varying" or "bpchar" or "char" or "varchar" or "nchar"
+                or "nvarchar" or "ntext" or "sysname" or "tinytext" or "mediumtext" or "longtext" => text.With(own),
+            var other => text.With(new(CollationProvider.OtherType, other)),
+        };
+    }
+}

@@ -1,0 +1,99 @@
+using Millrace.Schemas.Tables;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Expressions;
+
+/// <summary>
+/// The time zone and the default collation under which one query is bound, and what the query has used of them.
+/// Every cast can need them, so they are ambient during the binding, as a session's settings are in PostgreSQL.
+/// An expression captures what it needs, and never reads them when it runs. Unchanged once its query is bound.
+/// </summary>
+/// <param name="sessionZone">Null for a stored query, which has its source's zone, or else UTC.</param>
+internal sealed class Meaning(SqlTimeZone? sessionZone)
+{
+    /// <summary>The binding of deep views continues on another thread.</summary>
+    private static readonly AsyncLocal<Meaning?> Applied = new();
+
+    private bool _hasAnswered;
+
+    /// <summary>Outside <see cref="Apply"/> it is UTC, and text without a collation is ordered by its bytes.</summary>
+    public static Meaning Current => Applied.Value ?? new(SqlTimeZone.Utc);
+
+    /// <summary>The database of the first source that the query reads.</summary>
+    public DatabaseFacts? Database { get; private set; }
+
+    /// <summary>Whether the source's zone and collations have no effect.</summary>
+    public bool IgnoresSource { get; init; }
+
+    /// <summary>Whether it is that of an earlier release's query, to which no text is an infinite time.</summary>
+    public bool IsReleased { get; init; }
+
+    /// <summary>Whether a part of the query was bound before its source was known.</summary>
+    public bool IsStale { get; private set; }
+
+    /// <summary>The zone on which the result depends; null if it depends on none.</summary>
+    public SqlTimeZone? UsedZone { get; private set; }
+
+    /// <summary>Names what makes the result another than in UTC and by bytes.</summary>
+    public SortedSet<string> Uses => field ??= new(StringComparer.Ordinal);
+
+    /// <summary>Why the result can differ from that of the source, each with a remedy.</summary>
+    public SortedSet<string> Differences => field ??= new(StringComparer.Ordinal);
+
+    /// <summary>Returns the database whose meaning applies, if any.</summary>
+    public DatabaseFacts? Source()
+    {
+        _hasAnswered = true;
+        return IgnoresSource ? null : Database;
+    }
+
+    /// <summary>Returns the collation of text that has none of its own.</summary>
+    public Collation? DefaultCollation() =>
+        Source()?.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
+
+    /// <summary>Returns the zone, for an expression that depends on it.</summary>
+    public SqlTimeZone Zone()
+    {
+        UsedZone ??= sessionZone ?? ZoneOfSource();
+        if (!UsedZone.IsUtc)
+            Uses.Add($"the time zone {UsedZone.Name}");
+        return UsedZone;
+    }
+
+    /// <summary>Notes that the query reads a source.</summary>
+    public Meaning Read(DatabaseFacts? database)
+    {
+        IsStale |= Database is null && database is not null && _hasAnswered && !IgnoresSource;
+        Database ??= database;
+        return this;
+    }
+
+    /// <summary>The same meaning, for another binding of its query.</summary>
+    public Meaning Renewed() =>
+        new Meaning(sessionZone) { IgnoresSource = IgnoresSource, IsReleased = IsReleased }.Read(Database);
+
+    public T Apply<T>(Func<T> bind)
+    {
+        var outer = Applied.Value;
+        Applied.Value = this;
+        try
+        {
+            return bind();
+        }
+        finally
+        {
+            Applied.Value = outer;
+        }
+    }
+
+    public override string ToString() => string.Join(" and ", Uses);
+
+    private SqlTimeZone ZoneOfSource()
+    {
+        var name = Source()?.TimeZone ?? SqlTimeZone.Utc.Name;
+        if (SqlTimeZone.OfSetting(name) is { } zone)
+            return zone;
+        Differences.Add($"its time zone \"{name}\" is unknown here, so UTC is used. Name a zone with AT TIME ZONE");
+        return SqlTimeZone.Utc;
+    }
+}
