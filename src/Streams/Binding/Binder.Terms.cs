@@ -66,7 +66,7 @@ public sealed partial class Binder
     {
         var parameter = _context.Parameters.ElementAtOrDefault(index)
             ?? throw new SqlException(SqlState.UndefinedParameter, $"there is no parameter ${index + 1}");
-        return parameter.Value is { } value ? Expr.Literal(value, parameter.Type)
+        return parameter.Value is { } value ? parameter.Variable ?? Expr.Literal(value, parameter.Type)
             : new Expr(ExprKind.Parameter, parameter.Type, "")
             {
                 Index = index,

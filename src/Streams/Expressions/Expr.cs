@@ -111,6 +111,10 @@ public sealed class Expr
         }
     }
 
+    /// <summary>A call without arguments that is not folded; see <see cref="Variables"/>.</summary>
+    internal static Expr Variable(Variables owner, int index, SqlType type, string name, Eval read) =>
+        new(ExprKind.Call, type, name) { Detail = owner, Index = index, Compiler = _ => read };
+
     public bool Is(string call) => Kind == ExprKind.Call && Name == call;
 
     public Eval Compile()
@@ -166,6 +170,7 @@ public sealed class Expr
     public override string ToString() => Kind switch
     {
         ExprKind.Column or ExprKind.Outer => Name,
+        _ when Detail is Variables => Name,
         ExprKind.Parameter => $"${Index + 1}",
         ExprKind.Literal when Value.IsNull => "NULL",
         ExprKind.Literal when Type.IsNumber => SqlText.Format(Value, Type)!,

@@ -11,6 +11,9 @@ internal sealed class RepeatableReads
     private readonly ConcurrentDictionary<string, IReadOnlyDictionary<int, long>> _ends = [];
     private readonly HashSet<string> _outdated = [];
 
+    /// <summary>Whether all reads must be of one moment, which topics do not have.</summary>
+    public bool IsSerializable { get; init; }
+
     public OpenReader Around(OpenReader open) => (topic, starts, isBounded, ends) =>
         new Reader(open(topic, starts, isBounded, ends ?? _ends.GetValueOrDefault(topic)), topic, _ends);
 
@@ -19,6 +22,9 @@ internal sealed class RepeatableReads
 
     public void RequireRepeatable(IEnumerable<string> topics)
     {
+        if (IsSerializable && topics.FirstOrDefault() is { } first)
+            throw SqlException.Unsupported($"reading topic {first} in a SERIALIZABLE transaction",
+                hint: "Only the tables and views of a source have a common moment. Use REPEATABLE READ.");
         if (topics.FirstOrDefault(_outdated.Contains) is { } topic)
             throw new SqlException(SqlState.SerializationFailure,
                 $"cannot repeat the read of topic {topic} after a change in the same transaction")

@@ -70,6 +70,16 @@ internal sealed class RowCursor
         return this;
     }
 
+    /// <summary>Restarts at the encoded keys or entries from one up to, and without, another.</summary>
+    public RowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, bool isDescending)
+    {
+        _low.Reset().Raw(from);
+        _high.Reset().Raw(to);
+        _isDescending = isDescending;
+        _isWholeKey = false;
+        return this;
+    }
+
     public bool MoveNext()
     {
         if (_isWholeKey)

@@ -70,7 +70,8 @@ internal sealed class SharedIndex(string relation, IReadOnlyList<Expr> exprs) : 
     private static bool IsWidening(SqlType type, SqlType to) => (type.IsInteger && to.IsInteger && type.Kind <= to.Kind)
         || (type is { Kind: TypeKind.Text, IsPadded: false } && to == type with { Precision = null });
 
-    private TableIndex? Claim(Moment moment)
+    /// <summary>Keeps the index, without building it.</summary>
+    public TableIndex? Claim(Moment moment)
     {
         var stored = moment.Require(relation);
         lock (_lock)

@@ -55,6 +55,8 @@ internal sealed partial class Dataflow
     {
         int[] needed = [.. columns.Distinct().Order()];
         _context.FailedRows.Declare(node, needed);
+        if (_context.Supply?.Invoke(node, needed, next) == true)
+            return;
         switch (node)
         {
             case ScanNode it when _context.Stored?.Scan(it, needed, next) is { } stored:

@@ -7,7 +7,11 @@ namespace Millrace.Streams.Planning;
 /// <summary>A parameter of a statement.</summary>
 /// <param name="Type">Unknown to infer it; the value is then text, which is parsed as that type.</param>
 /// <param name="Value">Null while the statement is only described.</param>
-public sealed record SqlParameter(SqlType Type, Datum? Value);
+public sealed record SqlParameter(SqlType Type, Datum? Value)
+{
+    /// <summary>Stands for the value in a plan that runs again with others.</summary>
+    internal Expr? Variable { get; init; }
+}
 
 /// <summary>What a query can refer to.</summary>
 /// <param name="Find">Returns the relation with a name, or null.</param>

@@ -46,7 +46,7 @@ public static class Explain
         : node.Inputs.SelectMany(input => Lines(input, indent + "  ", shared))
             .Prepend(indent + Describe(node) + (StateOf(node).Text is { } state ? $"  [state: {state}]" : ""));
 
-    private static string Describe(PlanNode node) => node switch
+    internal static string Describe(PlanNode node) => node switch
     {
         ScanNode { Relation: var it } => $"Scan {it.Name} (topic {it.Topic})",
         ValuesNode it => $"Values ({it.Rows.Count} rows)",

@@ -235,6 +235,9 @@ public sealed class AggregateNode : PlanNode
     /// <summary>Whether its input is a HOP whose windows it computes from slices. The result is the same.</summary>
     internal bool SharesSlices { get; init; }
 
+    /// <summary>Whether it lists the arguments of a subquery, so that further rows would change no result.</summary>
+    internal bool IsDomain { get; init; }
+
     /// <summary>Declares that some columns, among which are aggregates, identify a group too.</summary>
     internal AggregateNode WithKey(int[] key) => new(Input, Groups, Calls, EmitsOnClose) { Keys = [.. Keys, key] };
 }

@@ -120,7 +120,7 @@ internal sealed class CatalogObjects
         if (relation is { HasCopies: false, Key: [_, ..] key })
             yield return IndexOf(table, $"{table.Name}_pkey", key) with { IsKey = true };
         var names = relation.Columns.Select(column => column.Name).ToList();
-        foreach (var index in entry.Indexes ?? [])
+        foreach (var index in (entry.Indexes ?? []).Where(it => it.Columns.All(names.Contains)))
             yield return IndexOf(table, index.Name, [.. index.Columns.Select(name => names.IndexOf(name))]);
     }
 

@@ -103,11 +103,15 @@ public sealed partial class PgConnection
             .BindAsync(session, () => session.ExecuteAsync(statement, portal.Parameters, cancellation), cancellation);
         if (isChange)
             NoteChange();
-        if (portal.Prepared.Description?.Columns is { } promised && !promised.Select(it => PgType.Of(it.Type))
-            .SequenceEqual(result.Columns?.Select(it => PgType.Of(it.Type)) ?? []))
-            throw new SqlException(SqlState.NotSupported, "cached plan must not change result type");
-        return portal.Result = result;
+        if (portal.Prepared.Description?.Columns is not { } promised || HaveSameTypes(promised, result.Columns ?? []))
+            return portal.Result = result;
+        result.Release?.Invoke();
+        throw new SqlException(SqlState.NotSupported, "cached plan must not change result type");
     }
+
+    private static bool HaveSameTypes(IReadOnlyList<Column> promised, IReadOnlyList<Column> columns) =>
+        promised.Count == columns.Count && promised.Zip(columns)
+            .All(it => it.First.Type == it.Second.Type || PgType.Of(it.First.Type) == PgType.Of(it.Second.Type));
 
     private async Task ReturnAsync(Portal portal, Statement statement, long maxRows)
     {

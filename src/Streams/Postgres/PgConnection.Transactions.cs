@@ -101,13 +101,14 @@ public sealed partial class PgConnection
         {
             var (length, setting, value) = modes switch
             {
-                [",", ..] => (1, null, null),
+                ["," or "deferrable", ..] => (1, null, null),
                 ["not", "deferrable", ..] => (2, null, null),
                 ["read", "only" or "write", ..] => (2, "read_only", modes[1] == "only" ? "on" : "off"),
                 ["isolation", "level", "read" or "repeatable", _, ..] => (4, "isolation", $"{modes[2]} {modes[3]}"),
+                ["isolation", "level", PgSettings.Serializable, ..] => (3, "isolation", modes[2]),
                 _ => throw SqlException.Unsupported(
                     $"the transaction mode {string.Join(' ', modes[..Math.Min(3, modes.Length)])}",
-                    hint: "There are READ COMMITTED and REPEATABLE READ."),
+                    hint: "There are READ COMMITTED, REPEATABLE READ and SERIALIZABLE."),
             };
             if (setting is not null)
                 _settings.Set(prefix + setting, value);
@@ -116,8 +117,8 @@ public sealed partial class PgConnection
     }
 
     /// <summary>Makes the reads of the next statement repeatable if the transaction asks for that.</summary>
-    private void IsolateReads() =>
-        session.Reads = IsInTransaction && _settings.IsRepeatableRead ? session.Reads ?? new RepeatableReads() : null;
+    private void IsolateReads() => session.Reads = IsInTransaction && _settings.IsRepeatableRead
+        ? session.Reads ?? new RepeatableReads { IsSerializable = _settings.IsSerializable } : null;
 
     private void NoteChange()
     {

@@ -9,7 +9,7 @@ internal sealed class PgSettings(string user)
     /// <summary>The release of PostgreSQL whose catalog queries clients are to send.</summary>
     public const string Version = "15.0";
 
-    public const string RepeatableRead = "repeatable read";
+    public const string RepeatableRead = "repeatable read", Serializable = "serializable";
 
     private const string MaterializedViews = "millrace.list_materialized_views";
     private const int MaxCustom = 100, MaxValueLength = 10_000;
@@ -54,6 +54,7 @@ internal sealed class PgSettings(string user)
     /// <summary>Those with a dot in their names, which applications define for themselves.</summary>
     private readonly Dictionary<string, Definition> _custom = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, string> _initial = [], _reported = [];
+    private Changes? _reportedChanges;
 
     /// <summary>What SET has changed. A savepoint keeps it, and a rollback puts it back.</summary>
     public Changes Changed { get; set; } = new([], []);
@@ -66,7 +67,9 @@ internal sealed class PgSettings(string user)
 
     public bool IsReadOnly => this["transaction_read_only"] == "on";
 
-    public bool IsRepeatableRead => this["transaction_isolation"] == RepeatableRead;
+    public bool IsRepeatableRead => this["transaction_isolation"] is RepeatableRead or Serializable;
+
+    public bool IsSerializable => this["transaction_isolation"] == Serializable;
 
     public IReadOnlyList<string> SearchPath =>
         [.. this["search_path"].Split(',', StringSplitOptions.TrimEntries).Select(SchemaOf)];
@@ -122,13 +125,16 @@ internal sealed class PgSettings(string user)
         };
     }
 
-    public void EndTransaction() => Changed = Changed with { Local = [] };
+    public void EndTransaction() => Changed = Changed.Local.IsEmpty ? Changed : Changed with { Local = [] };
 
     public void Reset() => Changed = new([], []);
 
     /// <summary>Writes a ParameterStatus for each reported parameter that the client does not know yet.</summary>
     public void Report(PgStream to)
     {
+        if (ReferenceEquals(Changed, _reportedChanges))
+            return;
+        _reportedChanges = Changed;
         foreach (var (name, value) in Known.Values.Where(it => it.IsReported).Select(it => (it.Name, this[it.Name]))
             .Append(("session_authorization", user)))
         {
@@ -146,7 +152,7 @@ internal sealed class PgSettings(string user)
     private static bool IsOfTransaction(string key) => key.StartsWith("transaction_", StringComparison.Ordinal);
 
     private static string? Isolation(string text) => text.ToLowerInvariant()
-        is ("read uncommitted" or "read committed" or RepeatableRead) and var level ? level : null;
+        is ("read uncommitted" or "read committed" or RepeatableRead or Serializable) and var level ? level : null;
 
     private static Definition Any(string name, string value) => new(name, value, IsReported: false, text => text);
 

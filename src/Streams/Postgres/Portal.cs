@@ -69,6 +69,7 @@ internal sealed class Portal(Prepared prepared, IReadOnlyList<SqlParameter> para
     {
         if (_batches is not null)
             await _batches.DisposeAsync();
+        Result?.Release?.Invoke();
         Cancellation.Dispose();
     }
 }

@@ -3,6 +3,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Serving;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
 
@@ -28,6 +29,9 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
     private long _returned;
     private long _arrived;
 
+    /// <summary>Plans the parts that read only the stores of sources; null if there are none.</summary>
+    public StepPlanner? Stored { get; init; }
+
     private bool IsStreamed => plan.Root.IsAppendOnly && plan.OrderBy.Count == 0;
 
     public async IAsyncEnumerable<SqlBatch> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -41,7 +45,7 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
         var result = store.Scratch();
         var root = plan is { OrderBy.Count: > 0, Root.IsAppendOnly: true, Limit: <= MaxTop, Offset: <= MaxTop }
             ? new TopNode(plan.Root, [], plan.OrderBy, plan.Limit + plan.Offset, onClose: false) : plan.Root;
-        var dataflow = new Dataflow(root, context, Collector(result));
+        var dataflow = StartWithStoredRows(root, context, Collector(result), cancellation);
         var isCopied = dataflow.Sources.ToLookup(source => copy is not null
             && source.Relation is { Plan: not null, Key: not null } view
             && source.Needs.All(column => column < view.Columns.Count || column == Source.WidthOf(view) - 1));
@@ -66,6 +70,34 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
             log.Warn(stale);
         foreach (var batch in Drain(result))
             yield return batch;
+    }
+
+    private Dataflow StartWithStoredRows(
+        PlanNode root, OperatorContext context, Push output, CancellationToken cancellation)
+    {
+        var inputs = new List<(Step Step, Push Push)>();
+        context.Supply = (node, needed, push) =>
+        {
+            if (Stored?.TryPlan(node, needed) is not { } step)
+                return false;
+            inputs.Add((step, push));
+            return true;
+        };
+        Stored?.Run.Cancellation = cancellation;
+        var dataflow = new Dataflow(root, context, output);
+        try
+        {
+            foreach (var (step, push) in inputs)
+            {
+                foreach (var row in step.Rows())
+                    push(row, 1);
+            }
+            return dataflow;
+        }
+        finally
+        {
+            Stored?.Run.End();
+        }
     }
 
     private Push Collector(StateTable result)

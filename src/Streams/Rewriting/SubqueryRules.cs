@@ -52,7 +52,7 @@ internal static class SubqueryRules
 
         // Without the wrapper, a watermark would close the groups of a window's bound, and drop late arguments.
         var keys = apply.Arguments.Select(it => apply.Left.BoundOf(it) is null ? it : Functions.Call("coalesce", it));
-        var domain = new AggregateNode(left, [.. keys], [], onClose: false);
+        var domain = new AggregateNode(left, [.. keys], [], onClose: false) { IsDomain = true };
         var right = new DomainPushdown(domain, rewriter).Push(apply.Right);
         var matches = apply.Arguments.Zip(right.References().Skip(apply.Right.Columns.Count),
             (argument, column) => Functions.Identical(argument, column.Shift(apply.Left.Columns.Count)));

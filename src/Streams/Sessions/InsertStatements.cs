@@ -4,6 +4,7 @@ using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Serving;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -18,10 +19,12 @@ internal sealed class InsertStatements(SessionContext session)
     public async Task<SqlResult> InsertAsync(
         InsertStatement insert, Catalog catalog, BindContext context, CancellationToken cancellation)
     {
-        var insertion =
-            await session.Hidden.BindAsync(catalog, context, it => InsertBinder.Bind(insert, it), cancellation);
+        using var snapshot = new Snapshot();
+        var insertion = await session.Moments.BindAsync(
+            snapshot, catalog, context, it => InsertBinder.Bind(insert, it), cancellation);
         var target = insertion.Target;
-        var rows = await new QueryStatements(session).SelectAsync(insertion.Plan, catalog, cancellation);
+        var selects = new SelectStatements(session, catalog, snapshot);
+        var rows = await selects.SelectAsync(insertion.Plan, selects.AsStored(insertion.Plan), cancellation);
         await PrepareTargetAsync(target, cancellation);
         var encoder = new RecordEncoder(target);
         var row = new Datum[target.Columns.Count];

@@ -1,3 +1,5 @@
+using Millrace.Client;
+using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -93,6 +95,20 @@ internal sealed class Permissions(SessionContext session)
     {
         foreach (var relation in relations.Where(_ => session.Caller.User is not null))
             await session.Router.RequireAsync(operation, relation.Topic!, cancellation);
+    }
+
+    /// <summary>No broker sees a read of a source's store, and the topic need not exist, so the host decides.</summary>
+    public async Task RequireReadAsync(IReadOnlyList<Relation> relations, CancellationToken cancellation)
+    {
+        foreach (var relation in session.Caller.User is null ? [] : relations)
+        {
+            var topic = relation.Topic!;
+            if (relation.Source is null || session.Caller.MayRead is not { } mayRead)
+                await session.Router.RequireAsync(TopicOperation.Read, topic, cancellation);
+            else if (!mayRead(topic))
+                throw ClusterException.Of(
+                    ErrorCode.TopicAuthorizationFailed, topic, needs: NeededPermission.OnTopic("Read", topic));
+        }
     }
 
     /// <summary>An object can be changed by its owner, and by users who may do that to its topics.</summary>

@@ -69,9 +69,10 @@ internal sealed class QueryHealth(SessionContext session)
 
     /// <summary>Reports the inputs whose rows are out of date or incomplete.</summary>
     /// <param name="isRebuilt">Whether the result replaces one that has seen the deleted records.</param>
+    /// <param name="isStored">Whether an input is read from a source's store, so that its topic does not count.</param>
     /// <exception cref="SqlException">An input is a view that its records have contradicted.</exception>
-    public async Task WarnOfInputsAsync(
-        QueryPlan plan, Catalog catalog, CancellationToken cancellation, bool isRebuilt = false)
+    public async Task WarnOfInputsAsync(QueryPlan plan, Catalog catalog, CancellationToken cancellation,
+        bool isRebuilt = false, Func<Relation, bool>? isStored = null)
     {
         foreach (var difference in plan.Meaning.Differences)
             session.Notice($"the result can differ from the source's: {difference}");
@@ -89,7 +90,8 @@ internal sealed class QueryHealth(SessionContext session)
             else if (mayHaveFailedRows)
                 session.Notice($"view \"{input.Name}\" may be wrong: it or a view that it reads has dropped records, "
                     + "and reports failed rows only once it runs; see SHOW QUERIES");
-            if ((isRebuilt || input.Kind == ObjectKind.Table) && await HasLostRecordsAsync(input, cancellation))
+            if ((isRebuilt || input.Kind == ObjectKind.Table) && isStored?.Invoke(input) != true
+                && await HasLostRecordsAsync(input, cancellation))
                 session.Notice(
                     $"topic {input.Topic} has lost its first records, so rows of \"{input.Name}\" may be missing");
         }

@@ -8,39 +8,9 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-/// <summary>SELECT and SUBSCRIBE.</summary>
+/// <summary>SUBSCRIBE.</summary>
 internal sealed class QueryStatements(SessionContext session)
 {
-    public async Task<SqlResult> SelectAsync(QueryPlan plan, Catalog catalog, CancellationToken cancellation)
-    {
-        session.Permissions.RequireModels(plan);
-        await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
-        var checkInputs = session.Health.WatchInputs(plan, catalog, TimeSpan.Zero);
-        await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
-        var log = new StatementLog(session.Notice);
-        var reads = session.Reads;
-        reads?.RequireRepeatable(plan.Inputs.Select(input => input.Topic!));
-        var open = reads?.Around(TopicReader.On(session.Router)) ?? TopicReader.On(session.Router);
-        return new SqlResult("SELECT", plan.Columns)
-        {
-            Batches = session.Run(
-                token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log).RunAsync(token)
-                    .Select(Checked),
-                cancellation),
-        };
-
-        // The rows can be of a later epoch than the status that was checked before them.
-        SqlBatch Checked(SqlBatch batch)
-        {
-            checkInputs();
-            return batch;
-        }
-
-        // A node's copy of a view has only the latest rows, so it cannot repeat a read.
-        CopyView? Copy(CancellationToken token) => reads is not null ? null : (view, constants, into) =>
-            session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name], view, constants, into, log, token);
-    }
-
     public async Task<SqlResult> SubscribeAsync(
         SubscribeStatement statement, Catalog catalog, BindContext context, CancellationToken cancellation)
     {

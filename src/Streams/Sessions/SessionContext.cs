@@ -42,7 +42,13 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
 
     public SourceWaits Sources => field ??= new SourceWaits(this);
 
-    public void Dispose() => Router.Dispose();
+    public SourceReads Moments => field ??= new SourceReads(this);
+
+    public void Dispose()
+    {
+        Moments.Dispose();
+        Router.Dispose();
+    }
 
     public async Task<T> Guard<T>(Func<Task<T>> run, CancellationToken cancellation)
     {
@@ -60,7 +66,7 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
     /// Counts a query among the running statements while it is enumerated, and translates its errors.
     /// </summary>
     public async IAsyncEnumerable<SqlBatch> Run(Func<CancellationToken, IAsyncEnumerable<SqlBatch>> query,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation, Action? ended = null)
     {
         Engine.Statements.Acquire(Caller.User);
         try
@@ -76,6 +82,7 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
         finally
         {
             Engine.Statements.Release(Caller.User);
+            ended?.Invoke();
         }
     }
 

@@ -17,6 +17,9 @@ public sealed record SqlCaller(string? User)
     /// <summary>Throws <see cref="Values.SqlException"/> if this user may not call the model at an address.</summary>
     public Action<Uri> CheckModel { get; init; } = _ => { };
 
+    /// <summary>Applies a topic's ACLs to a read, and audits it, without I/O; null to ask a broker.</summary>
+    public Func<string, bool>? MayRead { get; init; }
+
     /// <summary>Receives each statement that has succeeded or was denied. Its result waits for the task.</summary>
     public Func<AuditedStatement, Task> Audit { get; init; } = _ => Task.CompletedTask;
 }

@@ -1,6 +1,7 @@
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Serving;
 using Millrace.Streams.Sources;
 using Millrace.Streams.Supervising;
 
@@ -41,6 +42,8 @@ public sealed class SqlEngine : IAsyncDisposable
     internal SourceRuns Sources => Supervisor.Sources;
 
     internal Replicas Replicas { get; }
+
+    internal ReaderIndexes Indexes { get; } = new();
 
     internal SourceFollower Follower { get; }
 
@@ -85,6 +88,7 @@ public sealed class SqlEngine : IAsyncDisposable
     {
         var changed = await Catalog.ChangeAsync(change, cancellation);
         await Supervisor.ReconcileAsync();
+        Indexes.Follow(Catalog.Current);
         return changed;
     }
 

@@ -25,6 +25,9 @@ public sealed record SqlResult(string Command, IReadOnlyList<Column>? Columns = 
     /// <summary>Gives a subscription's notices of doubtful inputs to a caller that reads the topic itself.</summary>
     public Action CheckInputs { get; init; } = () => { };
 
+    /// <summary>Frees a query's moments if its rows are never enumerated. The session's end does that too.</summary>
+    internal Action? Release { get; init; }
+
     public static SqlResult Of(string command, IReadOnlyList<Column> columns, IEnumerable<Datum[]> rows) =>
         new(command, columns) { Batches = new[] { new SqlBatch([.. rows]) }.ToAsyncEnumerable() };
 }

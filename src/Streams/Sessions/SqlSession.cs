@@ -4,6 +4,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Serving;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -13,7 +14,7 @@ namespace Millrace.Streams.Sessions;
 /// Runs one user's statements. Each statement takes effect by itself; there are no transactions. Its calls throw only
 /// <see cref="SqlException"/>, with SQLSTATE 57014 when they are cancelled. Results may be open at the same time.
 /// </summary>
-public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
+public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
 {
     private readonly SessionContext _session = new(engine, caller);
 
@@ -37,7 +38,12 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     internal RepeatableReads? Reads
     {
         get => _session.Reads;
-        set => _session.Reads = value;
+        set
+        {
+            if (value != _session.Reads)
+                _session.Moments.EndTransaction();
+            _session.Reads = value;
+        }
     }
 
     /// <summary>Whether a statement changes the catalog or writes to a topic.</summary>
@@ -54,40 +60,47 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         Statement statement, IReadOnlyList<SqlType> given, CancellationToken cancellation) =>
         Guarded(statement, async () =>
         {
+            using var snapshot = new Snapshot();
+            var cached = CachedPlanOf(statement, [], _session.Engine.Catalog.Current, out _);
+            if (cached?.Described is var (known, description) && known.SequenceEqual(given)
+                && cached.TryTake(snapshot, _session.Moments))
+                return description;
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
             var catalog = await _session.Engine.CatalogAsync(cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             if (await new KsqlStatements(_session).CheckAsync(statement, catalog, cancellation) is not null)
                 statement = KsqlStatements.Translate(statement, catalog);
-            var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))]) with
+            var context = ContextOf(catalog, [.. types.Select(it => new SqlParameter(it, null))], SystemCatalog) with
             {
                 Inferred = (index, type) => types[index] = types[index].Kind == TypeKind.Unknown ? type : types[index],
             };
-            return await _session.Hidden.BindAsync(catalog, context, it =>
+            var described = await _session.Moments.BindAsync(snapshot, catalog, context, it =>
             {
                 var columns = ColumnsOf(statement, it);
                 return new SqlDescription(
                     [.. types.Select(type => type.Kind == TypeKind.Unknown ? SqlType.Text : type)], columns);
             }, cancellation);
+            cached?.Described = cached.TryTake(snapshot, _session.Moments) ? (given, described) : null;
+            return described;
         }, cancellation);
 
     /// <param name="cancellation">Also cancels the enumeration of the result.</param>
     public Task<SqlResult> ExecuteAsync(
         Statement statement, IReadOnlyList<SqlParameter> parameters, CancellationToken cancellation) =>
-        Audited(() => statement, async () =>
+        Audited(() => statement, async snapshot =>
         {
+            if (TryRepeat(statement, parameters, snapshot, cancellation) is { } repeated)
+                return await repeated;
             var catalog = await _session.Engine.CatalogAsync(cancellation);
             statement = SearchPaths.Resolve(statement, PathIn(catalog), catalog, SystemCatalog);
             statement = await new KsqlStatements(_session).PrepareAsync(statement, catalog, cancellation);
             await _session.Hidden.RequireSubjectAsync(statement, catalog, cancellation);
-            var context = ContextOf(catalog, parameters);
+            var context = ContextOf(catalog, parameters, SystemCatalog);
             var continuous = Continuous(context);
             return statement switch
             {
-                SelectStatement it => await new QueryStatements(_session).SelectAsync(
-                    await _session.Hidden.PlanAsync(it.Query, new Emit(), catalog, context, cancellation), catalog,
-                    cancellation),
+                SelectStatement it => await SelectAsync(it, catalog, context, snapshot, cancellation),
                 SubscribeStatement it =>
                     await new QueryStatements(_session).SubscribeAsync(it, catalog, continuous, cancellation),
                 InsertStatement { IsContinuous: true } it =>
@@ -109,8 +122,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
                 RefreshSource it => await new SourceStatements(_session).RefreshAsync(it, catalog, cancellation),
                 CreateIndex it => await new IndexStatements(_session).CreateAsync(it, cancellation),
                 DropIndex it => await new IndexStatements(_session).DropAsync(it, cancellation),
-                ExplainStatement it =>
-                    await new ShowStatements(_session).ExplainAsync(it, catalog, continuous, cancellation),
+                ExplainStatement it => await ExplainAsync(it, catalog, context, snapshot, cancellation),
                 ShowStatement it => await new ShowStatements(_session).ShowAsync(it, cancellation),
                 DescribeStatement it => await new ShowStatements(_session).DescribeAsync(it, catalog, cancellation),
                 _ => throw SqlException.Unsupported(
@@ -158,11 +170,11 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
 
     /// <param name="statement">Returns the statement, whose names the run may have resolved.</param>
     private async Task<SqlResult> Audited(
-        Func<Statement> statement, Func<Task<SqlResult>> run, CancellationToken cancellation)
+        Func<Statement> statement, Func<Snapshot, Task<SqlResult>> run, CancellationToken cancellation)
     {
         try
         {
-            var result = await Guarded(statement(), run, cancellation);
+            var result = await Guarded(statement(), () => WithSnapshotAsync(run), cancellation);
             await _session.Caller.Audit(AuditedStatement.Of(statement()));
             return result;
         }
@@ -177,12 +189,11 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
         }
     }
 
-    private BindContext ContextOf(Catalog catalog, IReadOnlyList<SqlParameter> parameters)
+    private BindContext ContextOf(Catalog catalog, IReadOnlyList<SqlParameter> parameters, ISystemCatalog? system)
     {
         var stored = catalog.Context;
-        var system = SystemCatalog;
         var path = PathIn(catalog);
-        var now = Datum.Of(Times.Of(_session.Engine.Host.Time.GetUtcNow().UtcDateTime));
+        var now = Now;
         return stored with
         {
             Find = name => stored.Find(name) ?? system?.Find($"{name}"),

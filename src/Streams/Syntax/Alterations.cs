@@ -18,7 +18,16 @@ public sealed record ColumnAction(ColumnVerb Verb, Name Column, SqlType? Type, b
 public sealed record AlterTable(Name Name, IReadOnlyList<ColumnAction> Actions) : Statement;
 
 /// <param name="Name">Null to derive it from the view and the columns.</param>
-public sealed record CreateIndex(Name? Name, Name View, IReadOnlyList<Name> Columns, bool IfNotExists) : Statement;
+public sealed record CreateIndex(Name? Name, Name View, IReadOnlyList<IndexedTerm> Keys, bool IfNotExists) : Statement
+{
+    public bool IsUnique { get; init; }
+
+    /// <summary>Whether it has a WHERE clause.</summary>
+    public bool IsPartial { get; init; }
+}
+
+/// <param name="Text">The term as it is written.</param>
+public sealed record IndexedTerm(string Text, OrderTerm Order);
 
 public sealed record DropIndex(Name Name, bool IfExists) : Statement;
 

@@ -4,6 +4,8 @@ namespace Millrace.Streams.Syntax;
 
 public sealed partial class Parser
 {
+    internal static Term ParseExpression(string text) => new Parser(text).ParseTerm();
+
     private Statement ParseAlter()
     {
         var name = ParseObjectName();
@@ -59,6 +61,8 @@ public sealed partial class Parser
 
     private CreateIndex ParseCreateIndex()
     {
+        var isUnique = Accept("unique");
+        Expect("index");
         Accept("concurrently");
         var ifNotExists = Accept("if", "not", "exists");
         var name = Is("on") && !ifNotExists ? null : ParseName();
@@ -66,14 +70,25 @@ public sealed partial class Parser
         var view = ParseRelationName();
         if (Accept("using") && !Accept("btree") && !Accept("hash"))
             throw SqlException.Unsupported("an index method other than btree and hash", Current.At);
-        var columns = InParentheses(() => Separated(() =>
-        {
-            if (Is("(") || Is("(", 1))
-                throw SqlException.Unsupported("an index on an expression", Current.At, "Compute it in the view.");
-            return ParseName();
-        }));
-        Refuse("where", "a partial index");
-        return new CreateIndex(name, view, columns, ifNotExists);
+        var keys = InParentheses(() => Separated(ParseIndexedTerm));
+
+        // An index leads to the whole row.
+        if (Accept("include"))
+            ParseNames();
+        var isPartial = Accept("where");
+        if (isPartial)
+            ParseTerm();
+        return new CreateIndex(name, view, keys, ifNotExists) { IsUnique = isUnique, IsPartial = isPartial };
+    }
+
+    private IndexedTerm ParseIndexedTerm()
+    {
+        var start = Current.At.Offset;
+        var term = ParseTerm();
+        var text = _text[start.._tokens[_index - 1].EndOffset];
+        var isDescending = !Accept("asc") && Accept("desc");
+        var nullsFirst = Accept("nulls", "first") || (!Accept("nulls", "last") && isDescending);
+        return new IndexedTerm(text, new OrderTerm(term, isDescending, nullsFirst));
     }
 
     private DropIndex ParseDropIndex()

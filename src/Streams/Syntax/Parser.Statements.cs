@@ -25,7 +25,7 @@ public sealed partial class Parser
         if (Current.Kind == TokenKind.Word && SessionVerbs.Contains(Current.Text))
             return new SessionStatement(Advance().Text, RestOfStatement());
         if (Accept("create"))
-            return Accept("index") ? ParseCreateIndex() : ParseCreate();
+            return Is("index") || Is("unique") ? ParseCreateIndex() : ParseCreate();
         if (Accept("drop", "index"))
             return ParseDropIndex();
         if (Accept("drop"))
@@ -244,16 +244,17 @@ public sealed partial class Parser
 
     private ExplainStatement ParseExplain()
     {
-        Refuse("analyze", "EXPLAIN ANALYZE", "SHOW QUERIES has the lag and the state size of running views.");
-        Accept("state");
+        if (Accept("analyze") || Accept("(", "analyze", ")"))
+            return new ExplainStatement(ParseQuery(), ParseEmit()) { Analyzes = true };
+        var isOfState = Accept("state");
         var at = Current.At;
         if (Accept("create"))
         {
-            return ParseCreate() is CreateView view ? new ExplainStatement(view.Query, view.Emit)
+            return ParseCreate() is CreateView view ? new ExplainStatement(view.Query, view.Emit) { IsOfView = true }
                 : throw SqlException.Unsupported("EXPLAIN of this statement", at);
         }
         if (IsQuery() || Is("("))
-            return new ExplainStatement(ParseQuery(), ParseEmit());
+            return new ExplainStatement(ParseQuery(), ParseEmit()) { IsOfView = isOfState };
         var name = ParseObjectName();
         return new ExplainStatement(SelectAll(new FromRelation(name)), new Emit(), name);
     }

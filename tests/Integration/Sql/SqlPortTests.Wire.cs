@@ -26,7 +26,7 @@ public sealed partial class SqlPortTests
         Expect("E(22021)Z", Message('Q', new byte[] { 0xff, 0 }));
         Expect("E(54000)Z", Message('Q', new string(' ', 5 << 20)));
         Expect("E(22023)Z", Message('Q', "SET TIME ZONE 'Asia/Nowhere'"));
-        Expect("E(0A000)Z", Message('Q', "BEGIN ISOLATION LEVEL SERIALIZABLE"));
+        Expect("E(0A000)Z", Message('Q', "BEGIN ISOLATION LEVEL SNAPSHOT"));
         client.Send(Message('Q', "SET statement_timeout = '100ms'; SUBSCRIBE spent WITH (snapshot = false)"));
         Assert.Matches(@"^CT?E\(57014\)Z$", client.Until('Z'));
         Expect("E(08P01)", Message('?'));

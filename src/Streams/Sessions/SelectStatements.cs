@@ -1,0 +1,105 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Serving;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>Runs a planned SELECT. It reads what the snapshot has from there, and the rest from topics.</summary>
+internal sealed class SelectStatements(SessionContext session, Catalog catalog, Snapshot snapshot)
+{
+    /// <summary>Returns null if the plan reads a topic, or no relation.</summary>
+    public StoredQuery? AsStored(QueryPlan plan) =>
+        plan.Inputs.All(snapshot.Has) && PlannerOf(plan) is { } planner ? new StoredQuery(plan, planner) : null;
+
+    /// <param name="stored">The result of <see cref="AsStored"/>.</param>
+    public async Task<SqlResult> SelectAsync(QueryPlan plan, StoredQuery? stored, CancellationToken cancellation)
+    {
+        session.Permissions.RequireModels(plan);
+        await session.Permissions.RequireReadAsync(plan.Inputs, cancellation);
+        var checkInputs = stored is null ? session.Health.WatchInputs(plan, catalog, TimeSpan.Zero) : null;
+        var planner = stored is null ? PlannerOf(plan) : null;
+        Func<Relation, bool> isStored = stored is null && planner is null ? _ => false : snapshot.Has;
+        await WarnAsync(plan, isStored, cancellation);
+        if (stored is not null)
+            return Result(plan, token => stored.RunAsync(snapshot, token), cancellation);
+        var log = new StatementLog(session.Notice);
+        var reads = session.Reads;
+        reads?.RequireRepeatable(plan.Inputs.Where(it => !isStored(it)).Select(it => it.Topic!));
+        var open = reads?.Around(TopicReader.On(session.Router)) ?? TopicReader.On(session.Router);
+        return Result(plan, token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log)
+        {
+            Stored = planner,
+        }.RunAsync(token).Select(Checked), cancellation);
+
+        // The rows can be of a later epoch than the status that was checked before them.
+        SqlBatch Checked(SqlBatch batch)
+        {
+            checkInputs?.Invoke();
+            return batch;
+        }
+
+        // A node's copy of a view has only the latest rows, so it cannot repeat a read.
+        CopyView? Copy(CancellationToken token) => reads is not null ? null : (view, constants, into) =>
+            session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name], view, constants, into, log, token);
+    }
+
+    public async Task<SqlResult> RepeatAsync(CachedPlan cached, CancellationToken cancellation)
+    {
+        await session.Permissions.RequireReadAsync(cached.Inputs, cancellation);
+        if (!cached.IsQuiet(session, catalog))
+            await WarnAsync(cached.Query.Plan, snapshot.Has, cancellation);
+        cached.LastRun = snapshot;
+        return Result(cached.Query.Plan, token => cached.Query.RunAsync(snapshot, token), cancellation);
+    }
+
+    /// <param name="runs">Whether to run the query too, and count what it reads.</param>
+    public async Task<List<string>> ExplainAsync(StoredQuery query, bool runs, CancellationToken cancellation)
+    {
+        if (!runs)
+            return [.. query.Explain()];
+        var returned = 0L;
+        await foreach (var batch in (await SelectAsync(query.Plan, query, cancellation)).Batches)
+            returned += batch.Rows.Count;
+        return [.. query.Explain(), $"Rows read: {query.RowsRead}", $"Rows returned: {returned}"];
+    }
+
+    private StepPlanner? PlannerOf(QueryPlan plan)
+    {
+        var host = session.Engine.Host;
+        if (!plan.Inputs.Any(snapshot.Has) || StoredQuery.NeedsRecords(plan, host))
+            return null;
+        session.Engine.Indexes.Follow(session.Engine.Catalog.Current);
+        var run = new StatementRun(snapshot, session.Engine.Indexes, host.TemporaryStore)
+        {
+            NewContext = (store, token) => new OperatorContext(store, new StatementLog(session.Notice).Drop, token)
+            {
+                BatchTime = Times.Of(host.Time.GetUtcNow().UtcDateTime),
+                Model = host.Model,
+            },
+        };
+        return new StepPlanner(run, catalog);
+    }
+
+    /// <summary>A view's status is that of now, and the snapshot may be older.</summary>
+    private async Task WarnAsync(QueryPlan plan, Func<Relation, bool> isStored, CancellationToken cancellation)
+    {
+        await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isStored: isStored);
+        foreach (var input in plan.Inputs.Where(it => snapshot.IsInDoubt(it) && !session.Health.IsInDoubt(it, catalog)))
+            session.Notice($"the rows of \"{input.Name}\" were out of date or wrong at the moment that is read");
+    }
+
+    private SqlResult Result(
+        QueryPlan plan, Func<CancellationToken, IAsyncEnumerable<SqlBatch>> run, CancellationToken cancellation)
+    {
+        var release = () => session.Moments.Release(snapshot);
+        return new SqlResult("SELECT", plan.Columns)
+        {
+            Batches = session.Run(run, cancellation, release),
+            Release = release,
+        };
+    }
+}
