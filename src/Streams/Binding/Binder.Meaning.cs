@@ -22,7 +22,7 @@ public sealed partial class Binder
         }
 
         // The state of such a view is logged, and could not follow a change of the database's settings.
-        return plan.Inputs.All(input => ReferenceEquals(input.Database, database)) ? plan
+        return plan.Inputs.All(input => input.Database?.Source == database.Source) ? plan
             : WithDifferencesFrom(plan.Meaning, Under(new Meaning(null) { IgnoresSource = true }, bind),
                 $"\"{view}\" reads more than one source's tables", "Use AT TIME ZONE, COLLATE, or lower() for citext");
     }

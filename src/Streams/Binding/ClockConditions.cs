@@ -1,3 +1,4 @@
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -50,6 +51,11 @@ internal static class ClockConditions
             age = new Term(TermKind.Cast, "cast", age.At, age) { Type = SqlType.Interval };
         if (!IsFixedLength(age) || difference is not { Kind: TermKind.Call, Text: "-", Args: [var a, var b] })
             return condition;
+
+        // The days of a difference have 24 hours, and those that move a time in a zone need not.
+        if (age is { Kind: TermKind.Cast, Args: [var length] } && Meaning.Current.HasZone()
+            && SqlText.Parse(length.Text, SqlType.Interval).Long is var micros)
+            age = age with { Args = [length with { Text = $"{new SqlInterval(0, 0, micros)}" }] };
         if (Rises(a) && !IsConstant(b))
             return new(b, comparison, Term.Call("-", difference.At, a, age));
         return Rises(b) ? new(a, Mirrored(comparison), Term.Call("+", difference.At, b, age)) : condition;

@@ -21,6 +21,7 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
     {
         var calls = Aggregates();
         var groups = Distinct(keys);
+        var given = groups.Count;
         var others = Distinct(Exprs.SelectMany(ColumnsOutsideAggregates).Where(it => !groups.Exists(it.IsSame)));
 
         // As in PostgreSQL, grouping by a key allows the columns that depend on it.
@@ -32,10 +33,14 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         var operands = JoinSubqueries(groups);
         var computed = JoinSubqueries(calls).ConvertAll(call => PendingCall.Of(call).Call);
         Node = rewriter.Rewrite(new AggregateNode(
-            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count)
+            Node, [.. operands.Select(AsKey), .. dependents], computed, onClose, dependents.Count)
             .WithSpellings(rewriter));
         groups.AddRange(dependents);
         Replace(expr => IsGrouping(expr) ? GroupingBits(expr, groups, _ => true) : GroupedColumn(expr, groups, calls));
+
+        // The collation of a text that the keys determine has no effect.
+        Expr AsKey(Expr it, int i) =>
+            i >= given && it.Type is { IsCollatable: true, IsPadded: false } ? it : it.AsKey();
     }
 
     public void GroupBySets(List<List<Expr>> keysOfSets)

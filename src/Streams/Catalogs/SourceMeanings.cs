@@ -1,5 +1,7 @@
 using Millrace.Schemas.Tables;
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Catalogs;
@@ -10,7 +12,7 @@ internal static class SourceMeanings
     public static Relation OfTable(Relation table, DatabaseFacts database, IReadOnlyList<ColumnFacts> columns)
     {
         var facts = columns.ToLookup(column => column.Name);
-        return WithTexts(table, database, (name, text) =>
+        return WithTexts(table, new(table.Source, database), (name, text) =>
             facts[name].FirstOrDefault() is { } column ? TypeOf(text, column, database) : text);
     }
 
@@ -18,16 +20,17 @@ internal static class SourceMeanings
     public static Relation OfView(Relation view, QueryPlan plan)
     {
         var meaning = plan.Meaning;
-        if (view.Kind != Syntax.ObjectKind.View || meaning is { Database: not null, IgnoresSource: false })
+        if (view.Kind != ObjectKind.View || meaning is { Database: not null, IgnoresSource: false })
             view = view with { Meaning = meaning };
-        return meaning.Database is { } database && plan.Inputs.All(input => ReferenceEquals(input.Database, database))
+        return meaning.Database is { } database && plan.Inputs.All(input => input.Database?.Source == database.Source)
             ? WithTexts(view, database, (_, text) => text) : view;
     }
 
     /// <summary>Each text gets a collation, so that the keys of an index follow from its columns alone.</summary>
-    private static Relation WithTexts(Relation relation, DatabaseFacts database, Func<string, SqlType, SqlType> typeOf)
+    private static Relation WithTexts(
+        Relation relation, SourceDatabase database, Func<string, SqlType, SqlType> typeOf)
     {
-        var usual = database.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
+        var usual = database.Facts.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
         var columns = relation.Columns.Select(column => column with
         {
             Type = column.Type.Map(

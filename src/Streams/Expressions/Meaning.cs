@@ -3,6 +3,9 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Expressions;
 
+/// <param name="Source">The source that stores its tables; null until a released one does.</param>
+internal sealed record SourceDatabase(string? Source, DatabaseFacts Facts);
+
 /// <summary>
 /// The time zone and the default collation under which one query is bound, and what the query has used of them.
 /// Every cast can need them, so they are ambient during the binding, as a session's settings are in PostgreSQL.
@@ -20,7 +23,7 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     public static Meaning Current => Applied.Value ?? new(SqlTimeZone.Utc);
 
     /// <summary>The database of the first source that the query reads.</summary>
-    public DatabaseFacts? Database { get; private set; }
+    public SourceDatabase? Database { get; private set; }
 
     /// <summary>Whether the source's zone and collations have no effect.</summary>
     public bool IgnoresSource { get; init; }
@@ -44,7 +47,7 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     public DatabaseFacts? Source()
     {
         _hasAnswered = true;
-        return IgnoresSource ? null : Database;
+        return IgnoresSource ? null : Database?.Facts;
     }
 
     /// <summary>Returns the collation of text that has none of its own.</summary>
@@ -60,8 +63,11 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
         return UsedZone;
     }
 
+    /// <summary>Whether the zone is another than UTC. Asking does not make the result depend on it.</summary>
+    public bool HasZone() => !(sessionZone ?? ZoneOfSource()).IsUtc;
+
     /// <summary>Notes that the query reads a source.</summary>
-    public Meaning Read(DatabaseFacts? database)
+    public Meaning Read(SourceDatabase? database)
     {
         IsStale |= Database is null && database is not null && _hasAnswered && !IgnoresSource;
         Database ??= database;

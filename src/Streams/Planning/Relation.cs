@@ -1,6 +1,5 @@
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Lookup;
-using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
@@ -159,8 +158,8 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>Identifies its rows in that store.</summary>
     internal string StoreId { get; init; } = "";
 
-    /// <summary>The database of the one source that has all its rows' origins; null if there is none.</summary>
-    internal DatabaseFacts? Database { get; init; }
+    /// <summary>The database of the one source from which all its rows come; null if there is none.</summary>
+    internal SourceDatabase? Database { get; init; }
 
     /// <summary>That of a view's query; null if it has the meaning of the query that reads it.</summary>
     internal Meaning? Meaning { get; init; }

@@ -76,6 +76,8 @@ internal sealed class QueryHealth(SessionContext session)
     {
         foreach (var difference in plan.Meaning.Differences)
             session.Notice($"the result can differ from the source's: {difference}");
+        if (!session.TimeZone.IsUtc && plan.Meaning.UsedZone is { } zone && zone.Name != session.TimeZone.Name)
+            session.Notice($"the query is stored with the time zone {zone.Name}, not the session's; use AT TIME ZONE");
         foreach (var input in plan.Inputs)
         {
             // This comes first, so that a view which finishes its start meanwhile has its warning in the status.

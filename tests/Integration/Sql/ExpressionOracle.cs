@@ -55,14 +55,15 @@ internal sealed class ExpressionOracle(NpgsqlConnection connection)
         END $f$;
         """;
 
-    public static Outcome Ours(string expression)
+    public static Outcome Ours(string expression, SqlTimeZone? zone = null)
     {
         try
         {
             Functions.BeginRow();
             var query = (SelectQuery)((SelectStatement)Parser.Parse($"SELECT {expression}")[0]).Query;
-            var value = Binder.Bind(query.Items[0].Term, [], Catalog.Empty.Context).Typed();
-            return new(SqlText.Format(value.Compile()([]), value.Type),
+            var context = Catalog.Empty.Context with { TimeZone = zone ?? SqlTimeZone.Utc };
+            var value = Binder.Bind(query.Items[0].Term, [], context).Typed();
+            return new(SqlText.Format(value.Compile()([]), value.Type.In(context.TimeZone)),
                 Comparable(Functions.Call("pg_typeof", value).Value.Text));
         }
         catch (SqlException e)

@@ -75,12 +75,30 @@ public sealed class ExpressionTests(Servers servers)
         'a'::char(3) IN ('b', 'a'); 'a'::char(3) = ANY('{"a "}'); upper('a'::char(3)); to_jsonb('ä'::character(3))
         """;
 
+    private static string[] Listed =>
+        $"{Expressions}\n{File.ReadAllText(Checkout.File("tests", "Integration", "Sql", "expressions.txt"))}"
+            .Split([';', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task AgreeWithPostgres() => CompareAsync(
-        $"{Expressions}\n{File.ReadAllText(Checkout.File("tests", "Integration", "Sql", "expressions.txt"))}"
-            .Split([';', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
+    public Task AgreeWithPostgres() => CompareAsync(Listed);
+
+    [Theory]
+    [InlineData("UTC")]
+    [InlineData("America/New_York")]
+    [InlineData("Australia/Lord_Howe")]
+    [InlineData("America/Havana")]
+    [InlineData("CET")]
+    [InlineData("-3.5")]
+    [InlineData("<+0545>-5:45")]
+    [InlineData("AAA3BBB,M10.1.0/0,J91/3")]
+    public Task TimesAgreeWithPostgresInEachZone(string zone) =>
+        CompareAsync([.. Listed.Where(it => it.Contains("timestamp", StringComparison.Ordinal)),
+            .. RandomExpressions.OfTimes(new Random(1))], zone);
+
+    [Fact]
+    public Task CollatedTextsAgreeWithPostgres() => CompareAsync(RandomExpressions.OfTexts(new Random(1)));
 
     [Fact]
     public Task PatternsOfNumbersAgreeWithPostgres() => CompareAsync(
@@ -123,15 +141,16 @@ public sealed class ExpressionTests(Servers servers)
         Assert.All(KnownDifferences.All, it => Assert.Contains(it.Words, manual, StringComparison.Ordinal));
     }
 
-    private async Task CompareAsync(IEnumerable<string> expressions)
+    private async Task CompareAsync(IEnumerable<string> expressions, string zone = "UTC")
     {
         servers.Require();
-        await using var connection = await servers.Postgres.HoldAsync("postgres", ExpressionOracle.Setup);
+        await using var connection = await servers.Postgres.HoldAsync(
+            "postgres", $"{ExpressionOracle.Setup} SET TIME ZONE '{zone}'");
         var oracle = new ExpressionOracle(connection);
         var wrong = new List<string>();
         foreach (var expression in expressions)
         {
-            var ours = ExpressionOracle.Ours(expression);
+            var ours = ExpressionOracle.Ours(expression, SqlTimeZone.OfSetting(zone));
             var theirs = await oracle.TheirsAsync(expression, Cancellation);
             if ($"{ours}" != $"{theirs}")
                 wrong.Add($"{expression}: {ours}, but PostgreSQL has {theirs}");

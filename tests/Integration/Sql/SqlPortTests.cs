@@ -25,6 +25,7 @@ public sealed partial class SqlPortTests(SqlPortServer server, Servers servers) 
             (new DateOnly(1999, 12, 31), "1999-12-31"), (new TimeOnly(1, 2, 3), "01:02:03"),
             (new DateTime(2024, 1, 31, 10, 0, 0, 500), "2024-01-31 10:00:00.5"),
             (new DateTime(1960, 1, 1, 0, 0, 0, DateTimeKind.Utc), "1960-01-01 00:00:00+00"),
+            (DateOnly.MaxValue, "infinity"), (DateTime.MinValue, "-infinity"),
             (TimeSpan.FromMinutes(-90), "-01:30:00"), (new[] { 1, 2 }, "{1,2}"), (Array.Empty<long>(), "{}"),
             (new[] { "a b", null }, "{\"a b\",NULL}"),
         ];
@@ -44,6 +45,17 @@ public sealed partial class SqlPortTests(SqlPortServer server, Servers servers) 
         await using var documents = await json.ExecuteReaderAsync(Token);
         Assert.True(await documents.ReadAsync(Token));
         Assert.Equal(("true", "[[1],[2,3]]"), (documents.GetString(0), documents.GetString(1).Replace(" ", "")));
+    }
+
+    [Theory]
+    [InlineData("Timezone=Asia/Tokyo")]
+    [InlineData("Options=-c timezone=<+09>-9")]
+    public async Task ASessionStartsInItsClientsZone(string setting)
+    {
+        await using var source = NpgsqlDataSource.Create($"{server.Source.ConnectionString};{setting}");
+        await using var command = source.CreateCommand("SELECT $1::timestamptz::text");
+        command.Parameters.AddWithValue(NpgsqlDbType.Unknown, "2024-01-31 10:00");
+        Assert.Equal("2024-01-31 10:00:00+09", await command.ExecuteScalarAsync(Token));
     }
 
     [Fact]

@@ -10,6 +10,8 @@ public sealed class LocalizedPostgres : IAsyncDisposable
 
     public PrivatePostgres Postgres => _postgres ?? throw new InvalidOperationException("not started");
 
+    public string FolderOf(string locale) => Path.Combine(_locales.FullName, $"{locale}.UTF-8");
+
     public async Task<PrivatePostgres> StartedAsync()
     {
         if (_postgres is not null)
@@ -31,8 +33,7 @@ public sealed class LocalizedPostgres : IAsyncDisposable
 
     private async Task GenerateAsync(string locale)
     {
-        var target = Path.Combine(_locales.FullName, $"{locale}.UTF-8");
-        using var localedef = Process.Start("localedef", ["-i", locale, "-f", "UTF-8", target]);
+        using var localedef = Process.Start("localedef", ["-i", locale, "-f", "UTF-8", FolderOf(locale)]);
         await localedef.WaitForExitAsync();
         Assert.Equal(0, localedef.ExitCode);
     }
