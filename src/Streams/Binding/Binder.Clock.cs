@@ -46,13 +46,14 @@ public sealed partial class Binder
     }
 
     /// <summary>Whether a <see cref="ClockFilterNode"/> can stand for a whole condition.</summary>
-    private bool IsClockFilter(Term condition) => FollowsClock(condition) && ClockConditions.Of(condition).Any();
+    private bool IsClockFilter(Term condition) =>
+        FollowsClock(condition) && !InvolvesFunction(condition) && ClockConditions.Of(condition).Any();
 
     /// <summary>Whether a condition reads a clock that moves. In a SELECT, now() is a constant.</summary>
     private bool FollowsClock(Term? condition) =>
         condition is not null && ClockConditions.ReadsClock(condition) && _context.Function?.Invoke("now", []) is null;
 
-    /// <summary>All clocks show the start of the statement. In a continuous query, they show one time that moves.</summary>
+    /// <summary>All clocks show the start of the statement or, in a continuous query, one moving time.</summary>
     private Expr BindClock(Term call, Expr[] args)
     {
         const int MaxDigits = 6;

@@ -61,7 +61,7 @@ public sealed partial class Binder
         if (named is not null)
         {
             _with = named.Earlier;
-            var correlation = named.Correlation == _correlation ? _correlation : Barrier(named.Correlation);
+            var correlation = named.Correlation is { } defining ? _correlation?.SeenFrom(defining) : null;
             scope = Renamed(Within(correlation, () => BindNamed(named)), named.Query.Columns);
         }
         else

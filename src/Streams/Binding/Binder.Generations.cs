@@ -15,7 +15,12 @@ public sealed partial class Binder
             return scope;
         var names = seen.Columns.ToDictionary(it => it.Index, it => it.Name);
         var columns = scope.Columns.Select((column, i) => column.IsHidden ? column
-            : column with { Name = names.GetValueOrDefault(i, ""), IsHidden = !names.ContainsKey(i) }).ToList();
+            : column with
+            {
+                Name = names.GetValueOrDefault(i, ""),
+                IsHidden = !names.ContainsKey(i),
+                PresentName = column.Name,
+            }).ToList();
         columns[0] = columns[0] with { LostNames = seen.Lost };
         var order = seen.Columns.Select(it => it.Index).Union(Enumerable.Range(0, columns.Count)).ToList();
         if (order.SequenceEqual(order.Order()))

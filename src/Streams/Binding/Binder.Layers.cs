@@ -72,10 +72,13 @@ public sealed partial class Binder
     private T InLayer<T>(Func<T> bind)
     {
         var depth = _depth;
+        var inlined = _inlined;
+        _inlined = [];
         _depth = 0;
         var result = Layers.Enter(_layer++, bind);
         _layer--;
         _depth = depth;
+        _inlined = inlined;
         return result;
     }
 }

@@ -45,13 +45,18 @@ public sealed partial class Binder
         if (union is not { OrderBy: [], Limit: null, Offset: null })
             throw SqlException.Unsupported("ORDER BY, LIMIT or OFFSET in a recursive query");
         var types = CommonTypes(seed, step, "UNION");
-        if (!types.SequenceEqual(working.Columns.Select(column => column.Type)))
+        if (!union.IsAll && types.Contains(SqlType.Citext))
+            throw SqlException.Unsupported("citext in a recursive UNION", hint: "Cast it to text, or use UNION ALL.");
+        if (types.Zip(working.Columns, Differs).Contains(true))
         {
             working = new WorkingNode(seed.Columns.Zip(types, (column, type) => column with { Type = type }));
             step = BindStep(named, union, working);
         }
         var rules = new RecursionRules(named.Query.Name.Text, union.IsAll, _context.RecursionLimit);
         return DomainPushdown.Recursion(Converted(seed), Converted(step), working, rules, _rewriter);
+
+        static bool Differs(SqlType type, Column column) =>
+            type != column.Type || type.Leaf.Collation != column.Type.Leaf.Collation;
 
         PlanNode Converted(PlanNode rows)
         {

@@ -18,8 +18,9 @@ public sealed partial class Binder
         var columns = scope.Columns.Index().Where(it => it.Item.Table == table).ToList();
         if (columns.Exists(it => !it.Item.IsOuter))
             columns.RemoveAll(it => it.Item.IsOuter);
-        var fields = Where(column => !column.IsHidden);
-        var row = Functions.WholeRow(fields.Select(field => field.Name), fields);
+        // Unlike *, a whole row has the columns that its table has now.
+        var fields = Where(column => !column.IsHidden || column.PresentName is not null);
+        var row = Functions.WholeRow(fields.Select(it => scope.Columns[it.Index].PresentName ?? it.Name), fields);
         if (!columns[0].Item.IsOptional)
             return row;
         if (Where(column => column.IsWitness) is [var witness, ..])
@@ -83,13 +84,12 @@ public sealed partial class Binder
         {
             return _context.Resolve(type);
         }
-        catch (SqlException) when (type.Name is not null)
+        catch (SqlException) when (type.Relation is not null)
         {
-            if (LookUp(new Name(type.Name, type.At)) is not { Columns.Count: > 0 } relation)
+            if (LookUp(new Name(type.Relation, type.At)) is not { Columns.Count: > 0 } relation)
                 throw;
             _uses.Add(relation.Name);
-            return SqlType.RowOf(relation.Columns.Where(column => column.AddedIn <= _generation)
-                .Select(column => new SqlField(column.Name, column.Type)));
+            return SqlType.RowOf(relation.Columns.Select(column => new SqlField(column.Name, column.Type)));
         }
     }
 }

@@ -108,7 +108,7 @@ public sealed partial class Binder
         if (term.Kind != TermKind.Star)
         {
             var expr = BindTerm(term, scope).Typed();
-            var isColumn = term.Kind != TermKind.Cast && expr.Kind == ExprKind.Column;
+            var isColumn = term.Kind != TermKind.Cast && expr.Kind == ExprKind.Column && OverloadsOf(term) is [];
             return [new Item(alias ?? (isColumn ? expr.Name : NameOf(term)), expr)];
         }
         if (term.Args.Length > 0 || (term.Text != "" && !scope.HasTable(term.Text) && _correlation is not null))

@@ -62,9 +62,16 @@ public sealed partial class Binder
     /// <param name="keepsAll">Whether a left row for which the function has no rows gets NULLs.</param>
     private Scope BindFunction(Scope left, FromFunction function, bool keepsAll)
     {
+        var name = function.Call.Text;
+        if (function.Call.Args.Length > 2 && OverloadsOf(function.Call) is []
+            && SqlException.Nearest(name, Parser.WindowFunctions) is not null)
+            throw SqlException.Unknown(
+                SqlState.UndefinedFunction, "table function", name, Parser.WindowFunctions, function.At);
         var call = BindTerm(function.Call, left).Typed();
         var array = call.Kind == ExprKind.Set ? call.Args[0] : Functions.Call("array", call);
         Clauses.RequireScalarOrSubquery(array, "a function in FROM");
+        if (call.Detail is PendingSet { Rows: { } rows } && !function.HasOrdinality)
+            return JoinRowsOf(call, rows, left, function, keepsAll);
         var input = Compute(left.Node, [array]);
         input.AddSubqueriesAndModels();
         array = function.HasOrdinality ? Functions.Numbered(input.Exprs[0]) : input.Exprs[0];
@@ -72,7 +79,8 @@ public sealed partial class Binder
         var element = node.Reference(node.Columns.Count - 1);
         var row = function.HasOrdinality ? Functions.FieldOf(element, 0) : element;
         var table = function.Alias ?? function.Call.Text;
-        var names = (call.Detail as PendingSet)?.Columns ?? [function.Call.Text];
+        var names = row.Type is { IsRow: true, Fields.Count: > 1 } ? [.. row.Type.Fields.Select(field => field.Name)]
+            : (call.Detail as PendingSet)?.Columns ?? [function.Call.Text];
         List<Item> items = names is [var only] ? [new Item(only == function.Call.Text ? table : only, row)]
             : [.. names.Select((name, i) => new Item(name, Functions.FieldOf(row, i)))];
         if (function.HasOrdinality)

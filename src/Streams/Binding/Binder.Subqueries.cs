@@ -128,12 +128,29 @@ public sealed partial class Binder
         return result;
     }
 
+    private PlanNode Total(PlanNode input, AggregateCall call)
+    {
+        var aggregate = new AggregateNode(input, [], [call], onClose: false);
+        return _rewriter.Project(aggregate, aggregate.References());
+    }
+
+    /// <summary>An array of one value from each row of a subquery.</summary>
+    private Expr Collected(
+        PlanNode rows, Expr value, IReadOnlyList<SortKey> order, Correlation correlation, Position at)
+    {
+        var pair = Functions.Keyed(value, order);
+        var call = new AggregateCall("array_agg", SqlType.ArrayOf(pair.Type), pair, Expr.True, IsDistinct: false);
+        var pairs = new PendingSubquery(Total(rows, call)).ToExpr(correlation, at);
+        var empty = Expr.Literal(Datum.Of(Array.Empty<Datum>()), SqlType.ArrayOf(value.Type));
+        return Functions.Call("coalesce", Functions.Unkeyed(pairs), empty);
+    }
+
     /// <summary>Binds a subquery that is a value. EXISTS and IN become aggregates of its rows.</summary>
     private Expr BindSubquery(Term term, Scope scope)
     {
         var correlation = new Correlation(scope, _correlation);
         if (term.Text == "array")
-            return Collected(Within(correlation, () => BindOrdered(term.Query!)));
+            return ArrayOf(Within(correlation, () => BindOrdered(term.Query!)));
         var rows = Within(correlation, () => BindQuery(term.Query!));
         if (term.Text == "exists")
             return HasRows(rows);
@@ -148,28 +165,13 @@ public sealed partial class Binder
         var pair = Functions.Call("row", [.. counted.References()]);
         return Functions.OnlyRow(Pending(_rewriter.Project(counted, [pair])));
 
-        Expr Pending(PlanNode plan) =>
-            new(ExprKind.Subquery, plan.Columns[0].Type, "subquery", [.. correlation.Arguments])
-            {
-                Detail = new PendingSubquery(plan),
-                At = term.At,
-            };
+        Expr Pending(PlanNode plan) => new PendingSubquery(plan).ToExpr(correlation, term.At);
 
-        Expr Aggregated(PlanNode input, AggregateCall call)
-        {
-            var aggregate = new AggregateNode(input, [], [call], onClose: false);
-            return Pending(_rewriter.Project(aggregate, aggregate.References()));
-        }
+        Expr Aggregated(PlanNode input, AggregateCall call) => Pending(Total(input, call));
 
-        Expr Collected(QueryPlan plan)
-        {
-            if (plan.Columns is not [{ Type: var type }])
-                throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
-            var pair = Functions.Keyed(plan.Root.Reference(0), plan.OrderBy);
-            var call = new AggregateCall("array_agg", SqlType.ArrayOf(pair.Type), pair, Expr.True, IsDistinct: false);
-            var empty = Expr.Literal(Datum.Of(Array.Empty<Datum>()), SqlType.ArrayOf(type));
-            return Functions.Call("coalesce", Functions.Unkeyed(Aggregated(FirstRows(plan), call)), empty);
-        }
+        Expr ArrayOf(QueryPlan plan) => plan.Columns.Count == 1
+            ? Collected(FirstRows(plan), plan.Root.Reference(0), plan.OrderBy, correlation, term.At)
+            : throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
 
         Expr HasRows(PlanNode input) =>
             Functions.Call(">", Aggregated(input, AggregateCall.Count(Expr.True)), Functions.Integer(0));

@@ -46,6 +46,7 @@ public sealed partial class Binder
             TermKind.String => Expr.Literal(Datum.Of(term.Text), SqlType.Unknown),
             TermKind.Number => long.TryParse(term.Text, out var integer) ? Number(integer)
                 : Expr.Literal(SqlText.Parse(term.Text, SqlType.Numeric), SqlType.Numeric),
+            TermKind.Parameter when _calling.Count > 0 => BindName(null, $"${term.Text}", term.At, scope),
             TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
             TermKind.Name => BindName(null, term.Text, term.At, scope),
             TermKind.Member => BindMember(term, scope),
@@ -118,6 +119,8 @@ public sealed partial class Binder
     {
         var mayBeStruct = scope.Columns.Any(
             it => it.Type.Kind == TypeKind.Struct && it.Name.Equals(name.Text, StringComparison.OrdinalIgnoreCase));
+        if (!scope.HasTable(name.Text) && _correlation?.HasRow(name.Text) == true)
+            return false;
         return scope.HasTable(name.Text) || (_correlation is not null && !mayBeStruct)
             || scope.Find(null, name.Text, name.At) is null;
     }
@@ -176,7 +179,11 @@ public sealed partial class Binder
                 term with { Text = "array_agg", Args = [Term.Call("row", term.At, term.Args)] }, scope));
         if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg"))
             throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
-        var args = Array.ConvertAll(term.Args, arg => BindTerm(arg, scope));
+        return BindAnyFunction(term, Array.ConvertAll(term.Args, arg => BindTerm(arg, scope)), scope);
+    }
+
+    private Expr BindBuiltIn(Term term, Expr[] args, Scope scope)
+    {
         if (term.Over is not null || AggregateCall.Names.Contains(term.Text)
             || term.Text is AggregateCall.LastingCount or AggregateCall.FirstValues)
             return BindAggregate(term, args, scope);

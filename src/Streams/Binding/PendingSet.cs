@@ -8,5 +8,9 @@ internal sealed class PendingSet(IReadOnlyList<string> columns) : ExprDetail
 {
     public IReadOnlyList<string> Columns => columns;
 
+    /// <summary>The query of a user's function. It reads the call's arguments after the first as its outer row.
+    /// </summary>
+    public Scope? Rows { get; init; }
+
     public override bool IsSame(ExprDetail other) => other is PendingSet;
 }

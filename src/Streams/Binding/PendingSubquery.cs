@@ -1,5 +1,6 @@
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Binding;
 
@@ -8,4 +9,7 @@ namespace Millrace.Streams.Binding;
 internal sealed class PendingSubquery(PlanNode plan) : ExprDetail
 {
     public PlanNode Plan => plan;
+
+    public Expr ToExpr(Correlation correlation, Position at) =>
+        new(ExprKind.Subquery, plan.Columns[0].Type, "subquery", [.. correlation.Arguments]) { Detail = this, At = at };
 }

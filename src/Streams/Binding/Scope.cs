@@ -25,6 +25,12 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
     /// <summary>Whether it is NULL only where an outer join has found no row of its table.</summary>
     public bool IsWitness { get; init; }
 
+    /// <summary>Its name now, if the query is older than a change of its table's columns.</summary>
+    public string? PresentName { get; init; }
+
+    /// <summary>What the name of a function's parameter stands for.</summary>
+    public Expr? Value { get; init; }
+
     public static ScopeColumn Unnamed(string table, SqlType type) => new(table, "", type) { IsHidden = true };
 
     /// <summary>The dropped columns of its table, whose names must not come to mean those of an outer query.</summary>
@@ -63,7 +69,7 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
         return found switch
         {
             null => null,
-            [var (index, column)] => Expr.Column(index, column.Type, column.Name, at),
+            [var (index, column)] => column.Value ?? Expr.Column(index, column.Type, column.Name, at),
             _ => throw new SqlException(SqlState.AmbiguousColumn, $"column reference \"{name}\" is ambiguous", at),
         };
     }

@@ -15,6 +15,8 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 {
     private const int Latest = int.MaxValue;
 
+    private static readonly ConditionalWeakTable<CatalogEntry, CreateFunction> ParsedFunctions = [];
+
     private readonly ConcurrentDictionary<CatalogEntry, ConcurrentDictionary<int, Planned>> _plans =
         new(ReferenceEqualityComparer.Instance);
 
@@ -54,6 +56,10 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         .SelectMany(entry => entry.OtherNames ?? [], (entry, name) => (entry, name))
         .ToLookup(it => it.name, it => it.entry);
 
+    /// <summary>The functions by the name that overloads share, such as f(...).</summary>
+    internal ILookup<string, CatalogEntry> Overloads => field ??= entries.Values
+        .Where(entry => entry.Kind == ObjectKind.Function).ToLookup(entry => CreateFunction.FamilyOf(entry.Name));
+
     /// <summary>Each entry's last plans by generation. A changed catalog uses those whose inputs are the same.
     /// </summary>
     private ConditionalWeakTable<CatalogEntry, ConcurrentDictionary<int, Planned>> LastPlans
@@ -84,7 +90,9 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 
     /// <exception cref="SqlException">The object does not exist.</exception>
     public CatalogEntry Require(Name name) => Find($"{name}")
-        ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", RelationNames, name.At);
+        ?? throw (name.Text.EndsWith(')')
+            ? new SqlException(SqlState.UndefinedFunction, $"function {name} does not exist", name.At)
+            : SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", RelationNames, name.At));
 
     /// <summary>Returns the relation of an entry, which may also be one that is being replaced.</summary>
     public Relation RelationOf(CatalogEntry entry) => Plan(entry).Relation;
@@ -105,6 +113,12 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
             all.AddRange(users[all[i].Name].Where(it => seen.Add(it.Name)));
         return all;
     }
+
+    internal static CreateFunction FunctionOf(CatalogEntry entry) =>
+        ParsedFunctions.GetValue(entry, it => (CreateFunction)it.Parse());
+
+    /// <summary>The same objects without their plans, as after a start.</summary>
+    internal Catalog Unplanned() => new(entries) { Registry = Registry, SourceOf = SourceOf };
 
     /// <summary>The views and continuous INSERTs that write the topics which a continuous query reads.</summary>
     internal IEnumerable<CatalogEntry> WritersFor(CatalogEntry query)
@@ -148,13 +162,13 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
             return plans.GetOrAdd(generation, Stored.Plan(entry, generation));
         var last = LastPlans.GetOrCreateValue(entry);
         if (!last.TryGetValue(generation, out planned) || !planned.IsValidIn(this))
-            last[generation] = planned = Load(entry, depth, generation);
+            last[generation] = planned = Layers.Enter(depth, () => Load(entry, depth, generation));
         return plans.GetOrAdd(generation, planned);
     }
 
     private static bool NamesType(CatalogEntry entry, string type)
     {
-        var hasTypes = entry.Kind is <= ObjectKind.MaterializedView or ObjectKind.Query;
+        var hasTypes = entry.Kind is <= ObjectKind.MaterializedView or ObjectKind.Query or ObjectKind.Function;
         var added = (entry.Alterations ?? []).Select(it => it.Type ?? "");
         return (hasTypes && Parser.NamedTypesIn(entry.Sql).Contains(type))
             || added.Any(it => it.Contains(SqlType.Quote(type), StringComparison.Ordinal))
@@ -166,8 +180,6 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
 
     private Planned Load(CatalogEntry entry, int depth, int generation)
     {
-        if (depth > Limits.Depth)
-            throw Limits.TooDeep(default);
         if (!entry.IsContinuous)
             return new Lookups(this, depth, Latest).Plan(entry.AsOf(generation));
         var ofInputs = entry.Source is null ? entry.Generation : Math.Max(entry.Generation, generation);

@@ -40,6 +40,7 @@ internal static class Definitions
         CreateView view => LayoutOptions.Apply(view, OfView(view, entry, entry.WithRules(context))),
         CreateRelation relation => LayoutOptions.Apply(
             relation, WithColumns(WithRules(OfOptions(relation), entry), relation, entry, entry.WithRules(context))),
+        CreateFunction function => new Relation(entry.Name, entry.Kind, []) { Uses = Binder.Check(function, context) },
         _ => new Relation(entry.Name, entry.Kind, []),
     };
 

@@ -40,7 +40,8 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
     /// <summary>The source of the first relation that has one.</summary>
     private string? _source;
 
-    public BindContext Context => new(FindRelation, () => catalog.RelationNames) { FindType = FindType };
+    public BindContext Context =>
+        new(FindRelation, () => catalog.RelationNames) { FindType = FindType, FindFunctions = FindFunctions };
 
     public CatalogEntry? Entry(string name) => _entries[name] = catalog.Find(name);
 
@@ -115,6 +116,9 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
             _entries[name] = used;
         return planned.Relation;
     }
+
+    private List<CreateFunction> FindFunctions(string family) =>
+        [.. catalog.Overloads[family].Select(it => Entry(it.Name)).OfType<CatalogEntry>().Select(Catalog.FunctionOf)];
 
     private SqlType? FindType(string name)
     {

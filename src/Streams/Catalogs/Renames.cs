@@ -93,7 +93,7 @@ internal static class Renames
             entry = entry with { Input = newInput };
         if (entry.Previous is { } previous)
             entry = entry with { Previous = Rebound(previous, names) };
-        if (!entry.IsContinuous && entry.Kind != ObjectKind.View)
+        if (!entry.HasQuery)
             return entry;
         var isAffected = false;
         var statement = Parser.Parse(entry.Sql, name =>

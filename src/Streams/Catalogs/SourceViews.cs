@@ -122,7 +122,11 @@ internal static class SourceViews
         var expanded = view.Uses.Select(name => catalog.Entries[name]).Where(it => it.Source is null);
         foreach (var definition in expanded.Prepend(entry))
             yield return $"{definition.Id} {definition.Sql}";
-        foreach (var (input, columns) in ReadsOf(view.Plan!))
+        // A whole row has the names of its columns.
+        var parts = view.Plan!.Root.Nodes.SelectMany(node => node.Expressions).SelectMany(expr => expr.Descendants);
+        foreach (var row in parts.Where(part => part.Type.IsRow))
+            yield return $"{row.Type}";
+        foreach (var (input, columns) in ReadsOf(view.Plan))
         {
             var version = input.Plan is null ? "" : catalog.FingerprintOf(catalog.Entries[input.Name]);
             var key = input.Key!.Select(index => input.Columns[index].Name);

@@ -28,6 +28,8 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
 
     public IEnumerable<int> Columns => Argument.Columns.Concat(Filter.Columns);
 
+    internal bool IsOrderedSet => Name is "mode" or Percentiles.Continuous or Percentiles.Discrete;
+
     internal IEnumerable<Expr> Operands => [Argument, Filter];
 
     /// <summary>count(*), with a filter.</summary>

@@ -22,7 +22,7 @@ public enum ExprKind
     Subquery,
     Prediction,
 
-    /// <summary>A call that returns rows. Its one argument is an array of them.</summary>
+    /// <summary>A call that returns rows. Its first argument is an array of them.</summary>
     Set,
 
     /// <summary>In a correlated subquery, one of the values that it gets from the row around it.</summary>
@@ -41,6 +41,7 @@ public sealed class Expr
         Name = name;
         Args = args;
         Size = (int)Math.Min(int.MaxValue, 1 + args.Sum(arg => (long)arg.Size));
+        Depth = args.Length == 0 ? 0 : 1 + args.Max(arg => arg.Depth);
     }
 
     public ExprKind Kind { get; }
@@ -69,6 +70,8 @@ public sealed class Expr
     };
 
     internal int Size { get; }
+
+    internal int Depth { get; }
 
     internal Position At { get; init; }
 

@@ -28,8 +28,7 @@ public sealed partial class FlinkScript
         SharedNode => Refused("a step that is computed once for several uses",
             "Very large queries have such steps, and so do subqueries over rows with ties. EXPLAIN shows them."),
         ModelNode => Refused("predict()", "Flink's models have another protocol."),
-        AggregateNode it when it.Calls.Any(call => call.Name is "mode" or Percentiles.Continuous or Percentiles.Discrete)
-            => Refused("WITHIN GROUP"),
+        AggregateNode it when it.Calls.Any(call => call.IsOrderedSet) => Refused("WITHIN GROUP"),
         _ when node.Expressions.SelectMany(expr => expr.Descendants).Any(part => part.Is("whole_row")) =>
             Refused("a whole row as a value", "List its columns."),
         _ => null,

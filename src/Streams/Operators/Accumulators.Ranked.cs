@@ -53,7 +53,7 @@ internal sealed partial class Accumulators
         return Remembered(_cursor.Suffix).Items[1];
     }
 
-    /// <summary>The first of the most frequent values. Those with one sort key, as 1.0 and 1.00, count as one.</summary>
+    /// <summary>The first of the most frequent values. Equal ones, such as 1.0 and 1.00, count as one.</summary>
     private Datum Mode(ReadOnlySpan<byte> group, int index)
     {
         (Datum Key, Datum Value, long Copies) run = default, longest = default;

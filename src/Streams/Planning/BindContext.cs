@@ -58,6 +58,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
 
     public int RecursionLimit { get; init; } = Limits.RecursiveSteps;
 
+    /// <summary>Returns the overloads that a <see cref="Term.Function"/> names.</summary>
+    public Func<string, IReadOnlyList<CreateFunction>> FindFunctions { get; init; } = _ => [];
+
     /// <summary>Returns the type with a name that the parser does not know, or null.</summary>
     public Func<string, SqlType?> FindType { get; init; } = _ => null;
 

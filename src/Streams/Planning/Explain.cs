@@ -98,8 +98,7 @@ public static class Explain
         AggregateNode it when it.Groups.Any(key => key.Name is "window_start" or "window_end") =>
             (Growth.Unbounded, "UNBOUNDED, no watermark closes the windows"),
         AggregateNode it => (Growth.Keys, "one row for each group" + (it.Calls.Any(
-            call => call.IsDistinct || call.Name is "mode" or Percentiles.Continuous or Percentiles.Discrete
-                || (call.Name is "min" or "max" && !it.Input.IsAppendOnly))
+            call => call.IsDistinct || call.IsOrderedSet || (call.Name is "min" or "max" && !it.Input.IsAppendOnly))
             ? ", and its distinct values" : "")),
         WindowNode { Kind: WindowKind.Session } => (Growth.Time, "the rows of open sessions"),
         WindowNode { Kind: WindowKind.Absent } => (Growth.Time, "the last rows of each key until its silence"),

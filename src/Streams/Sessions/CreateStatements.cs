@@ -18,7 +18,7 @@ internal sealed class CreateStatements(SessionContext session)
         if (name.Schema is not null && statement is CreateSource or CreateType)
             throw SqlException.Unsupported($"CREATE {statement.Kind.Keywords()} outside the schema public", name.At,
                 $"Call it public.{name.Text}.");
-        if (statement is { OrReplace: true } and not CreateView)
+        if (statement is { OrReplace: true } and not (CreateView or CreateFunction))
             throw SqlException.Unsupported($"CREATE OR REPLACE {statement.Kind.Keywords()}", statement.At);
         if (statement.IfNotExists && (await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey($"{name}"))
         {
@@ -56,8 +56,10 @@ internal sealed class CreateStatements(SessionContext session)
     {
         var old = catalog.Entries.GetValueOrDefault(entry.Name);
         if (old is not null && !(statement.OrReplace && old.Kind == entry.Kind))
-            throw new SqlException(
-                SqlState.DuplicateTable, $"relation \"{entry.Name}\" already exists", statement.Name.At);
+            throw statement is CreateFunction
+                ? new SqlException(SqlState.DuplicateFunction, $"function {entry.Name} already exists", statement.At)
+                : new SqlException(
+                    SqlState.DuplicateTable, $"relation \"{entry.Name}\" already exists", statement.Name.At);
         if (old is null)
             CatalogChanges.RequireFreePlace(catalog, statement.At);
         SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
@@ -78,6 +80,8 @@ internal sealed class CreateStatements(SessionContext session)
         entry = statement switch
         {
             CreateType => entry,
+            CreateFunction it =>
+                await new FunctionDefinitions(session).DefineAsync(it, entry, replacement, catalog, cancellation),
             CreateConnector it =>
                 await new ConnectorDefinitions(session).DefineConnectorAsync(it, entry, catalog, undo, cancellation),
             CreateRelation it => await new RelationDefinitions(session).DeclareAsync(it, entry, catalog, cancellation),

@@ -90,6 +90,7 @@ internal sealed class HiddenObjects(SessionContext session)
         CreateIndex it => it.View,
         CreateConnector it => it.From,
         CreateView { OrReplace: true } it => it.Name,
+        CreateFunction { OrReplace: true } it => it.Name,
         _ => null,
     };
 

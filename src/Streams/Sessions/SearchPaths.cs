@@ -10,6 +10,10 @@ internal static class SearchPaths
 {
     /// <param name="path">The schemas of the search path that exist.</param>
     public static Statement Resolve(
+        Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system) =>
+        FunctionDefinitions.WithSignature(WithSchemas(statement, path, catalog, system), catalog);
+
+    private static Statement WithSchemas(
         Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system)
     {
         // ksqlDB has no schemas, so its statements and their translations name objects of public.
@@ -18,12 +22,14 @@ internal static class SearchPaths
 
         // The catalog finds other names by itself. But another object can take one, so a stored statement binds them.
         var isDefault = path is [SchemaNames.Public];
-        if (isDefault && (statement is SelectStatement || catalog.ByOtherName.Count == 0))
+        if (isDefault && statement is not CreateFunction
+            && (statement is SelectStatement || catalog.ByOtherName.Count == 0))
             return statement;
         var resolved = Parser.Parse(statement.Text, name =>
         {
-            var key = name.IsQualified || isDefault ? $"{name}" : Find(name.Text);
-            return catalog.Find(key)?.Name ?? key;
+            var isAsWritten = name.IsQualified || (isDefault && name.SearchPath is null);
+            var key = isAsWritten ? $"{name}" : Find(name.Text, name.SearchPath ?? path);
+            return catalog.Find(key)?.Name ?? (name.IsOptional && !catalog.Overloads.Contains(key) ? null : key);
         });
         if (isDefault && resolved.Bindings is null)
             return statement;
@@ -38,8 +44,10 @@ internal static class SearchPaths
             Name = create.Name with { Schema = schema == SchemaNames.Public ? null : schema, Target = null },
         };
 
-        string Find(string name) => path.Append(SchemaNames.Catalog).Select(it => SchemaNames.Key(it, name))
-                .FirstOrDefault(it => catalog.Entries.ContainsKey(it) || system?.Has(it) == true)
+        string Find(string name, IReadOnlyList<string> path) => path
+            .Append(SchemaNames.Catalog).Select(it => SchemaNames.Key(it, name))
+                .FirstOrDefault(it => catalog.Entries.ContainsKey(it) || catalog.Overloads.Contains(it)
+                || system?.Has(it) == true)
             ?? path.Select(it => SchemaNames.Key(it, name)).FirstOrDefault(catalog.ByOtherName.Contains)
             ?? SchemaNames.Key(path.Count > 0 ? path[0] : SchemaNames.Catalog, name);
     }

@@ -19,6 +19,7 @@ internal sealed class ShowStatements(SessionContext session)
         ["sinks"] = [ObjectKind.Sink],
         ["sources"] = [ObjectKind.Source],
         ["types"] = [ObjectKind.Type],
+        ["functions"] = [ObjectKind.Function],
         ["objects"] = Enum.GetValues<ObjectKind>(),
         ["queries"] = [],
         ["indexes"] = [],

@@ -17,7 +17,11 @@ public sealed partial class Parser
         {
             // Before an operator or a comma, the word is a column's name.
             isVariadic = Is("variadic") && _tokens[_index + 1].Kind != TokenKind.Symbol && Accept("variadic");
-            return ParseTerm();
+            if (!Is("=>", 1) && !Is(":=", 1))
+                return ParseTerm();
+            var parameter = ParseLabel().Text;
+            Advance();
+            return ParseTerm() with { Parameter = parameter };
         });
         if (name.Text == "substring" && args.Count == 1)
             args.AddRange(ParseSubstring(name.At));

@@ -19,6 +19,7 @@ public sealed partial class Parser
 {
     private Func<Name, string?>? _resolve;
     private Dictionary<string, string>? _bindings;
+    private IReadOnlyList<string>? _searchPath;
 
     internal static IEnumerable<string> ReservedWords => Reserved;
 
@@ -30,7 +31,9 @@ public sealed partial class Parser
         return parser.ParseAll()[0] with { Bindings = parser._bindings };
     }
 
-    private Name ParseRelationName()
+    private Name ParseRelationName() => Resolved(ParseQualifiedName());
+
+    private Name ParseQualifiedName()
     {
         var name = ParseName();
         if (name.Text == "millrace" && Is(".") && Is(".", 2) && Accept("."))
@@ -40,7 +43,12 @@ public sealed partial class Parser
             var schema = $"{name}" == SchemaNames.Public ? null : $"{name}";
             name = new Name(ParseLabel().Text, name.At) { Schema = schema, IsQualified = true };
         }
-        if (_resolve?.Invoke(name) is not { } target || target == $"{name}")
+        return name;
+    }
+
+    private Name Resolved(Name name)
+    {
+        if (_resolve?.Invoke(name with { SearchPath = _searchPath }) is not { } target || target == $"{name}")
             return name;
         (_bindings ??= [])[name.Written] = target;
         return name with { Target = target };

@@ -4,7 +4,7 @@ namespace Millrace.Streams.Syntax;
 
 public sealed partial class Parser
 {
-    private static readonly string[] WindowFunctions = ["tumble", "hop", "session", "absent"];
+    internal static readonly string[] WindowFunctions = ["tumble", "hop", "session", "absent"];
 
     private bool IsQuery() => BeginsQuery(0) || AfterQueryInParentheses(0) is "union" or "intersect" or "except";
 
@@ -43,7 +43,8 @@ public sealed partial class Parser
                 _ = Accept("materialized") || Accept("not", "materialized");
                 var named = new NamedQuery(name, columns, InParentheses(ParseQuery), isRecursive);
                 Refuse("search", "SEARCH in a recursive query", "Collect the path in an array, and order by it.");
-                Refuse("cycle", "CYCLE in a recursive query", "Collect the path in an array, and test id <> ALL (path).");
+                Refuse("cycle", "CYCLE in a recursive query",
+                    "Collect the path in an array, and test id <> ALL (path).");
                 return named;
             });
         }
@@ -238,10 +239,9 @@ public sealed partial class Parser
             : throw new SqlException(SqlState.DuplicateColumn, "a column is specified more than once", at);
     }
 
-    /// <summary>Whether a call follows that is no window, nor a misspelt one.</summary>
+    /// <summary>Whether a call follows that is no window.</summary>
     private bool IsFunction() => IsName && (Is("(", 1)
-        ? !Is("table", 2) && SqlException.Nearest(Current.Text, [.. WindowFunctions, "cumulate"]) is null
-            && !WindowFunctions.Contains(Current.Text) && !Is("cumulate")
+        ? !Is("table", 2) && !WindowFunctions.Contains(Current.Text) && !Is("cumulate")
         : Is(".", 1) && Is("(", 3));
 
     /// <summary>Parses TUMBLE(TABLE t, DESCRIPTOR(c), ...), in which TABLE and DESCRIPTOR are optional.</summary>

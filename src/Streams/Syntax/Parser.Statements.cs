@@ -26,6 +26,12 @@ public sealed partial class Parser
             return new SessionStatement(Advance().Text, RestOfStatement());
         if (Accept("create"))
             return Is("index") || Is("unique") ? ParseCreateIndex() : ParseCreate();
+        if (Accept("drop", "function"))
+            return new DropStatement(ObjectKind.Function, IfExists: Accept("if", "exists"), Name: ParseFunctionName(),
+                Cascades: !Accept("restrict") && Accept("cascade"));
+        if (Is("function", 2) && _tokens[_index + 3].Kind is TokenKind.Word or TokenKind.QuotedName
+            && Accept("show", "create", "function"))
+            return new DescribeStatement(ParseFunctionName(), ShowsDefinition: true);
         if (Accept("drop", "index"))
             return ParseDropIndex();
         if (Accept("drop"))
@@ -74,7 +80,7 @@ public sealed partial class Parser
     private ObjectKind? AcceptKind()
     {
         foreach (var kind in Enum.GetValues<ObjectKind>()
-            .Where(kind => kind is not (ObjectKind.Query or ObjectKind.Schema)))
+            .Where(kind => kind is not (ObjectKind.Query or ObjectKind.Schema or ObjectKind.Function)))
         {
             if (Accept(kind.Keywords().ToLowerInvariant().Split(' ')))
                 return kind;
@@ -88,6 +94,7 @@ public sealed partial class Parser
             {
                 Kind: TokenKind.Word, Text: "index" or "unique" or "function" or "schema" or "database"
             or "sequence" or "role" or "user" or "trigger" or "extension" or "temporary" or "temp"
+            or "aggregate" or "procedure"
             })
             throw SqlException.Unsupported($"{verb} {Current.Text.ToUpperInvariant()}", Current.At);
         if (Accept("materialized"))
@@ -109,6 +116,8 @@ public sealed partial class Parser
     private CreateStatement ParseCreate()
     {
         var orReplace = Accept("or", "replace");
+        if (Accept("function"))
+            return ParseCreateFunction() with { OrReplace = orReplace };
         var kind = ParseKind("CREATE");
         var ifNotExists = Accept("if", "not", "exists");
         var name = ParseRelationName();

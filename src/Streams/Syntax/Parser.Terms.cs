@@ -182,6 +182,8 @@ public sealed partial class Parser
         if (Is("(", 3) && Is(".", 1) && (Is("pg_catalog") || Is("information_schema")))
             _index += 2;
         Accept("pg_catalog", ".");
+        if (IsName && Is(".", 1) && Is("(", 3) && !Is("*", 2))
+            return ParseCall(ParseQualifiedName());
         if (Is("(", 1) && (IsName || Is("left") || Is("right")))
             return ParseCall(ParseLabel());
         return IsName ? new Term(TermKind.Name, Advance().Text, at) : throw Unexpected("an expression");
@@ -298,6 +300,7 @@ public sealed partial class Parser
         Expect(")");
         return Term.Call(function, name.At, [.. args]) with
         {
+            Function = FamilyOf(name),
             IsDistinct = isDistinct,
             OrderBy = order,
             WithinGroup = Accept("within", "group") ? InParentheses(ParseOrderBy) : [],

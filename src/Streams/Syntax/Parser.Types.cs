@@ -50,11 +50,11 @@ public sealed partial class Parser
 
     private SqlType ParseElementType()
     {
-        _ = Accept("pg_catalog", ".") || Accept("public", ".");
+        var isQualified = Accept("pg_catalog", ".") || Accept("public", ".");
         var isQuoted = Current.Kind == TokenKind.QuotedName;
         var name = ParseLabel();
         if (Accept("."))
-            return SqlType.Unresolved(SchemaNames.Key(name.Text, ParseLabel().Text), name.At);
+            return Unresolved(new Name(ParseLabel().Text, name.At) { Schema = name.Text, IsQualified = true });
         if (name.Text is "array" or "map" or "struct" or "row")
             return ParseComposite(name);
         if (name.Text == "enum" && Is("("))
@@ -67,7 +67,7 @@ public sealed partial class Parser
         if (!TypeNames.TryGetValue(name.Text, out var type))
         {
             _namedTypes.Add(name.Text);
-            return SqlType.Unresolved(name.Text, name.At);
+            return Unresolved(name with { IsQualified = isQualified });
         }
         if (name.Text == "float" && Is("("))
             return InParentheses(() => ParseInteger(1, 53)) <= 24 ? SqlType.Real : SqlType.Double;
@@ -91,6 +91,9 @@ public sealed partial class Parser
         return type.Kind == TypeKind.Timestamp ? type with { Kind = TypeKind.TimestampTz }
             : throw SqlException.Unsupported("time with time zone", name.At);
     }
+
+    private SqlType Unresolved(Name name) =>
+        SqlType.Unresolved($"{name}", name.At) with { Relation = $"{Resolved(name with { IsOptional = true })}" };
 
     private SqlType ParseLabels()
     {

@@ -33,10 +33,7 @@ public sealed partial class Parser
             throw new SqlException(SqlState.LimitExceeded, $"the SQL text has more than {Limits.TextLength} characters",
                 new Position(0, 1, 1));
         _text = text;
-        var lexer = new Lexer(text);
-        do
-            _tokens.Add(lexer.Next());
-        while (_tokens[^1].Kind != TokenKind.End);
+        AddTokens(text);
     }
 
     private Token Current => _tokens[_index];
@@ -53,6 +50,14 @@ public sealed partial class Parser
 
     /// <exception cref="SqlException">The text is no type.</exception>
     public static SqlType ParseType(string text) => new Parser(text).ParseType();
+
+    private void AddTokens(string text)
+    {
+        var lexer = new Lexer(text);
+        do
+            _tokens.Add(lexer.Next());
+        while (_tokens[^1].Kind != TokenKind.End);
+    }
 
     private List<Statement> ParseAll()
     {

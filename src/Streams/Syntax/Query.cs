@@ -14,6 +14,12 @@ public sealed record Name(string Text, Position At)
     /// <summary>The catalog's name of the relation, if the search path or a RENAME makes it another.</summary>
     public string? Target { get; init; }
 
+    /// <summary>Whether it can also be that of something built in, as a function's and a type's can.</summary>
+    public bool IsOptional { get; init; }
+
+    /// <summary>The search path of the function in whose body it is; null for the session's.</summary>
+    public IReadOnlyList<string>? SearchPath { get; init; }
+
     public string Written => IsQualified ? $"{Schema ?? SchemaNames.Public}.{Text}" : Text;
 
     public override string ToString() => Target ?? SchemaNames.Key(Schema, Text);

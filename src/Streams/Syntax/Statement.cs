@@ -17,6 +17,7 @@ public enum ObjectKind
     /// <summary>A continuous INSERT.</summary>
     Query,
     Schema,
+    Function,
 }
 
 /// <summary>A statement as it is written.</summary>

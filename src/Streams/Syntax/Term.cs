@@ -37,6 +37,12 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
     /// <summary>The operator of "in", which is also ANY with a subquery.</summary>
     public string Comparison { get; init; } = "=";
 
+    /// <summary>For a call by name, that of the overloads which users may have created.</summary>
+    public Name? Function { get; init; }
+
+    /// <summary>For an argument that is given by name, that of its parameter.</summary>
+    public string? Parameter { get; init; }
+
     public bool IsDistinct { get; init; }
 
     /// <summary>The ORDER BY among the arguments of an aggregate.</summary>

@@ -94,6 +94,8 @@ public static class SqlState
     public const string UndefinedColumn = "42703";
     public const string UndefinedObject = "42704";
     public const string DuplicateAlias = "42712";
+    public const string DuplicateFunction = "42723";
+    public const string AmbiguousFunction = "42725";
     public const string GroupingError = "42803";
     public const string DatatypeMismatch = "42804";
     public const string WrongObjectType = "42809";
@@ -103,6 +105,7 @@ public static class SqlState
     public const string UndefinedParameter = "42P02";
     public const string DuplicateSchema = "42P06";
     public const string DuplicateTable = "42P07";
+    public const string InvalidFunction = "42P13";
     public const string InvalidDefinition = "42P16";
     public const string WindowingError = "42P20";
     public const string CollationMismatch = "42P21";

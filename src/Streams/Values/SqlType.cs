@@ -67,6 +67,9 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>Whether a struct is a whole row, which has PostgreSQL's JSON, text and tests for NULL.</summary>
     internal bool IsRow { get; private init; }
 
+    /// <summary>The catalog's name of the relation whose rows an unresolved name can stand for.</summary>
+    internal string? Relation { get; init; }
+
     /// <summary>Where the name of an unresolved type is written.</summary>
     internal Position At { get; init; }
 

@@ -24,7 +24,8 @@ public sealed partial class SqlTests
         CREATE STREAM e (id bigint, s varchar(9), d double precision, at timestamptz, a int[], j jsonb,
             m map<text, date>, r struct<x uuid, y interval>, c AS id + 1,
             WATERMARK FOR at AS at - INTERVAL '5' SECOND);
-        CREATE MATERIALIZED VIEW v AS SELECT s, count(*) AS n FROM e GROUP BY s
+        CREATE MATERIALIZED VIEW v AS SELECT s, count(*) AS n FROM e GROUP BY s;
+        CREATE FUNCTION f(k int DEFAULT 1) RETURNS SETOF t LANGUAGE sql STRICT AS $$ SELECT * FROM t WHERE id < k $$
         """;
 
     private const string Row = """
@@ -56,6 +57,9 @@ public sealed partial class SqlTests
         SELECT unnest(a), generate_series(1, id), o FROM e LEFT JOIN unnest(a) WITH ORDINALITY u (x, o) ON true
         SELECT ARRAY(SELECT s FROM t ORDER BY n) FROM e WHERE at > now() AND id < ALL (SELECT n FROM v)
         SELECT * FROM e MATCH_RECOGNIZE (ORDER BY at MEASURES sum(x.d) AS k PATTERN (x{1,2} z+?) DEFINE z AS d > x.d)
+        WITH RECURSIVE w (i) AS (SELECT id FROM t UNION SELECT e.id FROM w JOIN e ON c = i) SELECT to_jsonb(w.*) FROM w
+        SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY d), rank(1) WITHIN GROUP (ORDER BY c), count(e) FROM e
+        SELECT now() - e.at, age(t.at), t IS NULL, f(k => c) FROM e LEFT JOIN t ON t.at > now() OR d = 1, f(1) g
         SUBSCRIBE (SELECT id FROM e WHERE EXISTS (SELECT 1 FROM t WHERE t.s = e.s)) WITH (progress) ENVELOPE UPSERT
         INSERT INTO t (id, s) VALUES (1, E'\n'), ($1, $$x$$); DROP VIEW IF EXISTS v CASCADE; EXPLAIN v; SHOW QUERIES
         CREATE SINK k FROM v WITH ('a.b' = 1); ALTER VIEW v SET (engine = 'flink'); /* x */ EXPORT VIEW v AS FLINK SQL
@@ -109,10 +113,9 @@ public sealed partial class SqlTests
             + string.Concat(Enumerable.Repeat(close, 20_000))).State);
 
     [Fact]
-    public void WhatGrowsExponentiallyIsRefused() =>
-        Assert.Equal(SqlState.TooComplex, Refusal("WITH q0 AS (SELECT 1 FROM t)"
-        + string.Concat(Enumerable.Range(0, 40).Select(i => $", q{i + 1} AS (TABLE q{i} UNION TABLE q{i})"))
-        + " TABLE q40").State);
+    public void WhatWouldGrowExponentiallyIsShared() => Assert.True(Run(Parser.Parse("WITH q0 AS (SELECT 1 FROM t)"
+        + string.Concat(Enumerable.Range(0, 400).Select(i => $", q{i + 1} AS (TABLE q{i} UNION TABLE q{i})"))
+        + " TABLE q400")[0], new Random(1)));
 
     [Theory]
     [InlineData("SELEC 1",
@@ -123,8 +126,8 @@ public sealed partial class SqlTests
         "line 2, column 3: column \"idd\" does not exist (SQLSTATE 42703). Did you mean \"id\"?")]
     [InlineData("SELECT lowr(s) FROM t",
         "line 1, column 8: function lowr(text) does not exist (SQLSTATE 42883). Did you mean \"lower\"?")]
-    [InlineData("SELECT 1 FROM t NATURAL JOIN t",
-        "line 1, column 17: NATURAL JOIN is not supported (SQLSTATE 0A000). Use JOIN with USING.")]
+    [InlineData("SELECT 1 INTO u FROM t",
+        "line 1, column 10: SELECT INTO is not supported (SQLSTATE 0A000). Use CREATE MATERIALIZED VIEW.")]
     public void AnErrorHasItsPlaceAndTheNearestName(string sql, string expected) =>
         Assert.Equal(expected, Refusal(sql).Describe());
 

@@ -64,7 +64,7 @@ public sealed class OrdinaryQueryTests : IAsyncLifetime
 
     [Theory]
     [InlineData("SELECT current_time", "0A000", "current_time is not")]
-    [InlineData("CREATE MATERIALIZED VIEW v AS SELECT localtime FROM t", "0A000", "localtime() in a continuous query")]
+    [InlineData("CREATE STREAM s (n int, at AS localtime)", "0A000", "now() in a column definition")]
     [InlineData("SELECT (SELECT count(*) FILTER (WHERE t.n > 0) FROM t u) FROM t", "0A000", "an aggregate in a")]
     [InlineData("SELECT 1 FROM t JOIN t FOR SYSTEM_TIME AS OF now() u ON u.id = (SELECT 1)", "0A000", "a subquery in")]
     [InlineData("SELECT 1 FROM t FULL JOIN LATERAL (SELECT n) u ON (SELECT true)", "42601", "the combining JOIN type")]
@@ -75,6 +75,39 @@ public sealed class OrdinaryQueryTests : IAsyncLifetime
         var error = await _sql.FailsAsync(statement);
         Assert.Equal(state, error.State);
         Assert.StartsWith(message, error.Message);
+    }
+
+    [Fact]
+    public async Task FunctionsAndRecursionAreCheckedAndNameThePlaceOfAnError()
+    {
+        await _sql.RunAsync("""
+            CREATE FUNCTION f(k bigint) RETURNS SETOF t LANGUAGE sql AS 'TABLE t ORDER BY id LIMIT k';
+            CREATE VIEW v AS SELECT id FROM f(1); ALTER TABLE t RENAME TO u
+            """);
+        Assert.Equal(["1"], await _sql.RunAsync("TABLE v"));
+        Assert.Equal(["f(bigint)|function||"], await _sql.RunAsync("SHOW FUNCTIONS"));
+        Assert.StartsWith("CREATE FUNCTION f", (await _sql.RunAsync("SHOW CREATE FUNCTION f"))[0]);
+        const string Create = "CREATE FUNCTION g() RETURNS int LANGUAGE ";
+        const string Count = "WITH RECURSIVE r (i) AS (SELECT id FROM u UNION SELECT i + 1 FROM r) TABLE r";
+        foreach (var (statement, expected) in new[]
+        {
+            ("SELECT 1 FROM u, f(n)", "in function f(bigint) at line 1, column 88"),
+            (Create + "sql AS $x$\nSELECT nope$x$", "line 2, column 8: column \"nope\""),
+            (Create + "plpgsql AS 'BEGIN END'", "LANGUAGE plpgsql"),
+            (Create + "sql AS 'SELECT 1; SELECT 2'", "a second statement"),
+            (Create + "sql AS 'SELECT 1, 2'", "its body has 2"),
+            (Create + "sql RETURN g()", "calls itself"),
+            ("CREATE FUNCTION f(int) RETURNS SETOF u LANGUAGE sql AS 'TABLE u'", "a call in \"v\""),
+            ("CREATE OR REPLACE FUNCTION f(k bigint) RETURNS int LANGUAGE sql RETURN 1", "must keep its result"),
+            ("DROP TABLE u", "\"f(bigint)\" depends on it"),
+            (Count, "\"r\" takes more than 1000 steps"),
+            ($"CREATE MATERIALIZED VIEW m WITH (recursion_limit = 5) AS {Count}", "more than 5 steps"),
+            ("CREATE MATERIALIZED VIEW m WITH (clock_granularity = '1 h') AS TABLE u", "has an effect only if"),
+            ("CREATE MATERIALIZED VIEW m AS SELECT id, now() FROM u; EXPORT VIEW m AS FLINK SQL", "now() in an"),
+        })
+            Assert.Contains(expected, (await _sql.FailsAsync(statement)).Describe());
+        Assert.Contains("Clock: advances in steps of 00:01:00", await _sql.RunAsync("EXPLAIN m"));
+        Assert.Empty(await _sql.RunAsync("DROP FUNCTION f(int8) CASCADE; DROP FUNCTION IF EXISTS f; SHOW FUNCTIONS"));
     }
 
     [Fact]

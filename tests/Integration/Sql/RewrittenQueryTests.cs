@@ -19,34 +19,59 @@ public sealed class RewrittenQueryTests(Servers servers)
     private static readonly string[] Tables = ["a", "b", "c"];
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("MILLRACE_SEED") ?? "1", null);
 
-    private static IEnumerable<string> Queries =>
-        File.ReadLines(Checkout.File("tests", "Integration", "Sql", "rewritten-queries.sql"))
-            .Where(line => line.StartsWith("SELECT", StringComparison.Ordinal));
+    internal static IEnumerable<string> Functions => LinesOf("application-queries.sql", "CREATE");
+
+    internal static IEnumerable<string> ApplicationQueries => LinesOf("application-queries.sql", "SELECT", "WITH");
 
     [Fact]
-    public async Task ViewsEqualPostgres()
+    public Task ViewsEqualPostgres() => CompareAsync([], LinesOf("rewritten-queries.sql", "SELECT"));
+
+    [Fact]
+    public Task ApplicationsViewsEqualPostgres() =>
+        CompareAsync([.. Functions], ApplicationQueries, "WITH (clock_granularity = '1 second')");
+
+    /// <summary>Every twentieth view reads the one below it twice, so the last has 256 scans if expanded.</summary>
+    [Fact]
+    public Task DeepLayersEqualPostgres() => CompareAsync(
+    [
+        "CREATE VIEW l0 AS SELECT id, x FROM a",
+        .. Enumerable.Range(0, 150).Select(i => $"CREATE VIEW l{i + 1} AS " + (i % 20 == 0
+            ? $"SELECT id, sum(x)::int % 7 AS x FROM (TABLE l{i} UNION ALL SELECT x, id FROM l{i}) u GROUP BY id"
+            : $"SELECT id, x + 1 AS x FROM l{i}")),
+    ], ["SELECT * FROM l150"]);
+
+    private static IEnumerable<string> LinesOf(string file, params string[] verbs) =>
+        File.ReadLines(Checkout.File("tests", "Integration", "Sql", file)).Where(it => verbs.Contains(it.Split(' ')[0]));
+
+    /// <param name="clock">The options of the views that read the clock.</param>
+    private async Task CompareAsync(string[] definitions, IEnumerable<string> queries, string clock = "")
     {
         servers.Require();
-        await using var postgres = await servers.Postgres.HoldAsync("postgres",
-            "SET jit = off;" + string.Concat(Tables.Select(table => $"CREATE TEMPORARY TABLE {table} {Columns};")));
+        var database = "r" + Guid.NewGuid().ToString("N")[..8];
+        var schema = string.Join(';', Tables.Select(table => $"CREATE TABLE {table} {Columns}").Concat(definitions));
+        await servers.Postgres.CreateDatabaseAsync(database);
+        await using var postgres = await servers.Postgres.HoldAsync(
+            database, $"SET jit = off; SET TimeZone = 'UTC'; DO $do$ BEGIN EXECUTE $all${schema}$all$; END $do$");
+        var catalog = SimulatedView.CatalogOf(schema);
         var failures = new List<string>();
-        foreach (var query in Queries)
+        foreach (var query in queries)
         {
-            if (await Record.ExceptionAsync(() => CompareAsync(query, postgres)) is { } failure)
+            var options = query.Contains("now()", StringComparison.Ordinal) ? clock : "";
+            var sql = $"CREATE MATERIALIZED VIEW v {options} AS {query}";
+            var view = new CatalogEntry("v", ObjectKind.MaterializedView, sql, "v")
+            {
+                Rules = CatalogEntry.JoinOrderRules,
+            };
+            if (await Record.ExceptionAsync(() => CompareAsync(query, catalog.With("v", view), postgres)) is { } failure)
                 failures.Add($"{query}\n{failure}");
         }
         Assert.True(failures.Count == 0, string.Join("\n\n", failures));
     }
 
-    private static async Task CompareAsync(string query, NpgsqlConnection postgres)
+    private static async Task CompareAsync(string query, Catalog catalog, NpgsqlConnection postgres)
     {
         var random = new Random(Seed);
         var topics = new MemoryTopics(random, maxFetch: 4);
-        var catalog = SimulatedView.CatalogOf(string.Concat(Tables.Select(table => $"CREATE TABLE {table} {Columns};")))
-            .With("v", new CatalogEntry("v", ObjectKind.MaterializedView, $"CREATE MATERIALIZED VIEW v AS {query}", "v")
-            {
-                Rules = CatalogEntry.JoinOrderRules,
-            });
         var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
         using var view = new SimulatedView(catalog, topics, random, spills: false, time);
         var changes = string.Concat(Tables.Select(table => $"DELETE FROM {table};"));

@@ -207,9 +207,7 @@ public sealed class ViewTests : IDisposable
     }
 
     [Theory]
-    [InlineData("SELECT now() FROM s", "now() in a continuous query")]
-    [InlineData("SELECT id FROM s WHERE x = 1 OR at > now()", "this condition on now()")]
-    [InlineData("SELECT id FROM s WHERE x > extract(hour FROM now())", "this condition on now()")]
+    [InlineData("SELECT id FROM s LIMIT extract(hour FROM now())::int", "now() in a constant")]
     [InlineData("SELECT id FROM s WHERE generate_series(1, id) = 1", "a set-returning function in WHERE")]
     [InlineData("SELECT sum(x) OVER (ROWS 1 FOLLOWING) FROM s", "a frame cannot end before its start")]
     [InlineData("SELECT sum(x) OVER (ORDER BY x RANGE -1 PRECEDING) FROM s", "the value must not be negative")]
@@ -222,6 +220,8 @@ public sealed class ViewTests : IDisposable
     [Theory]
     [InlineData("SELECT count(*) FROM s WHERE at > now() - interval '1 h'", "bounded by the number of keys")]
     [InlineData("SELECT id FROM s WHERE at > now() - interval '1 h'", "bounded by time")]
+    [InlineData("SELECT id FROM s WHERE x = 1 OR at > now() - interval '1 h'", "bounded by time")]
+    [InlineData("SELECT now() - at AS age FROM s", "UNBOUNDED")]
     [InlineData("SELECT id FROM s WHERE x > 1", "none")]
     [InlineData("SELECT window_end, count(*) FROM HOP(s, at, '1 s', '5 s') GROUP BY 1", "bounded by time")]
     [InlineData("SELECT a.x FROM s a, s b WHERE a.at BETWEEN b.at AND b.at + interval '1 h'", "bounded by time")]
