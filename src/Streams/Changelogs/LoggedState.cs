@@ -38,6 +38,7 @@ internal class LoggedState(
     private ShardedStore? _stores;
     private DateTimeOffset _snapshotAt = time.GetUtcNow();
     private long _tailBytes;
+    private string? _topicId;
 
     public ShardedStore Stores => _stores ??= new ShardedStore(_path, limits);
 
@@ -53,7 +54,11 @@ internal class LoggedState(
     public async Task RequireTopicAsync(RequestRouter router, CancellationToken cancellation)
     {
         var kind = entry.Kind == ObjectKind.Source ? "source" : "view";
-        if (await router.AwaitTopicAsync(Topic, cancellation) is null)
+        var id = await router.AwaitTopicAsync(Topic, cancellation);
+
+        // Only a source's changelog is created again after its deletion.
+        _topicId = entry.Kind == ObjectKind.Source ? id : null;
+        if (id is null)
             throw new SqlException(SqlState.DataCorrupted, $"topic {Topic}, which has the {kind}'s state, is missing")
             {
                 Hint = $"Drop the {kind} and create it again.",
@@ -74,7 +79,7 @@ internal class LoggedState(
     public virtual long Resume(long end)
     {
         var labels = RestoreStores();
-        if (labels.TrueForAll(label => label is not null && label.Offset <= end
+        if (labels.TrueForAll(label => label is not null && label.Offset <= end && label.TopicId == _topicId
             && (end - label.Offset <= 1 || time.GetUtcNow() - label.Time < Topics.TombstoneLife / 2)))
             (Offset, _snapshotAt) = labels.MinBy(label => label!.Offset)!;
         else
@@ -128,7 +133,8 @@ internal class LoggedState(
         if (Offset < 0 || _tailBytes == 0 || !(isStopping || now - _snapshotAt > MaxSnapshotAge
             || _tailBytes > Math.Clamp(2 * Stores.Bytes, MinTailBytes, MaxTailBytes)))
             return;
-        var label = JsonSerializer.Serialize(Stores.Sharding is not { } sharding ? new Label(Offset, now)
+        var label = JsonSerializer.Serialize(Stores.Sharding is not { } sharding
+            ? new Label(Offset, now) { TopicId = _topicId }
             : new Label(long.MaxValue, now) { Divided = new DividedLabel(Offset, sharding) });
         foreach (var store in Stores.All.Reverse())
             store.Snapshot(label, readers);
@@ -176,6 +182,9 @@ internal class LoggedState(
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public DividedLabel? Divided { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? TopicId { get; init; }
     }
 
     private sealed record DividedLabel(long Offset, Sharding Sharding);

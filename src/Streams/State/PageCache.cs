@@ -128,6 +128,14 @@ internal sealed class PageCache(PageStorage storage, MemoryGrant grant, Action<P
             _free.Clear();
     }
 
+    /// <summary>Frees the pages of a store that is closed, to which cursors may still refer.</summary>
+    public void Clear()
+    {
+        while (_resident.First is { } first)
+            Release(first.Value);
+        _free.Clear();
+    }
+
     private byte[]? FreeArray() => _free.TryPop(out var array) ? array : null;
 
     private void Read(Page page)

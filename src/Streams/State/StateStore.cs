@@ -174,6 +174,7 @@ internal sealed class StateStore : IDisposable
 
     public void Dispose()
     {
+        Cache.Clear();
         _grant.Release();
         _storage.Dispose();
     }
