@@ -2,9 +2,6 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Moments;
 
-/// <summary>One end of a range: the first values of a key or an index. Without values it is no limit.</summary>
-internal readonly record struct KeyBound(Datum[] Values, bool IsInclusive = true);
-
 /// <summary>Walks a relation at a moment, by its key or an index. It holds no lock between its calls.</summary>
 internal sealed class RowCursor
 {
@@ -53,20 +50,6 @@ internal sealed class RowCursor
         _high.Reset().Raw(_low.Reset().Values(prefix).Span).Raw(VersionedTable.Above);
         _isDescending = false;
         _isWholeKey = _index is null && prefix.Length == Relation.Key?.Count;
-        return this;
-    }
-
-    /// <summary>Restarts at a range. NULL sorts last, so an exclusive high bound of NULL leaves it out.</summary>
-    public RowCursor Seek(KeyBound low, KeyBound high, bool isDescending)
-    {
-        _low.Reset().Values(low.Values);
-        if (!low.IsInclusive && _low.Length > 0)
-            _low.Raw(VersionedTable.Above);
-        _high.Reset().Values(high.Values);
-        if (high.IsInclusive || _high.Length == 0)
-            _high.Raw(VersionedTable.Above);
-        _isDescending = isDescending;
-        _isWholeKey = false;
         return this;
     }
 

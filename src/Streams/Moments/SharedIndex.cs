@@ -18,16 +18,19 @@ internal sealed class SharedIndex(string relation, IReadOnlyList<Expr> exprs) : 
 
     public string Relation => relation;
 
-    /// <summary>
-    /// The expression whose encoded values are equal and sort as those of a value do in SQL. It applies both to an
-    /// index's column and to the bounds of a range.
-    /// </summary>
-    public static Expr KeyOf(Expr value) => value.Type.Kind switch
+    /// <summary>Keeps the index, without building it.</summary>
+    public TableIndex? Claim(Moment moment)
     {
-        TypeKind.Numeric => Functions.Call("trim_scale", value),
-        TypeKind.Interval => Expr.Call("microseconds", SqlType.BigInt, [value], Functions.Strict(LengthOf)),
-        _ => (value.Type.IsPadded ? value.Cast(SqlType.Text) : value).AsKey().AsOrdered(),
-    };
+        var stored = moment.Require(relation);
+        lock (_lock)
+        {
+            if (_isDisposed)
+                throw Dropped();
+            if (!ReferenceEquals(stored, _last.Relation))
+                _last = (stored, Claim(moment, stored));
+            return _last.Index;
+        }
+    }
 
     /// <summary>Builds the index on this thread unless it exists. The writer and other readers continue.</summary>
     /// <returns>Null if the relation's key serves.</returns>
@@ -56,8 +59,6 @@ internal sealed class SharedIndex(string relation, IReadOnlyList<Expr> exprs) : 
     public static SqlException Dropped() =>
         new(SqlState.SerializationFailure, "an index was dropped while it was read") { Hint = "Run the query again." };
 
-    private static Datum LengthOf(Datum interval) => Datum.Of(interval.Long);
-
     /// <summary>Also removes the casts that change no value, so that more users share an index.</summary>
     private static Expr OverSlots(Expr expr, StoredRelation stored)
     {
@@ -69,20 +70,6 @@ internal sealed class SharedIndex(string relation, IReadOnlyList<Expr> exprs) : 
 
     private static bool IsWidening(SqlType type, SqlType to) => (type.IsInteger && to.IsInteger && type.Kind <= to.Kind)
         || (type is { Kind: TypeKind.Text, IsPadded: false } && to == type with { Precision = null });
-
-    /// <summary>Keeps the index, without building it.</summary>
-    public TableIndex? Claim(Moment moment)
-    {
-        var stored = moment.Require(relation);
-        lock (_lock)
-        {
-            if (_isDisposed)
-                throw Dropped();
-            if (!ReferenceEquals(stored, _last.Relation))
-                _last = (stored, Claim(moment, stored));
-            return _last.Index;
-        }
-    }
 
     private TableIndex? Claim(Moment moment, StoredRelation stored)
     {

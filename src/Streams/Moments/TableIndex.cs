@@ -28,9 +28,7 @@ internal sealed class TableIndex(VersionedTable table, StateTable entries, Expr[
 
     public bool IsBuilt { get; private set; }
 
-    /// <summary>The texts must agree too, because the literals 1.0 and 1.00 count as the same.</summary>
-    public bool IsOn(Expr[] others) => exprs.Length == others.Length
-        && exprs.Zip(others).All(it => it.First.IsSame(it.Second) && $"{it.First}" == $"{it.Second}");
+    public bool IsOn(Expr[] others) => exprs.Length == others.Length && exprs.Zip(others, AreAlike).All(it => it);
 
     public bool Covers(ReadOnlySpan<byte> key) => IsBuilt || key.SequenceCompareTo(_builtBelow.Span) < 0;
 
@@ -79,6 +77,11 @@ internal sealed class TableIndex(VersionedTable table, StateTable entries, Expr[
         _builtBelow.Reset();
         entries.Drop();
     }
+
+    /// <summary>IsSame ignores the collations of columns, and takes the literals 1.0 and 1.00 for the same.</summary>
+    private static bool AreAlike(Expr one, Expr other) => one.IsSame(other) && (one.Kind == ExprKind.Column
+        || ($"{one}" == $"{other}" && one.Descendants.Zip(other.Descendants)
+            .All(it => it.First.Type.Leaf.Collation == it.Second.Type.Leaf.Collation)));
 
     private bool TryEncode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -13,7 +13,7 @@ namespace Millrace.Streams.Moments;
 internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDisposable
 {
     /// <summary>The entries that one round of cleaning removes, in addition to twice those written.</summary>
-    private const int MinCleaned = 4096;
+    private const int MinCleaned = 4096, CleanedWhenIdle = 32_768;
 
     private const string SnapshotTooOld = "72000";
 
@@ -35,7 +35,7 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
 
     public bool IsClosed { get; private set; }
 
-    public long CleaningBudget => MinCleaned + (2 * _written);
+    public long CleaningBudget => _written == 0 ? CleanedWhenIdle : MinCleaned + (2 * _written);
 
     /// <summary>Only for the changing thread.</summary>
     public IEnumerable<VersionedTable> Tables => _tables.Values;
@@ -68,10 +68,7 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
         {
             _written++;
             if (id != Manifest.Table)
-            {
-                var table = Table(id);
-                return table.Set(key, value, IsVisible(table) ? Published.Epoch + 1 : null, ref _historyBytes);
-            }
+                return SetRow(Table(id), key, value);
             var entries = state.Store.Table(id);
             if (entries.TryGet(key, out var old) ? old.SequenceEqual(value) : value.IsEmpty)
                 return false;
@@ -103,6 +100,8 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
     {
         lock (Gate)
         {
+            if (state.Store.Cache.ReadError is InvalidDataException damage)
+                throw new InvalidDataException(damage.Message, damage);
             state.Store.Evict();
             if (_commits is not [.., var last])
                 return;
@@ -166,6 +165,19 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
 
     private void Notify() =>
         Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    private bool SetRow(VersionedTable table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        try
+        {
+            return table.Set(key, value, IsVisible(table) ? Published.Epoch + 1 : null, ref _historyBytes);
+        }
+        catch
+        {
+            IsClosed = true; // A page may be half split, so that readers would miss rows.
+            throw;
+        }
+    }
 
     private bool TryTrim(VersionedTable table)
     {

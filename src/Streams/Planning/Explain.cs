@@ -14,16 +14,18 @@ public static class Explain
         Unbounded,
     }
 
-    public static IEnumerable<string> Lines(QueryPlan plan)
+    /// <param name="isOfSource">Whether it is a source's view, whose inputs are stored outside it.</param>
+    public static IEnumerable<string> Lines(QueryPlan plan, bool isOfSource = false)
     {
         var copies = plan is { Root.IsAppendOnly: false, Key: null };
         var checksKey = plan.ChosenKey is { IsChecked: true };
         var worst = plan.Root.Nodes.Select(node => StateOf(node).Growth)
             .Append(copies || checksKey ? GrowthOf(plan.Root) : 0).Max();
         var shared = plan.Root.Nodes.OfType<SharedNode>().ToList();
-        return Lines(plan.Root, "", shared).Concat(
+        Func<PlanNode, string> lineOf = isOfSource ? LineInSource : LineOf;
+        return Lines(plan.Root, "", shared, lineOf).Concat(
         [
-            .. shared.SelectMany((node, i) => Lines(node.Input, "  ", shared).Prepend($"Shared {i + 1}:")),
+            .. shared.SelectMany((node, i) => Lines(node.Input, "  ", shared, lineOf).Prepend($"Shared {i + 1}:")),
             .. plan is { FollowsClock: true, ClockStep: { } step }
                 ? [$"Clock: advances in steps of {Times.FormatInterval(step)}"] : (string[])[],
             plan.Root.IsAppendOnly ? "Output: append-only"
@@ -41,10 +43,28 @@ public static class Explain
         ]);
     }
 
-    private static IEnumerable<string> Lines(PlanNode node, string indent, List<SharedNode> shared) =>
+    private static IEnumerable<string> Lines(
+        PlanNode node, string indent, List<SharedNode> shared, Func<PlanNode, string> lineOf) =>
         node is SharedNode part ? [$"{indent}Shared {shared.IndexOf(part) + 1}"]
-        : node.Inputs.SelectMany(input => Lines(input, indent + "  ", shared))
-            .Prepend(indent + Describe(node) + (StateOf(node).Text is { } state ? $"  [state: {state}]" : ""));
+        : node.Inputs.SelectMany(input => Lines(input, indent + "  ", shared, lineOf)).Prepend(indent + lineOf(node));
+
+    private static string LineOf(PlanNode node) =>
+        Describe(node) + (StateOf(node).Text is { } state ? $"  [state: {state}]" : "");
+
+    private static string LineInSource(PlanNode node) => node switch
+    {
+        ScanNode { Relation: var it } => $"Scan {it.Name} (stored by source {it.Source})",
+        JoinNode it => $"{Describe(it)}  [left: {SideInSource(it, 0)}; right: {SideInSource(it, 1)}]",
+        _ => LineOf(node),
+    };
+
+    private static string SideInSource(JoinNode join, int input) => IndexedSide.Of(join, input) switch
+    {
+        _ when input == 1 && !join.HasRight && IndexedSide.Of(join, 0) is not null => "only counted",
+        { } side => $"shared index of {side.Scan.Relation.Name} {List(side.Keys)}"
+            + (IndexedSide.IsTracked(join, input) ? ", and a count for each key" : ""),
+        _ => "its own rows",
+    };
 
     internal static string Describe(PlanNode node) => node switch
     {

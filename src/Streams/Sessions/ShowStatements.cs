@@ -115,13 +115,15 @@ internal sealed class ShowStatements(SessionContext session)
     public async Task<SqlResult> ExplainAsync(
         ExplainStatement statement, Catalog catalog, BindContext context, CancellationToken cancellation)
     {
-        var stored = statement.Name is { } name
-            ? (await session.Permissions.DescribableAsync(name, catalog, cancellation)).Plan : null;
+        var view = statement.Name is { } name
+            ? await session.Permissions.DescribableAsync(name, catalog, cancellation) : null;
+        var stored = view?.Plan;
         var plan = stored
             ?? await session.Hidden.PlanAsync(statement.Query, statement.Emit, catalog, context, cancellation);
         if (stored is null)
             await session.Permissions.RequireAsync(TopicOperation.Describe, plan.Inputs, cancellation);
-        return TextRows("EXPLAIN", statement, Explain.Lines(plan).Select(line => new[] { line }));
+        var lines = Explain.Lines(plan, isOfSource: view?.Source is not null);
+        return TextRows("EXPLAIN", statement, lines.Select(line => new[] { line }));
     }
 
     private static List<Column> TextColumns(params string[] names) =>

@@ -37,6 +37,9 @@ internal sealed class PageCache(PageStorage storage, MemoryGrant grant, Action<P
     /// <summary>The pages that were written to free memory.</summary>
     public long Writes { get; private set; }
 
+    /// <summary>Why a page could not be read, for an owner whose readers have other threads.</summary>
+    public Exception? ReadError { get; private set; }
+
     public Page Create(int table, long id, byte[] low)
     {
         var page = new Page(table, id, low) { IsDirty = true };
@@ -142,7 +145,16 @@ internal sealed class PageCache(PageStorage storage, MemoryGrant grant, Action<P
     {
         var used = page.Used;
         page.Used = page.Changes?.UsedBefore ?? used;
-        storage.Read(page, FreeArray());
+        try
+        {
+            storage.Read(page, FreeArray());
+        }
+        catch (Exception e)
+        {
+            page.Used = used;
+            ReadError = e;
+            throw;
+        }
         page.Changes?.Apply();
         Invariant.That(page.Used == used);
         Reads++;

@@ -59,7 +59,8 @@ public sealed class MomentTests : IDisposable
         using var store = Open(new StateLimits());
         for (var run = 0; run < 4; run++)
         {
-            using var copy = new FollowingStore(Source with { Id = "copy" }, _folder.FullName, new(), TimeProvider.System);
+            using var copy =
+                new FollowingStore(Source with { Id = "copy" }, _folder.FullName, new(), TimeProvider.System);
             var next = (int)copy.Resume(_committed);
             var compacted = 0;
             for (var round = 20; round > 0; round--)
@@ -77,10 +78,10 @@ public sealed class MomentTests : IDisposable
     [Fact]
     public void AnOldMomentFailsAndNothingIsLeftOfDroppedRelations()
     {
-        using var store = Open(new StateLimits(MaxBytes: 8 << 20));
+        using var store = Open(new StateLimits(MaxBytes: 2 << 20));
         using var old = store.Read();
         using var index = StoreModel.NewIndex(StoreModel.Keyed);
-        for (var i = 0; i < 400; i++)
+        for (var i = 0; i < 100; i++)
         {
             Epoch(store);
             index.Build(store.Last, Cancellation);
@@ -92,8 +93,8 @@ public sealed class MomentTests : IDisposable
         do
             Commit(store);
         while (store.HasGarbage);
-        var (key, value) = Assert.Single(
-            _changelog.GroupBy(it => it.Key, BytesComparer.Instance).Select(it => it.Last()), it => it.Value.Length > 0);
+        var compacted = _changelog.GroupBy(it => it.Key, BytesComparer.Instance).Select(it => it.Last());
+        var (key, value) = Assert.Single(compacted, it => it.Value.Length > 0);
         Assert.InRange(store.State.Store.Bytes, 0, Page.SizeOf(key, value));
     }
 

@@ -82,16 +82,15 @@ internal sealed class StoreModel(Random random)
 
     private static void CheckRange(RowCursor cursor, IEnumerable<Datum[]> all, int column, Random chance)
     {
-        var low = new KeyBound([Limit(chance.Next(-3, 3))], chance.Next(2) == 0);
-        var high = new KeyBound([chance.Next(2) == 0 ? default : Limit(chance.Next(9))], chance.Next(2) == 0);
+        var low = Limit(chance.Next(-3, 3));
+        var high = chance.Next(2) == 0 ? default : Limit(chance.Next(9));
         var isDescending = chance.Next(2) == 0;
-        var rows = RowsOf(cursor.Seek(low, high, isDescending));
-        AssertRows(all.Where(row => Datum.Compare(row[column], low.Values[0]) >= (low.IsInclusive ? 0 : 1)
-            && Datum.Compare(high.Values[0], row[column]) >= (high.IsInclusive ? 0 : 1)), rows.Select(Text));
-        Assert.DoesNotContain(
-            rows.Zip(rows.Skip(1), (a, b) => Datum.Compare(a[column], b[column])), it => isDescending ? it < 0 : it > 0);
-        AssertRows(all.Where(row => Datum.Compare(row[column], low.Values[0]) == 0),
-            RowsOf(cursor.Seek(low.Values)).Select(Text));
+        var rows = RowsOf(cursor.Seek(new RowWriter().Value(low).Span, new RowWriter().Value(high).Span, isDescending));
+        AssertRows(all.Where(row => Datum.Compare(row[column], low) >= 0 && Datum.Compare(row[column], high) < 0),
+            rows.Select(Text));
+        var steps = rows.Zip(rows.Skip(1), (a, b) => Datum.Compare(a[column], b[column]));
+        Assert.DoesNotContain(steps, it => isDescending ? it < 0 : it > 0);
+        AssertRows(all.Where(row => Datum.Compare(row[column], low) == 0), RowsOf(cursor.Seek([low])).Select(Text));
 
         Datum Limit(int value) => column == 0 ? Datum.Of(value) : Datum.OfScaled(value, 0);
     }
