@@ -19,7 +19,7 @@ public sealed class MongoSourceScheme(string name) : SourceScheme(name)
 
     /// <summary>A document that is looked up may have later changes, and so show a part of another transaction.
     /// </summary>
-    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme target) =>
+    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme? target) =>
         new() { ["capture.mode.full.update.type"] = "post_image" };
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()

@@ -46,8 +46,6 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
                 .FirstOrDefault(index => index.All(part => part[3] is not null && part[4] != "YES"))
                 ?.OrderBy(part => Server.Number(part[5])).Select(part => part[3]!)
                 .Except(columns[(row[0], row[1])].Where(it => it[5] == "ROW END").Select(it => it[2]!)) ?? []],
-            UniqueKeys = [.. indexes[(row[0], row[1])].GroupBy(part => part[2], part => part[3])
-                .Where(index => !index.Contains(null)).Select(index => index.OfType<string>().ToArray())],
             Originals = TableSchemas.OriginalsOf(new TableName(row[0]!, row[1]!)),
             Columns = [.. columns[(row[0], row[1])].Select(column => column[2]!)],
             NullableWithDefault = [.. columns[(row[0], row[1])] // MariaDB reports a missing default as the word NULL

@@ -6,6 +6,7 @@ using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
 using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.MySql;
@@ -53,6 +54,18 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
     internal override async Task<ICatalogSession> OpenCatalogAsync(
         ConnectorConfig capture, CancellationToken cancellation) => new MySqlCatalogSession(
         await Server.OpenAsync(new MySqlKind(Name, connectorClass: "").ContextOf(capture), cancellation));
+
+    /// <summary>Each column has a collation of its own.</summary>
+    internal override async Task<DatabaseFacts> FactsAsync(ConnectorConfig capture, CancellationToken cancellation)
+    {
+        const string Zone = "SELECT IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone)";
+        await using var session = await OpenCatalogAsync(capture, cancellation);
+        return new DatabaseFacts(Name)
+        {
+            TimeZone = (await session.QueryAsync(Zone, cancellation)).Rows[0][0],
+            SearchPath = [DatabaseOf(capture)],
+        };
+    }
 
     internal override string? SpecialValuesOf(DataType type) =>
         type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp

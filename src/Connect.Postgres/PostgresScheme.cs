@@ -10,6 +10,7 @@ using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 using Npgsql;
 
@@ -38,11 +39,11 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
 
     internal override FilterDialect Filters => new PostgresFilters();
 
-    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme target) => new()
+    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme? target) => new()
     {
         ["gap.check.interval.ms"] = "2000", // A new table has no rows in the target until this check.
         [PostgresProperties.OmitsSystemTables.Name] = "true",
-        [PostgresProperties.DescribesUnlogged.Name] = target.HasDefinitions ? "true" : "",
+        [PostgresProperties.DescribesUnlogged.Name] = target?.HasDefinitions == true ? "true" : "",
     };
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
@@ -73,6 +74,13 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
     internal override async Task<ICatalogSession> OpenCatalogAsync(
         ConnectorConfig capture, CancellationToken cancellation) => new PostgresCatalogSession(
         await SqlSession.OpenAsync(PostgresEndpoint.Of(capture), "millrace objects", timeoutSeconds: 0, cancellation));
+
+    internal override async Task<DatabaseFacts> FactsAsync(ConnectorConfig capture, CancellationToken cancellation)
+    {
+        await using var session = new PostgresCatalogSession(await OpenAsync(capture, cancellation));
+        var json = (await session.QueryAsync(DatabaseFactsQuery.Sql, cancellation)).Rows[0][0] ?? "";
+        return JsonSerializer.Deserialize<DatabaseFacts>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
+    }
 
     internal override string? SpecialValuesOf(DataType type) => type.Kind switch
     {

@@ -52,9 +52,6 @@ internal sealed record TableDescription(
     /// </summary>
     public bool HasDeferrableKey { get; init; }
 
-    /// <summary>The columns of each unique index that is not partial, deferrable or over expressions.</summary>
-    public IReadOnlyList<string[]> UniqueKeys { get; init; } = [];
-
     /// <summary>The indexes that REPLICA IDENTITY USING INDEX accepts.</summary>
     public IReadOnlyList<(string Name, string[] Columns)> IdentityCandidates { get; init; } = [];
 

@@ -21,7 +21,6 @@ namespace Millrace.Connect.Postgres.Verification;
 internal sealed class PostgresScanner : ITableScanner
 {
     private readonly ConnectorConfig _config;
-    private readonly Dictionary<string, TableDescription> _described = [];
 
     /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
     private Dictionary<string, string?> _rowFilters = [];
@@ -88,13 +87,7 @@ internal sealed class PostgresScanner : ITableScanner
     }
 
     public Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation) =>
-        Session.ReadAsync(table, null, view =>
-        {
-            _described[table] = view.Read.Table;
-            return Task.FromResult(view.Read.Schema);
-        }, cancellation);
-
-    public IReadOnlyList<string[]> UniqueKeysOf(string table) => _described[table].UniqueKeys;
+        Session.ReadAsync(table, null, view => Task.FromResult(view.Read.Schema), cancellation);
 
     public Task ScanAsync(
         string table, Action<TableSchema, RowChange> take, Func<Task> pause, CancellationToken cancellation)

@@ -39,6 +39,16 @@ internal static partial class MySqlDefinitions
     public static string Blanked(string sql) =>
         Quoted().Replace(sql, quoted => quoted.Value[0] + new string('_', quoted.Length - 2) + quoted.Value[0]);
 
+    /// <summary>The collation of a column with text; null for any other, and if the definition does not say it.
+    /// </summary>
+    public static string? CollationOf(TableDefinition table, ColumnDefinition column)
+    {
+        if (column.Clause is not { } clause || !ColumnTypes.IsText(column.Type))
+            return null;
+        var found = CharsetAndCollation().Match($"{Blanked(clause)} {Blanked(table.Options ?? "")}").Groups;
+        return found["collation"].Success ? found["collation"].Value : $"{found["charset"].Value}_default";
+    }
+
     private static string At(string text, Capture place) => text.Substring(place.Index, place.Length);
 
     private static List<string> NamesIn(string sql) =>
@@ -98,6 +108,10 @@ internal static partial class MySqlDefinitions
                 NamesIn(At(line, found["theirs"])), found["actions"].Value.Trim()),
         };
     }
+
+    [GeneratedRegex(@" (CHARACTER SET |CHARSET=)(?<charset>\w+)( COLLATE[ =](?<collation>\w+))?"
+        + @"| COLLATE (?<collation>\w+)")]
+    private static partial Regex CharsetAndCollation();
 
     [GeneratedRegex(@"(?<= COLLATE=)\w+")]
     private static partial Regex TableCollation();

@@ -15,7 +15,7 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
     private static readonly string[] Irrelevant =
     [
         "topic_missing", "toast", "no_key", "no_table", "no_tables", "pattern_without_table", "pattern_without_column",
-        "not_capturable", "stats_privilege", "position_unknown",
+        "not_capturable", "stats_privilege", "position_unknown", "deferrable_key",
     ];
 
     /// <summary>What another login or further tables can lack. The other findings are about the capture's state.
@@ -74,15 +74,15 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
     [
         .. (await connectors.Plugins.Of(capture.Given)
             .PreflightAsync(capture, connectors.BootstrapServers, cancellation))
-            .Where(it => Reader.AlsoChecks.Contains(it.Name) || !Irrelevant.Contains(it.Name))
+            .Where(it => !Irrelevant.Contains(it.Name))
             .Where(it => !(LacksKey && it.Name == "replica_identity"))
-            .Where(it => !(Reader == CaptureReader.Pipeline && it.Name is "storage_engine" or "deferrable_key"))
+            .Where(it => !(Reader == CaptureReader.Pipeline && it.Name == "storage_engine"))
             .Select(Reworded),
     ];
 
     private Finding Reworded(Finding finding)
     {
-        if (Reader == CaptureReader.Pipeline && finding.Cure.Split(" or add a primary key, ") is [var statements, _])
+        if (finding.Cure.Split(" or add a primary key, ") is [var statements, _])
             return finding with
             {
                 Cure = $"run {statements} or give --set-replica-identity, which does that, also for later tables; or "

@@ -1,24 +1,34 @@
 using Millrace.Connect;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Control;
 
 /// <summary>A capture for SQL that has passed its checks.</summary>
 /// <param name="Start">Creates the connector, or marks the one that exists as used by SQL.</param>
-public sealed record CapturePlan(
-    string Connector, DatabaseUrl Database, bool Exists, IReadOnlyList<TableShape> Tables,
-    IReadOnlyList<Finding> Warnings, Func<Task> Start);
+internal sealed record CapturePlan(string Connector, DatabaseUrl Database, bool Exists, Func<Task> Start)
+{
+    public required PipelineDefinition Definition { get; init; }
+
+    public required IReadOnlyList<DescribedTable> Tables { get; init; }
+
+    public required DatabaseFacts Facts { get; init; }
+
+    public required IReadOnlyList<Finding> Warnings { get; init; }
+}
 
 /// <summary>
 /// Creates and deletes the captures of SQL's sources, with the rights that the given connectors have. They are those of
 /// pipelines, so whichever comes second shares the first one's. Errors are those of <see cref="PipelineControl"/>.
 /// </summary>
-public sealed class CaptureControl(IConnectors connectors)
+internal sealed class CaptureControl(IConnectors connectors)
 {
     /// <summary>The sinks that read a capture: its pipelines, and those that read one of its topics.</summary>
     public static IEnumerable<string> SinksOf(IConnectors connectors, string capture)
@@ -33,6 +43,22 @@ public sealed class CaptureControl(IConnectors connectors)
             connectors.Properties(sink.Name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture;
     }
 
+    /// <summary>
+    /// A survey's findings as they apply to SQL. A table that cannot be captured is only left out, because a view that
+    /// names it fails. The capture's own checks warn of engines.
+    /// </summary>
+    public static IEnumerable<Finding> ForSql(IEnumerable<Finding> surveyed) =>
+        from finding in surveyed
+        where finding.Name != TableCaveats.Engines
+        select finding.Name == SourceSurvey.NotSupported ? finding with { Severity = Severity.Hint } : finding;
+
+    /// <exception cref="ConnectorException">A row filter does not fit its table.</exception>
+    public static void CheckFilters(SourceScheme scheme, PipelineDefinition definition, List<SurveyedTable> tables)
+    {
+        var rules = new TableRules(scheme, TargetProperties.OfDefinition(definition));
+        tables.ForEach(table => rules.ConditionOf(table.Published));
+    }
+
     /// <param name="name">The source's name, from which that of a new capture is derived.</param>
     /// <param name="request">Its target is not used.</param>
     /// <param name="cancellation">Cancels the checks.</param>
@@ -43,45 +69,49 @@ public sealed class CaptureControl(IConnectors connectors)
         var setup = new CaptureSetup(connectors, url, request, CaptureReader.Sql);
         var shared = await setup.FindSharedAsync(cancellation);
         var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
-        var properties = SourceProperties.Of(connectors.Plugins, prefix, url, request);
-        var marks = PropertiesForSql(url);
-        foreach (var (property, value) in marks)
-            properties[property] = value!;
+        var properties = setup.PropertiesOf(prefix, target: null).With(PropertiesForSql(scheme).Given());
 
         // The tables are read with the given login, so sharing a capture needs one that works.
         var config = setup.Admit(properties);
-        var plugin = connectors.Plugins.Of(config.Given);
-        var all = (await plugin.TablesAsync(config, cancellation)).Select(table => table.Name).ToList();
-        if (TableSelection.Unmatched(request.Tables.Concat(request.Exclude), all, 2).FirstOrDefault() is { } unknown)
-            throw new ConnectorException($"'{unknown}' matches no table of the database",
-                $"name a table as TABLE or SCHEMA.TABLE. The database has {NameList.Of(all)}");
-        if (!all.Exists(new TableSelection(config).Includes))
-            throw new ConnectorException("the database has no table to capture that its user can see",
-                "check the database's name and the list of tables, and grant SELECT on the tables");
-        var tables = await new CaptureProbe(connectors, config).TablesAsync(cancellation);
         var checks = new CaptureChecks(connectors, config)
         {
             Reader = CaptureReader.Sql,
             IgnoresCascades = request.IgnoreCascades == true,
-            LacksKey = tables.Exists(it => it.Key.Count == 0),
         };
-        if (request.Mask.Count > 0)
-            CheckMasks(request, url, new TableSelection(config), tables);
+        await checks.ConnectAsync(remedy: null, cancellation);
+        var survey = new SourceSurvey(connectors.Plugins, config) { TakesKeyless = scheme.HasDefinitions };
+        var tables = await survey.TablesAsync(cancellation);
+        var names = await survey.CheckNamesAsync(request, tables, cancellation);
+        List<Finding> found = [.. ForSql(names.Concat(tables.SelectMany(survey.Check))), .. url.Warnings];
+        RequireNoError(found);
 
         // A pipeline whose target repeats the source's cascades has accepted them, but views would lack them.
-        if (shared is not null && (await checks.OfSharedAsync(cancellation))
-            .FindAll(it => it.Severity == Severity.Error) is [_, ..] cascades)
-            throw new ConnectorException(cascades);
-        var leftOut = scheme.OmitsGeneratedColumns ? await GeneratedColumnsAsync(config, cancellation) : [];
-        leftOut.AddRange(url.Warnings);
-        if (shared is not null)
-            return new CapturePlan(
-                shared.Name, url, Exists: true, tables, leftOut, () => PatchAsync(shared.Name, marks));
-        var findings = await checks.OfNewAsync(cancellation);
-        if (findings.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
-            throw new ConnectorException(errors);
-        return new CapturePlan(config.Name, url, Exists: false, tables, [.. findings, .. leftOut], async () =>
-            PipelineException.ThrowIf(await connectors.PutAsync(config.Name, properties, TargetState.Started)));
+        found.AddRange(await (shared is null ? checks.OfNewAsync(cancellation) : checks.OfSharedAsync(cancellation)));
+        if (request.EventTrigger == true && await scheme.CheckEventTriggerAsync(config, cancellation) is { } trigger)
+            found.Add(trigger);
+        RequireNoError(found);
+        var identity = await new DatabaseIdentities(connectors, cancellation).OfAsync(config);
+        var definition = new PipelineDefinition(KnownDatabase.Of(url) with { Identity = identity }, new(Address: ""))
+        {
+            Rules = new RuleOptions(request).Apply([], tables.Select(table => table.Names)),
+        }.With(request);
+        CheckFilters(scheme, definition, tables);
+        return new CapturePlan(config.Name, url, Exists: shared is not null, shared is null ? CreateAsync : ShareAsync)
+        {
+            Definition = definition,
+            Tables = tables.ConvertAll(table => table.Published),
+            Facts = await scheme.FactsAsync(config, cancellation),
+            Warnings = [.. found, .. GeneratedColumnsOf(tables)],
+        };
+
+        async Task CreateAsync() =>
+            PipelineException.ThrowIf(await connectors.PutAsync(config.Name, properties, TargetState.Started));
+
+        async Task ShareAsync()
+        {
+            await ReleasedPipelines.AddJournalAsync(connectors, config.Name, CancellationToken.None);
+            await PatchAsync(config.Name, PropertiesForSql(scheme));
+        }
     }
 
     /// <summary>
@@ -101,42 +131,28 @@ public sealed class CaptureControl(IConnectors connectors)
         await new PipelineRemoval(connectors).DeleteCaptureAsync(source, pipeline: null);
     }
 
-    private static void CheckMasks(
-        PipelineRequest request, DatabaseUrl url, TableSelection selection, List<TableShape> tables)
+    private static void RequireNoError(List<Finding> found)
     {
-        var columns = tables.SelectMany(table => table.Row?.Fields ?? [], (table, it) => $"{NameOf(table)}.{it.Name}");
-        if (TableSelection.Unmatched(request.Mask, [.. columns], 3).FirstOrDefault() is { } mask)
-            throw new ConnectorException($"the mask '{mask}' matches no column of the captured tables",
-                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
-        var maskedKeys =
-            from table in tables
-            from column in table.Key
-            where selection.Masks(NameOf(table), column)
-            select SourceSurvey.MaskedKey(NameOf(table), column, "leave the table out");
-        if (maskedKeys.ToList() is [_, ..] errors)
+        if (found.FindAll(finding => finding.Severity != Severity.Hint) is [_, ..] errors)
             throw new ConnectorException(errors);
-
-        // A full name may begin with the database, which a mask does not name.
-        string NameOf(TableShape table) => url.Scheme is SourceScheme { NamesDatabase: true }
-            ? table.FullName[(url.Database.Length + 1)..]
-            : table.FullName;
     }
 
-    private async Task<List<Finding>> GeneratedColumnsAsync(ConnectorConfig source, CancellationToken cancellation)
+    private static IEnumerable<Finding> GeneratedColumnsOf(List<SurveyedTable> tables)
     {
         var generated =
-            from table in await new SourceSurvey(connectors.Plugins, source).TablesAsync(cancellation)
+            from table in tables
             from column in table.Columns
             where column is { IsGenerated: true, IsInEvents: false }
             select (table.Listed, column.Name);
-        return [.. ColumnCaveats.OfGenerated(generated).Select(it => it with { Cure = "compute them in a view" })];
+        return ColumnCaveats.OfGenerated(generated).Select(it => it with { Cure = "compute them in a view" });
     }
 
-    /// <summary>A view cannot repeat what a migration does to old rows, so it needs them again.</summary>
-    private static Dictionary<string, string?> PropertiesForSql(DatabaseUrl source)
+    /// <summary>A view over the topics cannot repeat what a migration does to old rows, so it needs them again.
+    /// </summary>
+    private static Dictionary<string, string?> PropertiesForSql(SourceScheme scheme)
     {
         var properties = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = "true" };
-        if (source.Scheme.HasDefinitions)
+        if (scheme.HasDefinitions)
         {
             properties[MigrationProperties.Provide.Name] = "true";
             properties[MigrationProperties.Backfill.Name] = "always";

@@ -1,35 +1,20 @@
 using System.Diagnostics;
-using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Base;
-using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Signals;
-using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
-using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
-using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Control;
 
-/// <summary>A captured table as its change events describe it.</summary>
-/// <param name="FullName">Its name in signals.</param>
-/// <param name="Name">Its name without the schema.</param>
-/// <param name="Row">The schema of its rows; null for a collection of documents.</param>
-/// <param name="Key">The fields of its key; empty if it has none.</param>
-public sealed record TableShape(string FullName, string Name, string Topic, Schema? Row, IReadOnlyList<string> Key)
-{
-    /// <summary>The fields of each unique constraint whose columns are all captured and not masked.</summary>
-    public IReadOnlyList<IReadOnlyList<string>> UniqueKeys { get; init; } = [];
-}
-
-/// <summary>Asks a CDC connector's database for its tables and its position, for those who read the topics.</summary>
-public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
+/// <summary>Waits for a CDC connector, on behalf of SQL.</summary>
+internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5), StallTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(15), Tick = TimeSpan.FromMilliseconds(50);
 
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 2, MaxMs: 200);
 
@@ -37,41 +22,48 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
         && source.All.GetValueOrDefault(SnapshotProperties.Mode) != "initial_only";
 
-    public SourceScheme Scheme => connectors.Plugins.SourceOf(source);
-
     /// <summary>Whether a connector in this state needs nobody's help, so that it is worth a wait.</summary>
     public static bool ContinuesByItself(string state) => state is "RUNNING" or "UNASSIGNED" or "RESTARTING";
 
-    public async Task<List<TableShape>> TablesAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Waits until a capture that has to search for migrations and new tables has found those that exist now.
+    /// </summary>
+    /// <returns>The journal's end by then; null if that takes too long, as when a table is locked.</returns>
+    public async Task<JournalPosition?> AwaitDefinitionsAsync(CancellationToken cancellation)
     {
-        await using var scanner = NewScanner();
-        await scanner.OpenAsync(cancellation);
-        var tables = new List<TableShape>();
-        foreach (var name in scanner.Tables)
+        var database = ((ICapturePlugin)connectors.Plugins.Of(source.Given)).CopySourceOf(source, _ => { });
+        using var journal = new CaptureJournal(source, connectors.BootstrapServers);
+        (string? State, int Unfollowed)? compared = null;
+        for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < SearchTimeout; await Task.Delay(Tick, cancellation))
         {
-            if (await scanner.DescribeAsync(name, cancellation) is not { } table)
+            if (await journal.EndAsync(cancellation) is not { } end)
                 continue;
-            var row = table.HasOwnEnvelope ? null : table.ValueSchema.Fields!.First(it => it.Name == "after").Schema;
-            var fields = table.Columns.Where(it => it.Constant is null).ToDictionary(it => it.Name, it => it.FieldName);
-            var unique = scanner.UniqueKeysOf(name).Where(key => key.All(fields.ContainsKey));
-            tables.Add(new TableShape(name, table.Table, table.Topic, row, [.. table.Keys.Select(it => it.FieldName)])
-            {
-                UniqueKeys = [.. unique.Select(key => Array.ConvertAll(key, column => fields[column]))],
-            });
+            var state = await journal.StateAtAsync(end, cancellation);
+            var unfollowed = connectors.States.Where(it => it.Name == source.Name).SelectMany(it => it.Findings)
+                .Select(finding => UnfollowedTables.TableOf(finding)?.Name).OfType<string>().ToList();
+            if (compared == (state, unfollowed.Count))
+                continue;
+            compared = (state, unfollowed.Count);
+            await using var view = await database.OpenViewAsync(readers: 0, end.Source, cancellation);
+            var expected = view.Tables.Select(table => table.Names.FullName).Except(unfollowed).ToHashSet();
+            if (await view.AgreesAsync(state, tables: null, cancellation)
+                && expected.IsSubsetOf(view.Tables.Select(table => table.Names.FullName)))
+                return end;
         }
-        return tables;
+        return null;
     }
 
     /// <summary>Waits until the connector has written all that the database has committed, and ended its snapshots.
     /// </summary>
+    /// <param name="end">Of the connector's database.</param>
     /// <param name="report">Receives what it is waiting for, once, if that takes long.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Why it has stopped waiting before that; null if it has not.</returns>
-    public async Task<string?> AwaitAsync(Action<string> report, CancellationToken cancellation)
+    public async Task<string?> AwaitAsync(LogEnd end, Action<string> report, CancellationToken cancellation)
     {
         if (JournalProperties.HasJournal(source.Given) && !source[JournalProperties.WritesTopics])
             return $"connector {source.Name} writes no topics";
-        var (end, parse) = await EndAsync(cancellation);
+        var covers = await end.ReadAsync(cancellation);
         var journaled = await JournalEndAsync(cancellation);
         var waiting = Stopwatch.StartNew();
         var (progress, progressAt) = ("", TimeSpan.Zero);
@@ -90,10 +82,10 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
                     return $"connector {source.Name} has paused a snapshot";
                 hasRows = stored["snapshot_completed"]?.GetValue<bool>() != false && stored["resync"] is null
                     && queue.Tables.Count == 0;
-                if (hasRows && Covers(stored.ToJsonString()))
+                if (hasRows && covers(stored.ToJsonString()))
                     return null;
             }
-            if (hasRows && state.Reached is { } reached && Covers(reached))
+            if (hasRows && state.Reached is { } reached && covers(reached))
                 return null;
             if ($"{state.Reached} {state.Snapshot} {state.Changes}" is var now && now != progress)
                 (progress, progressAt) = (now, waiting.Elapsed);
@@ -104,8 +96,6 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
                     + (state.Snapshot is null ? "reach the end of the log" : $"end its snapshot ({state.Snapshot})"));
             hasReported = waiting.Elapsed > ReportAfter;
         }
-
-        bool Covers(string position) => parse(Encoding.UTF8.GetBytes(position)).Covers(end);
     }
 
     /// <summary>The position that the topics have, with its snapshots; null if that is not known yet.</summary>
@@ -128,14 +118,4 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
         using var journal = new CaptureJournal(source, connectors.BootstrapServers);
         return await journal.EndAsync(cancellation);
     }
-
-    private async Task<(LogPosition End, Func<byte[], LogPosition> Parse)> EndAsync(CancellationToken cancellation)
-    {
-        await using var scanner = NewScanner();
-        await scanner.OpenAsync(cancellation);
-        return (await scanner.EndAsync(cancellation), scanner.Access.Parse);
-    }
-
-    private ITableScanner NewScanner() => ((ICapturePlugin)connectors.Plugins.Of(source.Given))
-        .NewVerification(source, connectors.BootstrapServers).NewScanner();
 }

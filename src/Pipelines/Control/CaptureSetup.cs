@@ -20,12 +20,19 @@ internal sealed class CaptureSetup(
     {
         foreach (var source in connectors.Sources().Where(it => HasSelection(it.Properties)))
         {
-            if (await IsSameAsync(source, cancellation) && (reader == CaptureReader.Pipeline
-                ? HasPolicies(source.Properties) : await GivesTablesAsync(source, cancellation)))
+            if (await IsSameAsync(source, cancellation) && HasPolicies(source.Properties)
+                && (reader == CaptureReader.Pipeline || await GivesTablesAsync(source, cancellation)))
                 return source;
         }
         return null;
     }
+
+    /// <summary>The properties of a new capture with its journal.</summary>
+    /// <param name="target">Null for SQL.</param>
+    public Dictionary<string, string> PropertiesOf(string prefix, TargetScheme? target) =>
+        SourceProperties.Of(connectors.Plugins, prefix, url, request).With(Scheme.PipelinePropertiesFor(target))
+            .With(JournalProperties.OfNew(prefix)).With(SourceProperties.OfPolicies(Scheme, request).Given())
+            .With([new(KafkaProperties.OffsetStorageTopic, SourceProperties.OffsetsTopicOf(prefix))]);
 
     /// <summary>
     /// Validates the source connector's properties. The caller's rights and the request's limits come first, because
@@ -64,8 +71,10 @@ internal sealed class CaptureSetup(
         && PipelineDefinition.AreSame(
             SourceProperties.ColumnsIn(capture, TableSelection.ColumnsProperty), request.ExcludeColumns);
 
+    /// <summary>SQL accepts any value of a policy that it does not give.</summary>
     private bool HasPolicies(IReadOnlyDictionary<string, string> capture) =>
         SourceProperties.OfPolicies(Scheme, request)
+            .Where(policy => reader == CaptureReader.Pipeline || policy.Value is not null)
             .All(policy => capture.GetValueOrDefault(policy.Key, "") == (policy.Value ?? ""));
 
     /// <summary>Whether a connector reads the request's database with its login, apart from the password.</summary>

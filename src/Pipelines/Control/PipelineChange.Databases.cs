@@ -22,7 +22,7 @@ internal sealed partial class PipelineChange
         if (request.Source is null)
             return false;
         var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source, request.SourcePassword);
-        RequireProduct(url, _pair.Source);
+        RequireProduct(url, _source);
         _found.AddRange(url.Warnings);
         var known = stored.Definition.Source;
         var changes = capture.SetLogin(url, url.Scheme.LoginOf(url), known, IsRepeated);
@@ -60,7 +60,7 @@ internal sealed partial class PipelineChange
                 "to replace the target's rows with this database's, run "
                 + $"'millrace pipeline alter {stored.Name} --source {url.WithoutSecrets} --overwrite-target'");
         _hasOtherSource = true;
-        if (_pair.Source.RetainsLog)
+        if (_source.RetainsLog)
             _found.Add(new Finding("old_source",
                 $"if {stored.Status.Source} cannot be reached now, it keeps its log for this pipeline",
                 "when it is back, drop the pipeline's replication slot there")
@@ -72,13 +72,13 @@ internal sealed partial class PipelineChange
         if (request.Target is null)
             return;
         var url = DatabaseUrl.OfTarget(connectors.Plugins, request.Target, request.TargetPassword);
-        RequireProduct(url, _pair.Target);
+        RequireProduct(url, Pair.Target);
         _found.AddRange(url.Warnings);
         var known = stored.Definition.Target;
         var hasMoved = !await Identities.IsAtAsync(stored.Name, known, url);
         if (sink.SetLogin(url, LoginOf(url, known), known, IsRepeated) || hasMoved)
         {
-            var target = new TargetChecks(connectors, _pair, sink.Resolve());
+            var target = new TargetChecks(connectors, Pair, sink.Resolve());
             _found.AddRange(await target.PreflightAsync(cancellation));
             if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
                 throw new ConnectorException(unusable.Problem, LoginRemedy);
@@ -117,7 +117,7 @@ internal sealed partial class PipelineChange
         await capture.StoreAsync();
         using var timeout = new CancellationTokenSource(OldSourceTimeout);
         var run = ((CapturePlugin)connectors.Plugins.Of(old.Given)).Kind.NewRun(old, new SourceProgress(), _ => { });
-        var removal = _pair.Source.RemoveAsync(old, isRehearsal: false, timeout.Token);
+        var removal = _source.RemoveAsync(old, isRehearsal: false, timeout.Token);
         await Task.WhenAll(removal, run.ForgetAsync(timeout.Token))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     });
@@ -136,12 +136,12 @@ internal sealed partial class PipelineChange
     /// <summary>A property that only the earlier URL has named returns to its default.</summary>
     private Dictionary<string, string> LoginOf(DatabaseUrl target, KnownDatabase earlier)
     {
-        var login = _pair.OfUrl(target);
-        var defaults = _pair.Target.PropertiesFor(_pair.Source);
-        foreach (var key in _pair.Target.Form.Others == OtherParameters.OfSink ? earlier.Parameters.Keys : [])
+        var login = Pair.OfUrl(target);
+        var defaults = Pair.Target.PropertiesFor(_source);
+        foreach (var key in Pair.Target.Form.Others == OtherParameters.OfSink ? earlier.Parameters.Keys : [])
             login.TryAdd(key, defaults.GetValueOrDefault(key, ""));
         if (earlier.Address != $"{target}" && stored.Sink.ContainsKey(TargetProperties.RoutedName))
-            login[TargetProperties.RoutedName] = _pair.RoutedNameOf(target, TargetProperties.NamesSchemas(stored.Sink));
+            login[TargetProperties.RoutedName] = Pair.RoutedNameOf(target, TargetProperties.NamesSchemas(stored.Sink));
         return login;
     }
 
@@ -154,7 +154,7 @@ internal sealed partial class PipelineChange
         if (!isSame)
             throw new PipelineException(RefusalKind.Conflict,
                 $"pipeline {stored.Name} uses {present.Name}://, and cannot change to {url.Scheme.Name}://",
-                "create a pipeline with another --name");
+                stored.IsOfSql ? "create another source" : "create a pipeline with another --name");
     }
 
     private static string ChangeOf(string role, KnownDatabase known, DatabaseUrl url, bool isSame) =>

@@ -18,7 +18,7 @@ namespace Millrace.Pipelines.Control;
 internal sealed partial class PipelineChange(
     IConnectors connectors, StoredPipeline stored, PipelineRequest request, CancellationToken cancellation)
 {
-    private readonly TargetProperties _pair = stored.Pair;
+    private readonly SourceScheme _source = connectors.Plugins.SourceOf(stored.Status.Source);
     private readonly List<Finding> _found = [];
     private readonly List<string> _changes = [];
 
@@ -34,15 +34,13 @@ internal sealed partial class PipelineChange(
     /// <inheritdoc cref="PipelineControl.SqlReaderOf"/>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
+    private TargetProperties Pair => stored.Pair;
+
     public async Task<PipelinePlan> RunAsync(bool isDryRun)
     {
         var capture = await ConnectorDraft.OfAsync(connectors, stored.Status.Capture, cancellation);
         var sink = await ConnectorDraft.OfAsync(connectors, stored.Name, cancellation);
-        request.Check();
-        RequireKnownMigrations();
-        _found.AddRange(_wanted.IdleRemovalsOf(request));
-        _wanted = _wanted.With(request);
-        _wanted.Check();
+        TakeRequest();
         var hasOtherSelection = ChangeSelection(capture);
         await ChangePoliciesAsync(capture, sink);
         var hasOtherLogin = await ChangeSourceAsync(capture);
@@ -54,21 +52,40 @@ internal sealed partial class PipelineChange(
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
-        if (request.EventTrigger == true
-            && await _pair.Source.CheckEventTriggerAsync(capture.Resolve(), cancellation) is { } trigger)
-            _found.Add(trigger);
+        await CheckEventTriggerAsync(capture);
         if (_addsTables)
             EndStoredAdoption(sink);
         if (IsRepeated)
             _found.AddRange(_wanted.KeptBeside(request).Concat(new RuleOptions(request).KeptOf(_wanted.Rules.Values)));
-        _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
-        plan = plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
+        plan = WithFindings(plan);
         if (isDryRun || plan.Findings.Any(finding => finding.IsError))
             return plan;
         if (_changes.Count + capture.Changes.Count + sink.Changes.Count > 0)
             await StoreAsync(capture, sink);
         await PipelineRepairs.RestartFailedAsync(connectors, stored.Name);
         return plan;
+    }
+
+    private void TakeRequest()
+    {
+        request.Check();
+        RequireKnownMigrations();
+        _found.AddRange(_wanted.IdleRemovalsOf(request));
+        _wanted = _wanted.With(request);
+        _wanted.Check();
+    }
+
+    private async Task CheckEventTriggerAsync(ConnectorDraft capture)
+    {
+        if (request.EventTrigger == true
+            && await _source.CheckEventTriggerAsync(capture.Resolve(), cancellation) is { } trigger)
+            _found.Add(trigger);
+    }
+
+    private PipelinePlan WithFindings(PipelinePlan plan)
+    {
+        _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
+        return plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
     }
 
     /// <summary>Only a stop shows a migration's id, so any other would skip nothing, or the wrong one.</summary>
@@ -88,8 +105,8 @@ internal sealed partial class PipelineChange(
 
     private bool ChangeSelection(ConnectorDraft capture)
     {
-        var property = TableSelection.PropertyOf(_pair.Source);
-        var list = SourceProperties.OfSelection(_pair.Source, _wanted)[property];
+        var property = TableSelection.PropertyOf(_source);
+        var list = SourceProperties.OfSelection(_source, _wanted)[property];
         var isHandWritten = SourceProperties.TablesIn(stored.Capture) is null;
         var hasOtherTables = !PipelineDefinition.AreSame(stored.Definition.Tables, _wanted.Tables)
             || !PipelineDefinition.AreSame(stored.Definition.Exclude, _wanted.Exclude)
@@ -105,11 +122,16 @@ internal sealed partial class PipelineChange(
         return changes;
     }
 
+    private void ChangeCapturePolicies(ConnectorDraft capture)
+    {
+        if (capture.Set(SourceProperties.OfPolicies(_source, request).Given()))
+            RequireOwnCapture("policies");
+    }
+
     private async Task ChangePoliciesAsync(ConnectorDraft capture, ConnectorDraft sink)
     {
-        if (capture.Set(SourceProperties.OfPolicies(_pair.Source, request).Given()))
-            RequireOwnCapture("policies");
-        sink.Set(_pair.OfPolicies(request).Given());
+        ChangeCapturePolicies(capture);
+        sink.Set(Pair.OfPolicies(request).Given());
         var endsTopics = request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name);
         var sinks = CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList();
         if (endsTopics && sinks.Count > 0)
@@ -126,11 +148,21 @@ internal sealed partial class PipelineChange(
         if (request.Adopt is not null)
             return;
         _wanted = _wanted with { Adopt = null };
-        sink.Set(_pair.OfPolicies(new PipelineRequest { Adopt = false }).Given());
+        sink.Set(Pair.OfPolicies(new PipelineRequest { Adopt = false }).Given());
     }
 
     /// <summary>Only the sink has the rules, and its next session orders the copies.</summary>
     private async Task<bool> ChangeRulesAsync(ConnectorDraft capture, ConnectorDraft sink)
+    {
+        var changes = await TakeRulesAsync(capture);
+        if (changes)
+            sink.Set([new(PipelineDefinition.Property, _wanted.Encode())]);
+        sink.Set(TargetProperties.OfNames(sink.Properties, _wanted.Rules.Values));
+        return changes;
+    }
+
+    /// <summary>Returns whether the rules or the casts change.</summary>
+    private async Task<bool> TakeRulesAsync(ConnectorDraft capture)
     {
         var (options, before) = (new RuleOptions(request), _wanted.Rules);
         if (!options.IsEmpty && !(IsRepeated && options.AreMetBy(before.Values)))
@@ -139,12 +171,8 @@ internal sealed partial class PipelineChange(
             _wanted = _wanted with { Rules = options.Apply(before, tables) };
         }
 
-        var changes = !before.ToHashSet().SetEquals(_wanted.Rules)
+        return !before.ToHashSet().SetEquals(_wanted.Rules)
             || !stored.Definition.Cast.SequenceEqual(_wanted.Cast);
-        if (changes)
-            sink.Set([new(PipelineDefinition.Property, _wanted.Encode())]);
-        sink.Set(TargetProperties.OfNames(sink.Properties, _wanted.Rules.Values));
-        return changes;
     }
 
     private void RequireOwnCapture(string subject)
@@ -152,19 +180,20 @@ internal sealed partial class PipelineChange(
         if (stored.OtherReader is { } reader)
             throw new PipelineException(RefusalKind.Conflict,
                 $"{reader} also reads connector {stored.Status.Capture}, and would get the other {subject}",
-                $"delete pipeline {stored.Name}, and create it under another --name with the new options and --adopt, "
-                + "which keeps the target's rows");
+                stored.IsOfSql ? "remove that reader first, or create another source with the new options"
+                : $"delete pipeline {stored.Name}, and create it under another --name with the new options and "
+                + "--adopt, which keeps the target's rows");
     }
 
     private async Task<PipelinePlan> PlanTablesAsync(PipelinePlan plan, ConnectorConfig capture, ConnectorConfig sink)
     {
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
-        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = _pair.HasDefinitions };
+        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.HasDefinitions };
         var tables = await survey.TablesAsync(cancellation);
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
-        var rules = new RulePlan(connectors, _pair, sink, stored.Definition.Rules);
-        var casts = new CastPlan(connectors, _pair, sink, stored.Definition.Cast);
+        var rules = new RulePlan(connectors, Pair, sink, stored.Definition.Rules);
+        var casts = new CastPlan(connectors, Pair, sink, stored.Definition.Cast);
         var copied = added.Union(tables.Where(it => _hasOtherSource || HasOtherColumns(it) || rules.Changes(it)))
             .Union(tables.Where(casts.Changes)).ToList();
         _changes.AddRange(rules.Lines());
@@ -173,6 +202,25 @@ internal sealed partial class PipelineChange(
         if (request.MoveRules.Count == 0)
             _found.AddRange(await rules.CheckNewNamesAsync(capture, tables.Except(added), cancellation));
 
+        _found.AddRange(await CheckTablesAsync(survey, tables, copied));
+        _addsTables = added.Count > 0;
+        var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
+        return WithTables(plan, tables, copied) with { Before = schema.Before, After = schema.After };
+
+        bool HasOtherColumns(SurveyedTable table) => table.HasOtherColumns(before, after);
+    }
+
+    private PipelinePlan WithTables(PipelinePlan plan, List<SurveyedTable> all, List<SurveyedTable> copied) => plan with
+    {
+        Tables = copied.ConvertAll(table => table.Listed),
+        RemovedTables = [.. stored.Status.Tables.Select(it => it.Name).Except(all.Select(it => it.Names.FullName))],
+    };
+
+    /// <summary>Checks the request's names and the tables to copy, and notes those that are selected otherwise.
+    /// </summary>
+    private async Task<List<Finding>> CheckTablesAsync(
+        SourceSurvey survey, List<SurveyedTable> tables, List<SurveyedTable> copied)
+    {
         // A stored name may have lost its table or column since, and a table may be left out because it is gone.
         var known = stored.Status.Tables.Select(table => table.Name).ToList();
         var names = new PipelineRequest
@@ -183,23 +231,11 @@ internal sealed partial class PipelineChange(
             Mask = [.. request.Mask.Except(stored.Definition.Mask).Where(MustExist)],
             ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns).Where(MustExist)],
         };
-        _found.AddRange(
-            [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)]);
-        var changed = tables.Except(added).Where(HasOtherColumns).Select(table => table.Names.FullName).ToHashSet();
+        var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
+        var changed = tables.Where(it => !_hasOtherTarget && before.Includes(it.Listed))
+            .Where(it => it.HasOtherColumns(before, after)).Select(it => it.Names.FullName).ToHashSet();
         _reselected.AddRange(known.Where(it => changed.Contains(it) || (before.Includes(it) && !after.Includes(it))));
-        _addsTables = added.Count > 0;
-        var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
-        return plan with
-        {
-            Tables = copied.ConvertAll(table => table.Listed),
-            RemovedTables = [.. known.Except(tables.Select(table => table.Names.FullName))],
-            Before = schema.Before,
-            After = schema.After,
-        };
-
-        bool HasOtherColumns(SurveyedTable table) => table.Columns.Any(column =>
-            before.Masks(table.Listed, column.Name) != after.Masks(table.Listed, column.Name)
-            || before.Omits(table.Listed, column.Name) != after.Omits(table.Listed, column.Name));
+        return [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)];
     }
 
     /// <summary>A stop's command names a column of the log, which the source may have renamed or dropped since.
@@ -220,7 +256,7 @@ internal sealed partial class PipelineChange(
         }
 
         // A table that was followed before still has its rows. Without a checkpoint here, the copy decides.
-        var target = new TargetChecks(connectors, _pair, sink);
+        var target = new TargetChecks(connectors, Pair, sink);
         var state = await target.CheckpointAsync(cancellation) is { } at ? Core.TargetState.Parse(at.State) : null;
         var foreign = added.FindAll(table => state?.Tables.GetValueOrDefault(table.Names.FullName)?.IsOwned != true);
         var adopts = request.Adopt == true || (state is null && !_hasOtherTarget);
@@ -231,10 +267,10 @@ internal sealed partial class PipelineChange(
         var checks = new CaptureChecks(connectors, capture)
         {
             IgnoresCascades = _wanted.IgnoreCascades == true,
-            LacksKey = !_pair.HasDefinitions && all.Exists(table => !table.HasKey),
+            LacksKey = !Pair.HasDefinitions && all.Exists(table => !table.HasKey),
         };
         var found = await checks.OfChangedAsync(cancellation);
-        if (_pair.AppliesCascades && found.Exists(finding => finding.Name == CaptureChecks.CascadeFinding)
+        if (Pair.AppliesCascades && found.Exists(finding => finding.Name == CaptureChecks.CascadeFinding)
             && (await target.PlanAsync(capture, all, adopts: true, cancellation)).HasAllCascades)
             found.RemoveAll(finding => finding.Name == CaptureChecks.CascadeFinding);
         _found.AddRange(found);
@@ -247,11 +283,7 @@ internal sealed partial class PipelineChange(
         var isReleased = ReleasedPipelines.IsReleased(stored.Sink) && !_hasOtherTarget;
         sink.Set([new(ReleasedPipelines.Mark, isReleased ? "true" : "")]);
         sink.Set(TargetProperties.OfDefinition(_wanted with { Source = stored.Definition.Source }));
-        if (_hasOtherSource)
-            capture.Properties[JournalProperties.Repairs.Name] =
-                PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
-        else
-            SkipBacklog(capture);
+        OrderCopies(capture);
         _ = sink.Resolve();
         if (capture.Changes.Count > 0)
             _ = capture.Resolve();
@@ -259,8 +291,16 @@ internal sealed partial class PipelineChange(
         // The sink comes first, because its policies apply to the copies that the capture then orders.
         await (_hasOtherTarget ? MoveSinkAsync(sink) : sink.StoreAsync());
         await (_hasOtherSource ? MoveCaptureAsync(capture) : capture.StoreAsync());
-        if (_wanted.Source != stored.Definition.Source)
-            await NoteSourceAsync();
+        await NoteSourceAsync(stored.Siblings.Prepend(stored.Name));
+    }
+
+    private void OrderCopies(ConnectorDraft capture)
+    {
+        if (_hasOtherSource)
+            capture.Properties[JournalProperties.Repairs.Name] =
+                PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
+        else
+            SkipBacklog(capture);
     }
 
     /// <summary>
@@ -279,9 +319,11 @@ internal sealed partial class PipelineChange(
     }
 
     /// <summary>Once the capture has its new URL, each of its pipelines shows it.</summary>
-    private async Task NoteSourceAsync()
+    private async Task NoteSourceAsync(IEnumerable<string> pipelines)
     {
-        foreach (var name in stored.Siblings.Prepend(stored.Name).ToList())
+        if (_wanted.Source == stored.Definition.Source)
+            return;
+        foreach (var name in pipelines.ToList())
         {
             var sink = await ConnectorDraft.OfAsync(connectors, name, CancellationToken.None);
             var definition = name == stored.Name ? _wanted : new StoredPipeline(connectors, name).Definition;

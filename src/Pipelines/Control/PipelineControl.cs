@@ -37,6 +37,10 @@ public sealed class PipelineControl(IConnectors connectors)
         if (request is { Source: null, OverwriteTarget: true })
             throw new ConnectorException("--overwrite-target has no effect without --source",
                 $"run 'millrace pipeline resync {name} --overwrite-target'");
+        if (connectors.Properties(name) is null
+            && connectors.Properties(SourceProperties.NameOf(name))?.ContainsKey(CaptureProperties.UsedBySql) == true)
+            throw new PipelineException(RefusalKind.NotFound, $"{name} is no pipeline, but a source in SQL",
+                "give these options to ALTER SOURCE ... SET (...). After a stop, FLUSH prints that statement");
         var stored = new StoredPipeline(connectors, name);
         return new PipelineChange(connectors, stored, request, cancellation) { SqlReaderOf = SqlReaderOf }
             .RunAsync(isDryRun);
@@ -81,16 +85,14 @@ public sealed class PipelineControl(IConnectors connectors)
     /// <param name="overwritesTarget">Accepts a source that has gone back in time.</param>
     public async Task ResyncAsync(string name, IReadOnlyList<string> tables, bool overwritesTarget = false)
     {
-        PipelineOptions.CheckList("tables", tables);
-        if (overwritesTarget && tables.Count > 0)
-            throw new ConnectorException("--overwrite-target copies all tables", "remove --tables");
+        CheckResync(tables, overwritesTarget);
 
         // A capture keeps the name of the pipeline or SQL source that has created it, and may outlive that.
         var capture = SourceProperties.NameOf(name);
         if (tables.Count == 0 && connectors.Properties(name) is null
             && connectors.Properties(capture) is { } kept && JournalProperties.HasJournal(kept))
         {
-            await PipelineRepairs.RequestOfCaptureAsync(connectors, capture, name, overwritesTarget);
+            await PipelineRepairs.RequestOfCaptureAsync(connectors, capture, name, tables: null, overwritesTarget);
             return;
         }
         var named = tables.Count == 0 ? null : await FullNamesAsync(Status(name), tables);
@@ -129,6 +131,22 @@ public sealed class PipelineControl(IConnectors connectors)
                 "drop it first, or give --keep-capture");
         await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name);
         return removal.Warnings;
+    }
+
+    /// <summary>Copies the tables of a source in SQL again.</summary>
+    internal async Task ResyncAsync(StoredPipeline source, IReadOnlyList<string> tables, bool overwritesTarget)
+    {
+        CheckResync(tables, overwritesTarget);
+        var named = tables.Count == 0 ? null : await FullNamesAsync(source.Status, tables);
+        await PipelineRepairs.RequestOfCaptureAsync(
+            connectors, source.Status.Capture, source.Name, named, overwritesTarget);
+    }
+
+    private static void CheckResync(IReadOnlyList<string> tables, bool overwritesTarget)
+    {
+        PipelineOptions.CheckList("tables", tables);
+        if (overwritesTarget && tables.Count > 0)
+            throw new ConnectorException("--overwrite-target copies all tables", "remove --tables");
     }
 
     /// <summary>The source may have dropped a table of the pipeline, and a pipeline that starts lists none.</summary>

@@ -152,10 +152,7 @@ internal sealed partial class PipelineSetup(
 
     private Dictionary<string, string> CaptureOf(string prefix)
     {
-        var source = SourceProperties.Of(connectors.Plugins, prefix, _source, request)
-            .With(Pair.Source.PipelinePropertiesFor(Pair.Target)).With(JournalProperties.OfNew(prefix))
-            .With(SourceProperties.OfPolicies(Pair.Source, request).Given());
-        source[KafkaProperties.OffsetStorageTopic] = SourceProperties.OffsetsTopicOf(prefix);
+        var source = Captures.PropertiesOf(prefix, Pair.Target);
         if (Pair.Source.HasDefinitions && Pair.Source.Name != Pair.Target.Name)
             source[MigrationProperties.Backfill.Name] = "always";
         return source;

@@ -17,6 +17,15 @@ internal sealed class RulePlan(
 {
     private readonly TableRules _rules = new(pair.Source, sink.Given);
 
+    public static IEnumerable<string> FilterLinesOf(
+        string table, ImmutableDictionary<string, TableRule> before, ImmutableDictionary<string, TableRule> after)
+    {
+        var (old, now) = (before.GetValueOrDefault(table), after.GetValueOrDefault(table));
+        if (old?.Where != now?.Where)
+            yield return $"where {table}: {old?.Where ?? "not set"} -> {now?.Where ?? "not set"}"
+                + (now?.Where is null ? "" : "; the target loses its other rows");
+    }
+
     public bool Changes(SurveyedTable table) => LinesOf(table.Names.FullName).Any();
 
     public IEnumerable<string> Lines() =>
@@ -63,9 +72,8 @@ internal sealed class RulePlan(
     private IEnumerable<string> LinesOf(string table)
     {
         var (old, now) = (stored.GetValueOrDefault(table), _rules.All.GetValueOrDefault(table));
-        if (old?.Where != now?.Where)
-            yield return $"where {table}: {old?.Where ?? "not set"} -> {now?.Where ?? "not set"}"
-                + (now?.Where is null ? "" : "; the target loses its other rows");
+        foreach (var line in FilterLinesOf(table, stored, _rules.All))
+            yield return line;
         if (old?.Name != now?.Name)
             yield return $"rename {table}: {old?.Name ?? "not set"} -> {now?.Name ?? "not set"}; "
                 + (pair.Target.IsRelational ? "the target's table is renamed" : "the rows under the old name stay");

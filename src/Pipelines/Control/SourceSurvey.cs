@@ -15,17 +15,14 @@ namespace Millrace.Pipelines.Control;
 /// </summary>
 internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig capture)
 {
+    public const string NotSupported = "table_not_supported";
+
     private readonly SourceScheme _scheme = plugins.SourceOf(capture);
 
     public TableSelection Selection { get; } = new(capture);
 
     /// <summary>Whether the target finds a row without a key by its values.</summary>
     public bool TakesKeyless { get; init; }
-
-    /// <summary>Rows whose keys differ only in a masked column would become one.</summary>
-    /// <param name="exclude">How the user leaves the table out.</param>
-    public static Finding MaskedKey(string table, string column, string exclude) =>
-        Unmaskable(table, column, "part of the key", exclude);
 
     /// <summary>The selected tables with all their columns, also the masked and excluded ones.</summary>
     public async Task<List<SurveyedTable>> TablesAsync(CancellationToken cancellation)
@@ -96,14 +93,14 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
                 yield return Unmaskable(
                     name, column.Name, $"not plain text that can hold {TableSelection.MaskLength} stars", exclude);
             else if (column.IsKey)
-                yield return MaskedKey(name, column.Name, exclude);
+                yield return Unmaskable(name, column.Name, "part of the key", exclude);
         }
         foreach (var column in table.Columns.Where(column => column.IsKey && Selection.Omits(name, column.Name)))
             yield return new("key_excluded", $"{name}.{column.Name} cannot be left out: it is part of the key",
                 $"keep the column, or leave the table out with --exclude {name}");
     }
 
-    private static Finding Unsupported(string table, string obstacle) => new("table_not_supported",
+    private static Finding Unsupported(string table, string obstacle) => new(NotSupported,
         $"table {table} {obstacle}, so it cannot be copied", $"leave it out with --exclude {table}");
 
     private static Finding Unmaskable(string table, string column, string reason, string exclude) => new(

@@ -26,6 +26,28 @@ internal sealed class StoredPipeline
         Capture = connectors.Properties(Status.Capture) ?? new Dictionary<string, string>();
     }
 
+    /// <param name="tables">The full names of its tables.</param>
+    /// <param name="problem">Why it does not follow its database; null if it does.</param>
+    public StoredPipeline(IConnectors connectors, SqlSource source, IEnumerable<string> tables, string? problem)
+    {
+        _connectors = connectors;
+        IsOfSql = true;
+        Sink = source.AsSink();
+        Capture = connectors.Properties(source.Capture) ?? new Dictionary<string, string>();
+        var state = problem is null ? PipelineStatus.Following : PipelineStatus.Failed;
+        var address = PipelineDefinition.Of(Sink, Capture).Source.Address;
+        Status = new PipelineStatus(source.Reader, state, address, Target: "", source.Capture)
+        {
+            Tables = [.. tables.Select(name => new PipelineTable(name, Topic: null))],
+            Problem = problem,
+        };
+    }
+
+    public bool IsOfSql { get; }
+
+    /// <summary>For a source in SQL, whether another one has its capture.</summary>
+    public bool HasSqlSibling { get; init; }
+
     public string Name => Status.Name;
 
     public PipelineStatus Status { get; }
@@ -46,6 +68,7 @@ internal sealed class StoredPipeline
         && _connectors.Properties(other)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == Status.Capture);
 
     /// <summary>Another reader of its capture, as the subject of a sentence; null if there is none.</summary>
-    public string? OtherReader => Capture.ContainsKey(CaptureProperties.UsedBySql.Name) ? "a source in SQL"
+    public string? OtherReader =>
+        (IsOfSql ? HasSqlSibling : Capture.ContainsKey(CaptureProperties.UsedBySql.Name)) ? "a source in SQL"
         : Siblings.Select(name => $"pipeline {name}").FirstOrDefault();
 }

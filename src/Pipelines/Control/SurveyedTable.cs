@@ -1,5 +1,6 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Products;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
@@ -40,6 +41,10 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
 
     /// <summary>The name that lists match: SCHEMA.TABLE, with the database for a product without schemas.</summary>
     public static string ListedNameOf(JournalTable table) => $"{table.Schema}.{table.Name}";
+
+    public bool HasOtherColumns(TableSelection before, TableSelection after) => Columns.Any(column =>
+        before.Masks(Listed, column.Name) != after.Masks(Listed, column.Name)
+        || before.Omits(Listed, column.Name) != after.Omits(Listed, column.Name));
 }
 
 internal sealed record SurveyedColumn(string Name, DataType Type)

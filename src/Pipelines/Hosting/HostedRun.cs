@@ -18,7 +18,7 @@ using Millrace.Pipelines.Topics;
 namespace Millrace.Pipelines.Hosting;
 
 /// <summary>Connects a <see cref="TargetRun"/> to a worker: its connectors, its state topic and its logs.</summary>
-/// <param name="name">The pipeline's sink; for the tables' topics, the capture.</param>
+/// <param name="name">The pipeline's sink; for the tables' topics, the capture; or SQL's reader.</param>
 internal sealed class HostedRun(PipelineHost host, string name, string capture, ConnectorOutput output)
 {
     private const long BusyMs = 5000;
@@ -30,7 +30,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private StateTopic? _state;
 
     public RunProgress Progress { get; } =
-        new(TimeProvider.System, notice => output.Log(notice.From("connector", name))) { Redact = output.Redact };
+        new(TimeProvider.System, LogOf(output, name)) { Redact = output.Redact };
+
+    /// <summary>Set if the target is the tables of a source in SQL, which has no connector.</summary>
+    public SqlReader? Sql { get; init; }
 
     /// <summary>Whether the progress has the stored report, and so can take its place.</summary>
     public bool IsLoaded => _isLoaded;
@@ -57,11 +60,16 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         _state?.Dispose();
     }
 
+    /// <summary>SQL names its source itself.</summary>
+    private static Action<Notice> LogOf(ConnectorOutput output, string name) =>
+        name.StartsWith(SqlSource.ReaderPrefix, StringComparison.Ordinal) ? output.Log
+        : notice => output.Log(notice.From("connector", name));
+
     private async Task<RunParts> OpenAsync(CancellationToken cancellation)
     {
         var (plugins, servers) = (host.Connectors.Plugins, host.Connectors.BootstrapServers);
         var source = await CaptureAsync(cancellation);
-        var config = await host.Connectors.ConfigAsync(name, cancellation);
+        var config = Sql is not null ? source : await host.Connectors.ConfigAsync(name, cancellation);
         _state ??= new StateTopic(source, servers);
         if (!_isLoaded)
             Load(await _state.ReportOfAsync(name, cancellation));
@@ -71,7 +79,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var context = new TargetContext(config, source, servers)
         {
             IsActive = mark is not null,
-            Log = notice => output.Log(notice.From("connector", name)),
+            Log = LogOf(output, name),
             Found = Progress.Find,
             Withdraw = Progress.Forget,
             Source = plugins.SourceOf(source),
@@ -82,13 +90,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             NotesOfOthers = NotesOfOthersAsync,
         };
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
-        Target = plugins.Of(config.Given) is not SinkPlugin { Sink: var sink }
-            ? await TopicsTarget.OpenAsync(plugins, context, cancellation)
-            : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
-                ?? await SinkTarget.OpenAsync(sink, context, cancellation);
+        Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
         var journal = new CaptureJournal(source, servers);
         var scheme = plugins.SourceOf(source);
-        var rules = new TableRules(scheme, config.Given);
+        var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         var selection = new TableSelection(source);
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
@@ -101,8 +106,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             IsCaptureBusy = () => host.Connectors.States.Any(
                 it => it.Name == capture && Progress.NowMs - CaptureReport.Of(it).ActiveAtMs < BusyMs),
             IsOutdated = Outdating(),
-            TakeOver = token => name == capture
-                ? Handover.OfTopicsAsync(plugins, context, journal, token)
+            TakeOver = token => Sql is not null ? Task.FromResult<Takeover?>(null)
+                : name == capture ? Handover.OfTopicsAsync(plugins, context, journal, token)
                 : Handover.OfSinkAsync(plugins, context, journal, token),
         };
 
@@ -118,6 +123,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
         };
     }
+
+    private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation) =>
+        host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink }
+            ? await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation)
+            : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
+                ?? await SinkTarget.OpenAsync(sink, context, cancellation);
 
     private async Task<Dictionary<string, string>> NotesOfOthersAsync(string note, CancellationToken cancellation)
     {
@@ -143,10 +154,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private async Task<ConnectorConfig> CaptureAsync(CancellationToken cancellation)
     {
         // A starting worker learns of its connectors one after the other.
-        while (host.Connectors.Properties(capture) is null || host.Connectors.Properties(name) is null)
+        while (host.Connectors.Properties(capture) is null || (Sql is null && host.Connectors.Properties(name) is null))
             await Task.Delay(Tick / 10, cancellation);
-        if (!JournalProperties.HasJournal((await host.Connectors.ConfigAsync(capture, cancellation)).Given))
-            await ReleasedPipelines.UpgradeAsync(host.Connectors, name, cancellation);
+        var config = await host.Connectors.ConfigAsync(capture, cancellation);
+        if (JournalProperties.HasJournal(config.Given))
+            return config;
+        if (Sql is not null)
+            await ReleasedPipelines.RequireDatabaseAsync(host.Connectors, config, cancellation);
+        await ReleasedPipelines.UpgradeAsync(host.Connectors, capture, cancellation);
         return await host.Connectors.ConfigAsync(capture, cancellation);
     }
 
@@ -185,7 +200,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         }
     }
 
-    private Task StoreAsync(CancellationToken cancellation) => !_isLoaded || _state is null ? Task.CompletedTask
+    /// <summary>A write would create the topic of a deleted capture again.</summary>
+    private Task StoreAsync(CancellationToken cancellation) =>
+        !_isLoaded || _state is null || host.Connectors.Properties(capture) is null ? Task.CompletedTask
         : _state.NotesOf(name).WriteAsync(
             RunReport.Note, StoredJson.Write(Progress.Report with { Waiting = null, EvidenceAtMs = 0 }), cancellation);
 }
+
+/// <param name="Open">Begins a session with the source's tables.</param>
+internal sealed record SqlReader(SqlSource Source, Func<TargetContext, CancellationToken, Task<ITarget>> Open);

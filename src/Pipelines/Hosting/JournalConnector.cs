@@ -6,6 +6,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
@@ -119,6 +120,8 @@ internal sealed class JournalConnector(
             ? _topics is not null
             : host.Connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == config.Name);
         using var state = new StateTopic(config, host.Connectors.BootstrapServers);
+        if (config[CaptureProperties.UsedBySql])
+            readers = readers.Concat(await state.ReadersAsync(SqlSource.ReaderPrefix, cancellation));
         var positions = new List<JournalPosition>();
         foreach (var reader in readers)
         {

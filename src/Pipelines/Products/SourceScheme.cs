@@ -2,6 +2,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Filters;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Products;
@@ -42,12 +43,17 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     internal virtual FilterDialect? Filters => null;
 
     /// <summary>What a capture needs besides <see cref="PropertiesOf"/> if a pipeline reads it.</summary>
-    internal virtual Dictionary<string, string> PipelinePropertiesFor(TargetScheme target) => [];
+    /// <param name="target">Null for SQL.</param>
+    internal virtual Dictionary<string, string> PipelinePropertiesFor(TargetScheme? target) => [];
 
     /// <summary>The properties of a new capture that do not depend on its URL.</summary>
     internal virtual Dictionary<string, string> PropertiesOf(string prefix) => [];
 
     internal abstract string DatabaseOf(ConnectorConfig capture);
+
+    /// <summary>Reads what no log has, for a target that runs the database's queries.</summary>
+    internal virtual Task<DatabaseFacts> FactsAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        Task.FromResult(new DatabaseFacts(Name));
 
     /// <summary>Connects for a target that copies the views, routines and other objects.</summary>
     internal virtual Task<ICatalogSession> OpenCatalogAsync(ConnectorConfig capture, CancellationToken cancellation) =>

@@ -3,7 +3,6 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Released;
 
@@ -18,11 +17,23 @@ internal static class ReleasedPipelines
     public static bool IsReleased(IReadOnlyDictionary<string, string> sink) =>
         sink.ContainsKey(Mark) || !sink.ContainsKey(Definition);
 
-    /// <exception cref="ConnectorException">A principal lacks rights, and nothing is changed.</exception>
-    public static async Task UpgradeAsync(IConnectors connectors, string pipeline, CancellationToken cancellation)
+    /// <summary>SQL's tables begin with a copy, so its capture stays as it is while the database is away.</summary>
+    public static async Task RequireDatabaseAsync(
+        IConnectors connectors, ConnectorConfig capture, CancellationToken cancellation)
     {
-        var capture = connectors.Properties(pipeline)?.GetValueOrDefault(PipelineSettings.CaptureProperty)
-            ?? throw new IOException($"this node does not know pipeline {pipeline} yet");
+        try
+        {
+            await connectors.Plugins.Of(capture.Given).CheckConnectionAsync(capture, cancellation);
+        }
+        catch (ConnectorException away)
+        {
+            throw new IOException(away.Problem, away);
+        }
+    }
+
+    /// <exception cref="ConnectorException">A principal lacks rights, and nothing is changed.</exception>
+    public static async Task UpgradeAsync(IConnectors connectors, string capture, CancellationToken cancellation)
+    {
         await AddJournalAsync(connectors, capture, cancellation);
         if (!JournalProperties.HasJournal((await connectors.ConfigAsync(capture, cancellation)).Given))
             throw new IOException($"this node does not know the journal of connector {capture} yet");

@@ -12,26 +12,17 @@ internal static class PipelineRepairs
     public static async Task RequestAsync(
         IConnectors connectors, string pipeline, IReadOnlyList<string>? tables, bool overwritesTarget = false)
     {
-        var change = new Dictionary<string, string?>
-        {
-            [JournalProperties.Repairs.Name] = Encode(pipeline, tables, overwritesTarget),
-        };
         var capture = new PipelineStates(connectors).Of(pipeline).Capture;
-        PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
+        await AppendAsync(connectors, capture, Encode(pipeline, tables, overwritesTarget));
         await RestartFailedAsync(connectors, pipeline);
     }
 
-    /// <summary>The same for all tables of a capture whose messages name a pipeline that does not exist.</summary>
+    /// <summary>The same for a source in SQL, or a capture whose messages name a pipeline that is gone.</summary>
     public static async Task RequestOfCaptureAsync(
-        IConnectors connectors, string capture, string name, bool overwritesTarget)
+        IConnectors connectors, string capture, string name, IReadOnlyList<string>? tables, bool overwritesTarget)
     {
-        var change = new Dictionary<string, string?>
-        {
-            [JournalProperties.Repairs.Name] = Encode(name, tables: null, overwritesTarget),
-        };
-        PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
-        if (connectors.States.Any(it => it.Name == capture && it.State == "FAILED"))
-            PipelineException.ThrowIf(await connectors.RestartAsync(capture));
+        await AppendAsync(connectors, capture, Encode(name, tables, overwritesTarget));
+        await RestartFailedCaptureAsync(connectors, capture);
     }
 
     /// <summary>A request as a patch of the capture, which appends it to the earlier ones.</summary>
@@ -45,12 +36,22 @@ internal static class PipelineRepairs
     public static async Task RestartFailedAsync(IConnectors connectors, string pipeline)
     {
         var reports = new PipelineStates(connectors).ReportsOf(pipeline);
-        var capture = reports.Status.Capture;
-        if (HasFailed(capture) || reports.Capture.Topics?.Phase == RunPhase.Failed)
-            PipelineException.ThrowIf(await connectors.RestartAsync(capture));
-        if (HasFailed(pipeline) || reports.Run.Tables.Any(table => table.State == PipelineTable.SetAside))
+        await RestartFailedCaptureAsync(connectors, reports.Status.Capture);
+        if (connectors.States.Any(it => it.Name == pipeline && it.State == "FAILED")
+            || reports.Run.Tables.Any(table => table.State == PipelineTable.SetAside))
             PipelineException.ThrowIf(await connectors.RestartAsync(pipeline));
+    }
 
-        bool HasFailed(string connector) => connectors.States.Any(it => it.Name == connector && it.State == "FAILED");
+    public static async Task RestartFailedCaptureAsync(IConnectors connectors, string capture)
+    {
+        if (connectors.States.FirstOrDefault(it => it.Name == capture) is { } report
+            && (report.State == "FAILED" || CaptureReport.Of(report).Topics?.Phase == RunPhase.Failed))
+            PipelineException.ThrowIf(await connectors.RestartAsync(capture));
+    }
+
+    private static async Task AppendAsync(IConnectors connectors, string capture, string request)
+    {
+        var change = new Dictionary<string, string?> { [JournalProperties.Repairs.Name] = request };
+        PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
     }
 }

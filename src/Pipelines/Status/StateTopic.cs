@@ -41,6 +41,14 @@ internal sealed class StateTopic : ITableState, IDisposable
             ? StoredJson.Read<RunReport>(json)
             : null;
 
+    /// <summary>The readers that have notes, and whose names have a prefix.</summary>
+    public async Task<List<string>> ReadersAsync(string prefix, CancellationToken cancellation)
+    {
+        await _table.CatchUpAsync(cancellation);
+        return [.. _packed.Where(it => it.Value.Length > 0 && it.Key.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(it => it.Key.Split('/')[0]).Distinct()];
+    }
+
     public async Task<CutoverMark?> MarkOfAsync(string connector, CancellationToken cancellation) =>
         await NotesOf(connector).ReadAsync(CutoverMark.Note, cancellation) is { Length: > 0 } json
             ? StoredJson.Read<CutoverMark>(json) : null;

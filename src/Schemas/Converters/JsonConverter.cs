@@ -37,6 +37,9 @@ public sealed class JsonConverter(bool withSchemas, bool replaceNull) : IRecordC
     public (Schema? Schema, Value Value) Read(string topic, byte[]? bytes) =>
         bytes is null ? default : Reader.Read(bytes);
 
+    /// <inheritdoc cref="JsonRecords.Read(byte[], ReadOnlyMemory{byte})"/>
+    public Value ReadSplit(byte[]? prefix, ReadOnlyMemory<byte> rest) => Reader.Read(prefix, rest).Value;
+
     public static void WriteValue(
         Schema? schema, Value value, bool replaceNull, JsonOutput output, bool isNumeric = false)
     {

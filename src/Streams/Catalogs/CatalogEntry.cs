@@ -285,6 +285,18 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 
     public DatabaseFacts? Facts { get; init; }
 
+    /// <summary>Its pipeline's definition, which only that reads; null if an earlier release has created it.</summary>
+    public string? Definition { get; init; }
+
+    /// <summary>The statements that have changed that definition, without their logins.</summary>
+    public IReadOnlyList<string>? Statements { get; init; }
+
+    /// <summary>The time of the last ALTER SOURCE, in milliseconds since the Unix epoch.</summary>
+    public long AlteredAtMs { get; init; }
+
+    /// <summary>Why its pipeline has stopped, with the fix; null if it has not.</summary>
+    public string? Problem { get; init; }
+
     /// <summary>Each version of the enums that its columns have, oldest first.</summary>
     public IReadOnlyList<SourceType>? Types { get; init; }
 }

@@ -27,7 +27,7 @@ internal static class InferredColumns
         var schemas = relation.Encoding switch
         {
             Encoding.Raw => new RecordSchemas(null, null),
-            Encoding.Json => await OfRecordAsync(topic, isNewest: true, router, cancellation),
+            Encoding.Json => await OfRecordAsync(topic, router, cancellation),
             _ => new RecordSchemas(new RegistryRecords(relation, topic, isKey: true).Latest,
                 new RegistryRecords(relation, topic, isKey: false).Latest),
         };
@@ -63,14 +63,6 @@ internal static class InferredColumns
            select new StoredColumn(field.Name, $"{type}", isKey),
     ];
 
-    /// <summary>The schema of the row in the first or last change event of a JSON topic; null if it has no columns.
-    /// </summary>
-    public static async Task<Schema?> RowOfEventAsync(
-        string topic, bool isNewest, RequestRouter router, CancellationToken cancellation) =>
-        (await OfRecordAsync(topic, isNewest, router, cancellation)).Value is { } value
-            && value.IndexOf("after") is >= 0 and var after && value.Fields![after].Schema is { Fields: not null } row
-            ? row : null;
-
     /// <summary>A key keeps its padding, so its type must be the one that ignores that in comparisons.</summary>
     private static SqlType KeyTypeOf(SqlField column, Schema row)
     {
@@ -88,20 +80,20 @@ internal static class InferredColumns
     };
 
     private static async Task<RecordSchemas> OfRecordAsync(
-        string topic, bool isNewest, RequestRouter router, CancellationToken cancellation)
+        string topic, RequestRouter router, CancellationToken cancellation)
     {
         var starts = await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation);
         var ends = await router.OffsetsAsync(topic, OffsetSpec.LastStable, cancellation);
         using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
         fetches.Add(topic, ends.ToDictionary(it => it.Key, it => Range(starts.GetValueOrDefault(it.Key), it.Value)));
         var records = new List<ReadRecord>();
-        while ((isNewest || records.Count == 0) && await fetches.NextAsync(cancellation) is { } fetched)
+        while (await fetches.NextAsync(cancellation) is { } fetched)
             records.AddRange(fetched.SelectMany(data => data.Records).Where(record => record.Value is not null));
-        var ordered = isNewest ? [.. records.OrderBy(record => record.Timestamp).Reverse()] : records;
+        var ordered = records.OrderBy(record => record.Timestamp).Reverse().ToList();
         return new RecordSchemas(FirstSchema(ordered.Select(record => record.Key)),
             FirstSchema(ordered.Select(record => record.Value)));
 
-        OffsetRange Range(long start, long end) => new(isNewest ? Math.Max(start, end - Offsets) : start, end);
+        static OffsetRange Range(long start, long end) => new(Math.Max(start, end - Offsets), end);
     }
 
     private static Schema? FirstSchema(IEnumerable<byte[]?> parts)

@@ -15,12 +15,6 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
     /// <summary>How far it is behind its database; 0 if that is not known.</summary>
     public double LagSeconds { get; init; }
 
-    /// <summary>Whether another node runs it.</summary>
-    public bool IsRemote { get; init; }
-
-    /// <summary>The topics of the tables that it has met.</summary>
-    public IEnumerable<string> TableTopics { get; init; } = [];
-
     /// <summary>Names a finding by which a topic can differ from its table; null if there is none.</summary>
     public Func<string, string?> FindingOf { get; init; } = _ => null;
 

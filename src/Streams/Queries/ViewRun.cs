@@ -271,11 +271,11 @@ internal sealed class ViewRun : IDisposable
         if (_entry.Previous is not null && start.Rebuilds is null)
         {
             using (_entry.Previous.Source is null ? startPrevious() : null)
-                start = CatchUpWithWholeRows(start);
+                start = CatchUp(start, new Positions());
             RequireWholeRows();
             FencePrevious();
         }
-        start = CatchUpWithWholeRows(start);
+        start = CatchUp(start, new Positions());
         using var store = _host.TemporaryStore();
         var published = store.Scratch();
         var result = _state.Store.Table(OperatorContext.ResultTable);
@@ -297,16 +297,6 @@ internal sealed class ViewRun : IDisposable
         return _execution.Feed.Positions();
     }
 
-    private Positions CatchUpWithWholeRows(Positions start)
-    {
-        start = CatchUp(start, new Positions());
-        if (_view.AllowsPartial || _execution.StaleRows.IsEmpty)
-            return start;
-        var lacking = _execution.Feed.Inputs.Where(it => it.UnknownColumn is not null).Select(it => it.Relation);
-        var isReadAgain = Wait(LostValues.ReadAgainAsync(new(_host, _server, _catalog), lacking, _cancellation));
-        return isReadAgain ? CatchUp(start, new Positions()) : start;
-    }
-
     /// <summary>Compaction removes the record that had a value which later updates did not send.</summary>
     private void RequireWholeRows()
     {
@@ -316,7 +306,8 @@ internal sealed class ViewRun : IDisposable
         throw new SqlException(SqlState.NotInPrerequisiteState, $"topic {input.Relation.Topic} no longer has the "
             + $"value of column \"{input.UnknownColumn}\" for some rows, because their last update did not send it")
         {
-            Hint = "Take a new snapshot of the source, or add WITH (allow_partial = true) to have NULL there.",
+            Hint = "Take a new snapshot of the source, as with ALTER SOURCE ... RESYNC, or "
+                + "add WITH (allow_partial = true) to have NULL there.",
         };
     }
 

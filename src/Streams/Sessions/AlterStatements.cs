@@ -60,7 +60,7 @@ internal sealed class AlterStatements(SessionContext session)
     public static string DefinitionOf(CatalogEntry entry, Catalog catalog)
     {
         if (entry.Alterations is null)
-            return entry.Describe();
+            return string.Join(";\n", [entry.Describe(), .. entry.Capture?.Statements ?? []]);
         var declared = catalog.RelationOf(entry with { Alterations = null, Identities = null })
             .Columns.Select(it => it.Name).ToHashSet();
         var statements = new List<string> { entry.Describe() };

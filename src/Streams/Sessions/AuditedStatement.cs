@@ -21,7 +21,7 @@ public sealed record AuditedStatement(string Action, string Name, bool ChangesCa
         PauseStatement it => new(it.Pauses ? "PAUSE" : "RESUME", $"{it.Name}", true),
         AlterView it => new("ALTER VIEW", $"{it.Name}", true),
         AlterTable it => new("ALTER TABLE", $"{it.Name}", true),
-        RefreshSource it => new("ALTER SOURCE", $"{it.Name}", true),
+        AlterSource it => new("ALTER SOURCE", $"{it.Name}", true),
         CreateIndex it => new("CREATE INDEX", $"{it.View}", true),
         DropIndex it => new("DROP INDEX", it.Name.Text, true),
         InsertStatement it => new("INSERT", $"{it.Target}", it.IsContinuous),

@@ -86,7 +86,7 @@ internal sealed class HiddenObjects(SessionContext session)
         AlterTable it => it.Name,
         AlterView it => it.Name,
         ExportView it => it.Name,
-        RefreshSource it => it.Name,
+        AlterSource it => it.Name,
         CreateIndex it => it.View,
         CreateConnector it => it.From,
         CreateView { OrReplace: true } it => it.Name,

@@ -42,7 +42,7 @@ internal sealed class QueryHealth(SessionContext session)
     }
 
     public bool IsInDoubt(Relation input, Catalog catalog) => input.Plan is null
-        ? ConnectorWarningOf(input) is not null
+        ? TableWarningOf(input) is not null
         : WarningOf(input, StatusOf(catalog.Entries[input.Name], input)) is not null;
 
     /// <summary>Returns an action that reports each input of a plan whose rows have become doubtful.</summary>
@@ -61,7 +61,7 @@ internal sealed class QueryHealth(SessionContext session)
                 if (!IsInDoubt(input, catalog))
                     reported.Remove(input.Name);
                 else if (reported.Add(input.Name))
-                    session.Notice(ConnectorWarningOf(input)
+                    session.Notice((input.Plan is null ? TableWarningOf(input) : null)
                         ?? $"the rows of view \"{input.Name}\" may be out of date or wrong; see SHOW QUERIES");
             }
         };
@@ -87,7 +87,9 @@ internal sealed class QueryHealth(SessionContext session)
             if (status is
                 { State: QueryState.Failed, ErrorState: SqlState.UndefinedColumn or SqlState.InvalidDefinition })
                 throw new SqlException(status.ErrorState, $"view \"{input.Name}\" has failed: {status.Message}");
-            if ((status is null ? ConnectorWarningOf(input) : WarningOf(input, status)) is { } warning)
+            var warning = status is not null ? WarningOf(input, status)
+                : isStored?.Invoke(input) == false ? ConnectorWarningOf(input) : TableWarningOf(input);
+            if (warning is not null)
                 session.Notice(warning);
             else if (mayHaveFailedRows)
                 session.Notice($"view \"{input.Name}\" may be wrong: it or a view that it reads has dropped records, "
@@ -102,6 +104,10 @@ internal sealed class QueryHealth(SessionContext session)
     public async Task<bool> HasLostRecordsAsync(Relation input, CancellationToken cancellation) =>
         (await session.Router.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation))
             .Values.Any(start => start > 0);
+
+    /// <summary>The stored rows of a source's table do not depend on its topic.</summary>
+    public string? TableWarningOf(Relation input) =>
+        input.Source is null ? ConnectorWarningOf(input) : session.Sources.WarningOf(input);
 
     public static string? ConnectorWarningOf(Relation input)
     {
@@ -143,7 +149,8 @@ internal sealed class QueryHealth(SessionContext session)
             return status with { Warning = inherited, Message = status.Message ?? inherited };
         if (status.State != QueryState.Running)
             return status;
-        var warning = query.Plan!.Inputs.Select(ConnectorWarningOf).FirstOrDefault(it => it is not null)
+        var warning = query.Plan!.Inputs.Select(it => entry.Source is null ? ConnectorWarningOf(it) : TableWarningOf(it))
+            .FirstOrDefault(it => it is not null)
             ?? (entry.IncompleteTopic is { } topic
                 ? $"rows may be missing, because topic {topic} had lost its first records when the view was created"
                 : null);

@@ -1,5 +1,4 @@
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sources;
 using Millrace.Streams.Syntax;
@@ -8,22 +7,24 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Sessions;
 
 /// <summary>
-/// CREATE SOURCE ... FROM a database, and ALTER SOURCE ... REFRESH. Only the connector gets the URL's login, and the
-/// catalog keeps the statement without it.
+/// CREATE SOURCE ... FROM a database. Only the connector gets the URL's login, and the catalog keeps the statement
+/// without it.
 /// </summary>
 internal sealed class SourceStatements(SessionContext session)
 {
+    private const int MaxNameLength = 63;
+
     public async Task CreateAsync(CreateSource statement, CatalogEntry draft, CancellationToken cancellation)
     {
         var connectors = session.Permissions.Connectors(statement);
-        var order = OrderOf(statement);
         RequireFreeName(await session.Engine.CatalogAsync(cancellation), statement);
-        var capture = await connectors.PlanCaptureAsync(order, cancellation);
+        var capture = await connectors.PlanCaptureAsync(statement, cancellation);
+        var connector = capture.Capture.Connector;
         var source = draft with
         {
             Id = CatalogEntry.NewId(),
             Sql = TextOf(statement, capture.Database),
-            Capture = new SourceCapture(capture.Connector, []) { Aliases = AliasesOf(statement, capture.Tables) },
+            Capture = capture.Capture with { Aliases = AliasesOf(statement, capture.Tables) },
         };
         Declare(await session.Engine.CatalogAsync(cancellation));
         await capture.Start();
@@ -35,12 +36,12 @@ internal sealed class SourceStatements(SessionContext session)
         {
             // After other errors the commit may have succeeded. If not, the same statement finds the capture again.
             var latest = await session.Engine.CatalogAsync(CancellationToken.None);
-            if (!capture.IsShared && latest.Entries.Values.All(it => it.Capture?.Connector != capture.Connector))
-                await connectors.ReleaseCaptureAsync(capture.Connector);
+            if (!capture.IsShared && latest.Entries.Values.All(it => it.Capture?.Connector != connector))
+                await connectors.ReleaseCaptureAsync(connector);
             throw;
         }
         if (capture.IsShared)
-            session.Notice($"source \"{source.Name}\" shares connector {capture.Connector}");
+            session.Notice($"source \"{source.Name}\" shares connector {connector}");
         foreach (var warning in capture.Warnings)
             session.Notice(warning);
 
@@ -53,17 +54,41 @@ internal sealed class SourceStatements(SessionContext session)
         }
     }
 
-    public async Task<SqlResult> RefreshAsync(RefreshSource statement, Catalog catalog, CancellationToken cancellation)
+    /// <summary>Reads the option rename. A table without an alias gets its own name again.</summary>
+    public static List<ChosenTable> RenamesIn(IReadOnlyList<Option> given)
     {
-        var source = catalog.Require(statement.Name);
-        if (source.Capture is null || session.Engine.Host.Captures is null)
-            throw new SqlException(SqlState.WrongObjectType,
-                $"\"{source.Name}\" is not a source that was created from a URL", statement.Name.At);
-        await session.Permissions.RequireOwnerAsync(source, catalog, TopicOperation.Alter, cancellation);
-        foreach (var problem in await session.Engine.Follower.FollowAsync(source, declaresDropped: true, cancellation))
-            session.Notice($"{problem.Message}. {problem.Hint}".TrimEnd());
-        return new SqlResult("ALTER SOURCE");
+        const string Rename = "rename";
+        var options = new Options(given.Where(it => it.Name.Text == Rename), Rename);
+        return [.. options.List(Rename).Select(item =>
+            item.Split('=', 2, StringSplitOptions.TrimEntries) is [var table, { Length: <= MaxNameLength } alias]
+            && !alias.Contains('.')
+                ? new ChosenTable(new Name(table, default), alias == "" ? null : new Name(alias, default))
+                : throw options.Invalid(Rename, "must list TABLE=NAME, with names that have no schema"))];
     }
+
+    /// <summary>Returns the aliases by the tables' full names. A table that is not known yet needs its full name.
+    /// </summary>
+    public static Dictionary<string, string?> NamesOf(IEnumerable<ChosenTable> chosen, IReadOnlyList<string> tables)
+    {
+        var aliases = new Dictionary<string, string?>();
+        foreach (var ((name, at), alias) in chosen)
+        {
+            var named = tables.Where(it => $".{it}".EndsWith($".{name}", StringComparison.OrdinalIgnoreCase));
+            if (named.DefaultIfEmpty(name).ToList() is not [var only] || !only.Contains('.')
+                || !aliases.TryAdd(only, alias?.Text))
+                throw new SqlException(SqlState.InvalidName, $"{name} must be one table, which has one name", at)
+                {
+                    Hint = "Name it once, as SCHEMA.TABLE.",
+                };
+        }
+        return aliases;
+    }
+
+    /// <summary>Writes options without their secrets, which a URL can have in several places.</summary>
+    public static string TextOf(IEnumerable<Option> options) => string.Join(", ",
+        from option in options
+        where option.Name.Text != "password"
+        select $"{option.Name.Text} = {SqlText.Quote(option.Name.Text == "url" ? "..." : option.Value)}");
 
     private static void RequireFreeName(Catalog catalog, CreateSource statement)
     {
@@ -73,34 +98,9 @@ internal sealed class SourceStatements(SessionContext session)
         CatalogChanges.RequireFreePlace(catalog, statement.At);
     }
 
-    private static CaptureOrder OrderOf(CreateSource statement)
-    {
-        var options = new Options(statement.Options, "password", "mask", "ignore_cascades");
-        return new CaptureOrder(statement.Name.Text, statement.Url)
-        {
-            Password = options.Text("password"),
-            Tables = [.. statement.Tables.Select(it => it.Table.Text)],
-            Except = [.. statement.Except.Select(it => it.Text)],
-            Mask = (options.Text("mask") ?? "")
-                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
-            IgnoresCascades = options.Flag("ignore_cascades") ?? false,
-        };
-    }
-
-    private static Dictionary<string, string>? AliasesOf(CreateSource statement, IReadOnlyList<CapturedTable> tables)
-    {
-        var aliases = new Dictionary<string, string>();
-        foreach (var ((name, at), alias) in statement.Tables.Where(it => it.Alias is not null))
-        {
-            var named = tables.Where(it => $".{it.FullName}".EndsWith($".{name}", StringComparison.OrdinalIgnoreCase));
-            if (named.ToList() is not [var only] || !aliases.TryAdd(only.FullName, alias!.Text))
-                throw new SqlException(SqlState.InvalidName, $"{name} must be one table, which has one name", at)
-                {
-                    Hint = "Name it once, as SCHEMA.TABLE.",
-                };
-        }
-        return aliases.Count > 0 ? aliases : null;
-    }
+    private static Dictionary<string, string> AliasesOf(CreateSource statement, IReadOnlyList<CapturedTable> tables) =>
+        NamesOf(statement.Tables.Concat(RenamesIn(statement.Options)).Where(it => it.Alias is not null),
+            [.. tables.Select(table => table.FullName)]).ToDictionary(it => it.Key, it => it.Value!);
 
     private static string TextOf(CreateSource statement, string database)
     {
@@ -109,13 +109,9 @@ internal sealed class SourceStatements(SessionContext session)
         var tables = statement.Tables.Count > 0 ? $"TABLES ({string.Join(", ", chosen)})"
             : statement.Except.Count > 0 ? $"ALL TABLES EXCEPT ({string.Join(", ", statement.Except.Select(Quoted))})"
             : "ALL TABLES";
-        var options = statement.Options.Where(it => it.Name.Text != "password")
-            .Select(it => $"{it.Name.Text} = {Literal(it.Value)}").ToList();
-        return $"CREATE SOURCE {SqlType.Quote(statement.Name.Text)} FROM {Literal(database)} FOR {tables}"
-            + (options.Count > 0 ? $" WITH ({string.Join(", ", options)})" : "");
+        return $"CREATE SOURCE {SqlType.Quote(statement.Name.Text)} FROM {SqlText.Quote(database)} FOR {tables}"
+            + (TextOf(statement.Options) is [_, ..] options ? $" WITH ({options})" : "");
 
         static string Quoted(Name table) => string.Join('.', table.Text.Split('.', 2).Select(SqlType.Quote));
-
-        static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
     }
 }

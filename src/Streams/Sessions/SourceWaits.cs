@@ -7,49 +7,61 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-/// <summary>Brings what a statement sees up to date with the databases that the server's connectors capture.</summary>
+/// <summary>
+/// Brings what a statement sees up to date with the databases that the server's connectors capture. What prevents that
+/// is a warning.
+/// </summary>
 internal sealed class SourceWaits(SessionContext session)
 {
-    /// <summary>
-    /// Waits until the topics of some objects have what their databases have committed so far, and until the sources'
-    /// tables have the databases' columns. What prevents that is a warning.
-    /// </summary>
+    /// <summary>A name may be misspelt, so its statement does not wait for a long copy.</summary>
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(20);
+
+    private ICaptures? Captures => session.Engine.Host.Captures;
+
+    /// <summary>Waits until some objects can read what their databases have committed so far.</summary>
     public async Task AwaitAsync(IEnumerable<CatalogEntry> objects, Catalog catalog, CancellationToken cancellation)
     {
-        if (session.Engine.Host.Captures is not { } captures)
-            return;
         var read = WithAllInputs(objects, catalog);
-        var sources = read.Select(it => catalog.Entries[it.Name]).Where(it => it.CapturedTable is not null)
-            .Select(table => catalog.Entries[table.Input!]).Distinct();
-        foreach (var source in sources)
-            await FollowAsync(source, session.Notice, cancellation);
-        foreach (var tables in read.GroupBy(it => it.Connector()?.Name).Where(group => group.Key is not null))
-        {
-            if (await AwaitAsync(captures, tables.Key!, cancellation) is { } obstacle)
-            {
-                session.Notice($"{obstacle}, so the rows of \"{tables.First().Name}\" may be out of date");
-                continue;
-            }
-
-            // A connector's commit is acknowledged before its markers are written, also in a table that is new here.
-            var captured = session.Engine.Host.ConnectorOf(tables.Key!)?.TableTopics ?? [];
-            foreach (var topic in tables.Select(table => table.Topic!).Union(captured))
-                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
-        }
+        var ofTopics = read.Where(it => it.Source is null).SelectMany(it => it.Plan?.Inputs ?? [it]);
+        await AwaitAsync(read, ofTopics, catalog, withDefinitions: false, cancellation);
     }
 
-    /// <summary>A snapshot is no transaction, so a view over a source's tables waits for it before it is built.
-    /// </summary>
+    /// <summary>A new view gets the columns that its tables have now, and begins when they have their rows.</summary>
     public async Task AwaitInputsAsync(CreateView view, CancellationToken cancellation)
     {
         var catalog = await session.Engine.CatalogAsync(cancellation);
         if (catalog.Entries.Values.All(entry => entry.Capture is null))
             return;
-        var inputs =
-            (await session.Hidden.PlanAsync(view.Query, view.Emit, catalog, catalog.Context, cancellation)).Inputs;
+        var draft = new CatalogEntry($"{view.Name}", view.Kind, view.Text, CatalogEntry.NewId())
+        {
+            Rules = CatalogEntry.SourceRules,
+            Generation = catalog.Generation,
+        };
+        var isStored = catalog.SourceFor(view, draft) is not null;
+        var context = catalog.Context with { ReadsStoredViews = isStored };
+        var inputs = (await session.Hidden.PlanAsync(view.Query, view.Emit, catalog, context, cancellation)).Inputs;
         await session.Permissions.RequireAsync(TopicOperation.Read, inputs, cancellation);
-        var tables = inputs.Select(it => catalog.Entries[it.Name]).Where(it => it.CapturedTable is not null);
-        await AwaitAsync(tables, catalog, cancellation);
+        var tables = inputs.Where(it => catalog.Entries[it.Name].CapturedTable is not null).ToList();
+        await AwaitAsync(inputs, isStored ? [] : tables, catalog, withDefinitions: tables.Count > 0, cancellation);
+    }
+
+    /// <inheritdoc cref="ICaptures.AwaitTablesAsync"/>
+    public async Task AwaitTablesAsync(CatalogEntry source, bool withDefinitions, CancellationToken cancellation)
+    {
+        if (Captures is not null
+            && await Captures.AwaitTablesAsync(source, withDefinitions, session.Notice, cancellation) is { } delay)
+            session.Notice(WarningOf(delay, source.Name, source.Owner));
+    }
+
+    /// <summary>Says why the stored rows of a source's table may be out of date; null if nothing is known.</summary>
+    public string? WarningOf(Relation table)
+    {
+        var entries = session.Engine.Catalog.Current.Entries;
+        if (entries.GetValueOrDefault(table.Source ?? "") is not { Capture: not null } source)
+            return null;
+        var delay = Captures?.DelayOf(source, entries.GetValueOrDefault(table.Name)?.CapturedTable)
+            ?? (table.Divergence is { } cause ? new SourceDelay(cause) : null);
+        return delay is null ? null : WarningOf(delay, table.Name, source.Owner);
     }
 
     /// <summary>Runs a statement again if it names a table or a column that a source has just gained.</summary>
@@ -61,14 +73,14 @@ internal sealed class SourceWaits(SessionContext session)
             return await run();
         }
         catch (SqlException e) when (e is { State: SqlState.UndefinedColumn or SqlState.UndefinedTable, At.Line: > 0 }
-            && session.Engine.Host.Captures is not null && before.Entries.Values.Any(it => it.Capture is not null))
+            && Captures is { } captures && before.Entries.Values.Any(it => it.Capture is not null))
         {
-            var visible = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Entry);
-            foreach (var name in visible.Where(it => it.CapturedTable is not null).Select(it => it.Input!).Distinct())
-            {
-                if (before.Entries.GetValueOrDefault(name) is { Capture: not null } source)
-                    await FollowAsync(source, _ => { }, cancellation);
-            }
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(RetryTimeout);
+            var visible = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Relation);
+            await Task.WhenAll(SourcesOf(visible, before).Select(
+                    Task (source) => captures.AwaitTablesAsync(source, withDefinitions: true, _ => { }, timeout.Token)))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (session.Engine.Catalog.Current == before)
                 throw;
         }
@@ -82,7 +94,8 @@ internal sealed class SourceWaits(SessionContext session)
         var open = new Queue<CatalogEntry>(objects);
         while (open.TryDequeue(out var entry))
         {
-            if (!found.TryAdd(entry.Name, catalog.RelationOf(entry)) || found[entry.Name].Plan is not { } plan)
+            if (!found.TryAdd(entry.Name, catalog.RelationOf(entry))
+                || found[entry.Name] is not { Source: null, Plan: { } plan })
                 continue;
             foreach (var input in plan.Inputs.Select(it => catalog.Entries[it.Name]).Concat(catalog.WritersFor(entry)))
                 open.Enqueue(input);
@@ -90,37 +103,38 @@ internal sealed class SourceWaits(SessionContext session)
         return [.. found.Values];
     }
 
-    private async Task<string?> AwaitAsync(ICaptures captures, string connector, CancellationToken cancellation)
-    {
-        try
-        {
-            return await captures.AwaitAsync(connector, session.Notice, cancellation);
-        }
-        catch (SqlException e)
-        {
-            return $"the position of connector {connector} cannot be compared with its database ({Reason(e)})";
-        }
-    }
+    /// <summary>A table of an earlier release counts before its source has stored it.</summary>
+    private static IEnumerable<CatalogEntry> SourcesOf(IEnumerable<Relation> relations, Catalog catalog) => relations
+        .Select(it => it.Source ?? catalog.Entries.GetValueOrDefault(it.Name)?.Input).OfType<string>().Distinct()
+        .Select(name => catalog.Entries.GetValueOrDefault(name)).OfType<CatalogEntry>()
+        .Where(entry => entry.Capture is not null);
 
-    /// <summary>A connector that does not run has a warning of its own, and its database may not respond.</summary>
-    private async Task FollowAsync(CatalogEntry source, Action<string> warn, CancellationToken cancellation)
+    /// <param name="ofTopics">The relations whose topics something reads.</param>
+    private async Task AwaitAsync(IEnumerable<Relation> relations, IEnumerable<Relation> ofTopics, Catalog catalog,
+        bool withDefinitions, CancellationToken cancellation)
     {
-        if (session.Engine.Host.ConnectorOf(source.Connector) is not { IsRunning: true })
+        if (Captures is not { } captures)
             return;
-        try
+        foreach (var source in SourcesOf(relations, catalog))
+            await AwaitTablesAsync(source, withDefinitions, cancellation);
+        foreach (var tables in ofTopics.GroupBy(it => it.Connector()?.Name).Where(group => group.Key is not null))
         {
-            var problems = await session.Engine.Follower.FollowAsync(source, declaresDropped: false, cancellation);
-            var isOwner = session.Caller.User is null || session.Caller.User == source.Owner;
-            foreach (var problem in isOwner ? problems : [])
-                warn($"source \"{source.Name}\": {problem.Message}. {problem.Hint}".TrimEnd());
-        }
-        catch (SqlException e)
-        {
-            warn($"source \"{source.Name}\" cannot read the columns of its tables ({Reason(e)})");
+            if (await captures.AwaitTopicsAsync(tables.Key!, session.Notice, cancellation) is { } delay)
+            {
+                session.Notice(WarningOf(delay, tables.First().Name, owner: null));
+                continue;
+            }
+
+            // A connector's commit is acknowledged before its markers are written.
+            foreach (var topic in tables.Select(table => table.Topic!).Distinct())
+                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
         }
     }
 
-    /// <summary>A driver's error can name the database's host and user, which not every reader may see.</summary>
-    private string Reason(SqlException error) =>
-        session.Caller.User is null ? error.Message : "see the connector's status";
+    private string WarningOf(SourceDelay delay, string relation, string? owner)
+    {
+        var seesDetail = delay.Detail is not null && (session.Caller.User is null || session.Caller.User == owner);
+        return $"{delay.Cause}, so the rows of \"{relation}\" may be out of date"
+            + (seesDetail ? $": {delay.Detail}" : "");
+    }
 }

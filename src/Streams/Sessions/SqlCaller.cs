@@ -1,5 +1,7 @@
 using Millrace.Client;
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
 
 namespace Millrace.Streams.Sessions;
 
@@ -47,7 +49,13 @@ public interface ISqlConnectors
 
     /// <summary>Checks a database and finds the connector that would capture it. It changes nothing.</summary>
     /// <exception cref="Values.SqlException">A check fails, or the user may not.</exception>
-    Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation);
+    Task<PlannedCapture> PlanCaptureAsync(CreateSource statement, CancellationToken cancellation);
+
+    /// <summary>Changes or repairs the capture of a source, and returns the lines of its plan.</summary>
+    /// <param name="store">Stores the change, with the new definition if there is one; null for a dry run.</param>
+    /// <exception cref="Values.SqlException">A check fails, or the user may not.</exception>
+    Task<IReadOnlyList<string>> AlterCaptureAsync(
+        AlterSource statement, Catalog catalog, Func<string?, Task>? store, CancellationToken cancellation);
 
     /// <summary>Deletes a capture that SQL no longer uses, with its slot, publication and topics.</summary>
     /// <returns>The kind and name of a sink that reads it, and so keeps it; null if it is gone.</returns>

@@ -22,9 +22,7 @@ public sealed class SqlEngine : IAsyncDisposable
         Supervisor = new Supervisor(host, Server, Catalog, AwaitDatabaseAsync);
         Replicas = new Replicas(host, Server);
         InsertIds = new TransactionalIds($"millrace-sql-insert-{host.NodeId ?? 0}");
-        Follower = new SourceFollower(this);
         Supervisor.Start();
-        Follower.Start();
     }
 
     /// <summary>The status of every continuous query, without a check of permissions. It does no I/O.</summary>
@@ -44,8 +42,6 @@ public sealed class SqlEngine : IAsyncDisposable
     internal Replicas Replicas { get; }
 
     internal ReaderIndexes Indexes { get; } = new();
-
-    internal SourceFollower Follower { get; }
 
     internal StatementSlots Statements { get; }
 
@@ -71,7 +67,6 @@ public sealed class SqlEngine : IAsyncDisposable
     /// <summary>Stops the views, each with a snapshot.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Follower.DisposeAsync();
         await Supervisor.DisposeAsync();
         Host.Models?.Dispose();
         Replicas.Dispose();
@@ -92,6 +87,6 @@ public sealed class SqlEngine : IAsyncDisposable
         return changed;
     }
 
-    private Task<string?> AwaitDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
-        Host.Captures!.AwaitAsync(source.Connector, _ => { }, cancellation);
+    private async Task<string?> AwaitDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
+        (await Host.Captures!.AwaitTablesAsync(source, withDefinitions: false, _ => { }, cancellation))?.Cause;
 }

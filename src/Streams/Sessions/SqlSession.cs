@@ -119,7 +119,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
                 AlterView it => await new FlinkStatements(_session).AlterAsync(it, catalog, cancellation),
                 AlterTable it => await new AlterStatements(_session).AlterAsync(it, cancellation),
-                RefreshSource it => await new SourceStatements(_session).RefreshAsync(it, catalog, cancellation),
+                AlterSource it => await new SourceAlterations(_session).AlterAsync(it, catalog, cancellation),
                 CreateIndex it => await new IndexStatements(_session).CreateAsync(it, cancellation),
                 DropIndex it => await new IndexStatements(_session).DropAsync(it, cancellation),
                 ExplainStatement it => await ExplainAsync(it, catalog, context, snapshot, cancellation),

@@ -187,9 +187,6 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
 
     private void Declare(CapturedTable table, TableNames names)
     {
-        if (table.Obstacle is { } obstacle)
-            throw new SqlException(
-                SqlState.NotInPrerequisiteState, $"table {table.FullName} cannot be captured: {obstacle}");
         if (_declared.Count >= MaxTables)
             throw new SqlException(SqlState.LimitExceeded, $"a source can have at most {MaxTables} tables");
         var name = names.Choose(table, Catalog);

@@ -40,5 +40,11 @@ public sealed record ChosenTable(Name Table, Name? Alias);
 public sealed record CreateSource(Name Name, string Url, IReadOnlyList<ChosenTable> Tables, IReadOnlyList<Name> Except)
     : CreateStatement(ObjectKind.Source, Name);
 
-/// <summary>ALTER SOURCE ... REFRESH.</summary>
-public sealed record RefreshSource(Name Name) : Statement;
+public enum SourceVerb
+{
+    Set,
+    Resync,
+    Refresh,
+}
+
+public sealed record AlterSource(Name Name, SourceVerb Verb, IReadOnlyList<Option> Options) : Statement;

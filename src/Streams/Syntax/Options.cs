@@ -27,6 +27,10 @@ public sealed class Options
 
     public string? Text(string name) => _given.GetValueOrDefault(name)?.Value;
 
+    /// <summary>Returns the items between an option's commas.</summary>
+    public string[] List(string name) =>
+        (Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
     public bool? Flag(string name) => Value(name, SqlType.Boolean)?.IsTrue;
 
     /// <summary>Returns an option that must have one of these values, in lower case.</summary>

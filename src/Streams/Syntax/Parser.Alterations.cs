@@ -8,17 +8,21 @@ public sealed partial class Parser
 
     private Statement ParseAlter()
     {
+        var isSource = Is("source") && !Is("(", 2);
         var name = ParseObjectName();
         if (Accept("set"))
-            return new AlterView(name, ParseOptions());
+            return isSource ? new AlterSource(name, SourceVerb.Set, ParseOptions())
+                : new AlterView(name, ParseOptions());
         if (Accept("refresh"))
-            return new RefreshSource(name);
+            return new AlterSource(name, SourceVerb.Refresh, []);
+        if (Accept("resync"))
+            return new AlterSource(name, SourceVerb.Resync, ParseWith());
         if (Is("rename") && !Is("to", 1))
             throw SqlException.Unsupported("renaming a column", Current.At,
                 "A column has the name of its field in the records. Drop it, and add the new one.");
         return Is("add") || Is("drop") || Is("alter") ? new AlterTable(name, Separated(ParseColumnAction))
             : throw SqlException.Unsupported("this form of ALTER", Current.At,
-                "There are ADD COLUMN, DROP COLUMN, ALTER COLUMN ... TYPE, SET (...) and REFRESH.");
+                "There are ADD COLUMN, DROP COLUMN, ALTER COLUMN ... TYPE, SET (...), REFRESH and RESYNC.");
     }
 
     private ColumnAction ParseColumnAction()

@@ -4,6 +4,7 @@ using Apache.Arrow.Ipc;
 using Apache.Arrow.Types;
 using Millrace.Streams.Values;
 using Column = Millrace.Streams.Planning.Column;
+using TimeUnit = Apache.Arrow.Types.TimeUnit;
 
 namespace Millrace.Web.Feeds;
 

@@ -2,11 +2,13 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
-using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
+using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
+using Millrace.Web.Sources;
 
 namespace Millrace.Web.Sql;
 
@@ -38,30 +40,14 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
 
     public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
 
-    public Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation) =>
-        SqlCaptures.TranslatedAsync(async () =>
-        {
-            var request = new PipelineRequest(order.Url)
-            {
-                SourcePassword = order.Password,
-                Tables = order.Tables,
-                Exclude = order.Except,
-                Mask = order.Mask,
-                IgnoreCascades = order.IgnoresCascades,
-            };
-            var plan = await new CaptureControl(permitted).PlanAsync(order.Name, request, cancellation);
-            if (!plan.Exists && all.Properties(plan.Connector) is not null)
-                throw new SqlException(SqlState.DuplicateTable, $"connector {plan.Connector} already exists");
-            return new PlannedCapture(plan.Connector, $"{plan.Database}", plan.Exists)
-            {
-                Tables = SqlCaptures.TablesOf(plan.Tables, SqlCaptures.IsPostgres(plan.Database.Scheme)),
-                Warnings =
-                [
-                    .. plan.Warnings.Select(it => $"{it.Problem}. Fix: {it.Cure}"), .. SqlCaptures.WarningsOfCase(plan),
-                ],
-                Start = () => SqlCaptures.TranslatedAsync(plan.Start),
-            };
-        });
+    public Task<PlannedCapture> PlanCaptureAsync(CreateSource statement, CancellationToken cancellation) =>
+        SqlCaptures.TranslatedAsync(
+            () => ControlOf(statement.Name).PlanAsync(statement, cancellation), statement.Name.Text);
+
+    public Task<IReadOnlyList<string>> AlterCaptureAsync(
+        AlterSource statement, Catalog catalog, Func<string?, Task>? store, CancellationToken cancellation) =>
+        SqlCaptures.TranslatedAsync(
+            () => ControlOf(statement.Name).AlterAsync(statement, catalog, store, cancellation), statement.Name.Text);
 
     public async Task<string?> ReleaseCaptureAsync(string connector)
     {
@@ -73,6 +59,8 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
         var isPipeline = new PipelineStates(all).All().Exists(pipeline => pipeline.Name == sink);
         return sink is null ? null : $"{(isPipeline ? "pipeline" : "connector")} {sink}";
     }
+
+    private SourceControl ControlOf(Name source) => new(permitted, all, source.Text);
 
     private static void Check(ConnectorRefusal? refusal)
     {

@@ -15,6 +15,7 @@ using Millrace.Streams.State;
 using Millrace.Streams.Values;
 using Millrace.Streams.Workers;
 using Millrace.Web.Access;
+using Millrace.Web.Sources;
 
 namespace Millrace.Web.Sql;
 
@@ -76,11 +77,15 @@ public sealed class SqlHosting(
                     Registry = new(settings.Registry, Context.OwnRegistry is { } open ? () => open(null) : null),
                     SourceOf = SourceOf,
                     ConnectorOf = ConnectorOf,
-                    Captures = new SqlCaptures(connectors),
+                    Captures = Captures,
+                    Feed = Captures.FeedAsync,
                 }));
             }
         }
     }
+
+    /// <summary>The engine calls it from its start until after this has stopped.</summary>
+    private SqlCaptures Captures => field ??= new SqlCaptures(connectors, () => (SqlEngine?)_engine ?? Engine);
 
     /// <summary>Views have the connectors' allowed hosts, keys and registry.</summary>
     private ConnectorContext Context => connectors.Plugins.Context;
@@ -168,8 +173,6 @@ public sealed class SqlHosting(
             Snapshot = report.Snapshot,
             LacksPosition = report.Reached is null,
             FindingOf = topic => SqlCaptures.FindingOf(report, topic),
-            IsRemote = report.IsRemote,
-            TableTopics = report.Topics.Where(topic => topic.Table is not null).Select(topic => topic.Topic),
         };
 
     private ClientSettings ClientOf(KafkaPrincipal? principal, IPAddress? from) =>

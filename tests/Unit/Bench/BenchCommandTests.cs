@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Commands.Bench;
 
 namespace Millrace.Unit.Bench;

@@ -183,7 +183,6 @@ internal sealed class Catalog(NpgsqlConnection connection)
             PrimaryKey = key?.Columns ?? [],
             HasPrimaryKey = primary is not null,
             HasDeferrableKey = all.Any(i => i is { IsPrimary: true, IsImmediate: false }),
-            UniqueKeys = [.. indexes.Select(i => i.Columns)],
             IdentityCandidates = [.. indexes.Where(i => i.AllNotNull).Select(i => (i.Name, i.Columns))],
             IdentityIndex = indexes.FirstOrDefault(i => i.IsReplicaIdentity)?.Columns ?? [],
         };

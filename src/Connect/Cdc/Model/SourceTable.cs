@@ -15,9 +15,6 @@ internal sealed record SourceTable(string Schema, string Name) : IRuleTable
     /// <summary>The columns of the primary key, or of a unique key that serves as one; empty without a key.</summary>
     public IReadOnlyList<string> Key { get; init; } = [];
 
-    /// <summary>The columns of each unique index, if the source reads those.</summary>
-    public IReadOnlyList<string[]> UniqueKeys { get; init; } = [];
-
     /// <summary>The names of its columns, for the checks of column rules; empty if it has no fixed columns.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
 

@@ -30,6 +30,9 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
     /// <summary>The publication or the tables have changed, and new ones may need a snapshot.</summary>
     internal const string TablesChanged = "tables-changed";
 
+    /// <summary>A reader of the journal waits for the end of the log.</summary>
+    internal const string Mark = "journal-mark";
+
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     /// <summary>Parses a signal's data from JSON text; null if it is not an object.</summary>

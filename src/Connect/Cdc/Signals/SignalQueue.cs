@@ -10,10 +10,20 @@ internal sealed class SignalQueue
     /// <summary>Raised when a signal is added.</summary>
     public event Action? Arrived;
 
+    /// <summary>Released by a <see cref="Signal.Mark"/>, which is not queued. It holds no handle.</summary>
+    public SemaphoreSlim MarkWanted { get; } = new(0);
+
     public bool IsEmpty => _signals.IsEmpty;
 
     public void Add(Signal signal)
     {
+        if (signal is { Type: Signal.Mark, Response: { } response })
+        {
+            if (MarkWanted.CurrentCount == 0)
+                MarkWanted.Release();
+            response.SetResult(null);
+            return;
+        }
         _signals.Enqueue(signal);
         Arrived?.Invoke();
     }

@@ -62,8 +62,6 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
         return reader.Schema;
     }
 
-    public IReadOnlyList<string[]> UniqueKeysOf(string table) => Captured[table].UniqueKeys;
-
     public async Task ScanAsync(
         string table, Action<TableSchema, RowChange> take, Func<Task> pause, CancellationToken cancellation)
     {

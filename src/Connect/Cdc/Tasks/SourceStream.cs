@@ -139,7 +139,7 @@ internal sealed class SourceStream : IAsyncDisposable
             {
                 clock.Add(sample);
                 Wake();
-                await Task.Delay(IdleIntervalMs, cancellation);
+                await _context.Signals.MarkWanted.WaitAsync(IdleIntervalMs, cancellation);
                 timeout.CancelAfter(SampleTimeoutMs);
             }
         }

@@ -33,10 +33,6 @@ internal interface ITableScanner : IAsyncDisposable
     /// <summary>Returns a table's schema; null if there is no such table.</summary>
     Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation);
 
-    /// <summary>For a table that was described, the unique indexes over plain columns that always cover all rows.
-    /// </summary>
-    IReadOnlyList<string[]> UniqueKeysOf(string table);
-
     /// <param name="table">One of <see cref="Tables"/>.</param>
     /// <param name="take">Receives each row, which is valid during the call.</param>
     /// <param name="pause">Runs between blocks of rows, and the scan waits for it.</param>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Bench.Librdkafka;
 
 namespace Millrace.Commands.Bench;

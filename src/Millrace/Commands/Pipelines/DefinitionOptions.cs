@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Millrace.Base;
 using Millrace.Commands.Answers;
-using Millrace.Commands.Bench;
 using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Records;
 using Millrace.Configuration;

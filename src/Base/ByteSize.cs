@@ -1,9 +1,9 @@
 using System.Globalization;
 
-namespace Millrace.Commands.Bench;
+namespace Millrace.Base;
 
 /// <summary>Sizes as people write them: 100, 16KiB, 1M, 20G; K, M and G are powers of 1024.</summary>
-internal static class ByteSize
+public static class ByteSize
 {
     private const string Units = "KMG";
 

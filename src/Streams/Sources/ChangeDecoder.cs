@@ -1,0 +1,228 @@
+using System.Collections.Immutable;
+using Millrace.Client.Consuming;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Formats;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Values;
+using Change = Millrace.Schemas.Changes.Change;
+
+namespace Millrace.Streams.Sources;
+
+/// <summary>
+/// Turns the events of one definition of a table into changes of its stored rows. A value that does not fit becomes
+/// NULL, and its row is noted until it is replaced, so that one column cannot stop a source. Owned by one task.
+/// </summary>
+internal sealed class ChangeDecoder
+{
+    private const string OldKeyHeader = "__debezium.oldkey", NewKeyHeader = "__debezium.newkey";
+
+    /// <summary>Further rows, and those without a key, are noted as this one until the next copy.</summary>
+    private const string OtherRows = "";
+    private const int MaxMisfits = 100;
+
+    private readonly JsonConverter _values = new(withSchemas: true, replaceNull: false);
+    private readonly JsonConverter _keys = new(withSchemas: true, replaceNull: false);
+    private readonly CapturedTable _table;
+    private readonly Relation _layout;
+    private readonly RowFields _fields;
+    private readonly RowFields _keyFields;
+    private readonly MongoDocuments? _documents;
+    private Schema? _checked;
+    private string? _misfit;
+
+    /// <summary>The first half of a change of key. The second may need the row's unchanged values.</summary>
+    private (Datum[]? Key, string? Misfit) _moved;
+
+    public ChangeDecoder(CapturedTable table, bool hasDocuments)
+    {
+        _table = table;
+        _layout = TableLayouts.RelationOf(table);
+        var columns = _layout.Columns.Index().ToList();
+        _fields = new RowFields(_layout, columns, new EventModes(_layout));
+        _keyFields = new RowFields(_layout, columns.Where(it => table.Layout[it.Index].IsKey), new EventModes(_layout));
+        _documents = hasDocuments ? new MongoDocuments(_layout, columns) : null;
+        Misfits = table.Misfits;
+    }
+
+    /// <inheritdoc cref="CapturedTable.Misfits"/>
+    public ImmutableDictionary<string, string> Misfits { get; private set; }
+
+    private MongoDocuments[] SingleColumns =>
+        field ??= [.. _layout.Columns.Index().Select(column => new MongoDocuments(_layout, [column]))];
+
+    /// <summary>Returns null if the event changes no stored row.</summary>
+    /// <exception cref="MissingRowException">Only a copy can bring the change.</exception>
+    public TableChange? Decode(ReadRecord record)
+    {
+        var change = ChangeReader.Read(_values.ReadSplit(record.ValueBytes.Prefix, record.ValueBytes.Own));
+        _misfit = null;
+        if (change.Operation == ChangeOperation.Control)
+            return null;
+        if (change.Operation == ChangeOperation.Truncate)
+        {
+            Misfits = Misfits.Clear();
+            return new TableTruncated(_table.FullName);
+        }
+        if (!change.IsEnvelope || record.KeyBytes.IsNull != _layout.Key is null)
+            throw new MissingRowException(_table.FullName);
+        return _layout.Key is null ? DecodeWithoutKey(record, change)
+            : change.Operation == ChangeOperation.Delete ? DecodeDelete(record) : DecodePut(record, change);
+    }
+
+    private static byte[]? HeaderOf(ReadRecord record, string name) =>
+        record.Headers.Count == 0 ? null : record.Header(name);
+
+    private RowChanged DecodeWithoutKey(ReadRecord record, in Change change)
+    {
+        Datum[]? before = null;
+        if (change.Operation is ChangeOperation.Update or ChangeOperation.Delete)
+            Read(_fields, Checked(change.Before), HeaderOf(record, ChangeReader.OldVerbatimHeader), before = NewRow());
+        var after = change.Row is null ? null : ReadRow(record, change);
+        if (_misfit is not null)
+            Misfits = Misfits.SetItem(OtherRows, _misfit);
+        return new RowChanged(_table.FullName, before, after);
+    }
+
+    private RowChanged? DecodeDelete(ReadRecord record)
+    {
+        var key = NewRow();
+        ReadKey(record, key);
+        _moved = (HasKey(key) ? key : null, TakeMisfit(record));
+        return _moved.Key is null || HeaderOf(record, NewKeyHeader) is not null ? null
+            : new RowChanged(_table.FullName, key, After: null);
+    }
+
+    private RowChanged? DecodePut(ReadRecord record, in Change change)
+    {
+        // An update lacks its document if that was deleted before the capture looked it up.
+        if (_documents is not null && change.Document.IsNull)
+            return null;
+        var row = _documents is null ? ReadRow(record, change) : ReadDocument(_documents, change.Document.Text!);
+        if (!HasKey(row))
+            ReadKey(record, row);
+        var (before, earlier) = HeaderOf(record, OldKeyHeader) is null ? (null, TakeMisfit(record)) : _moved;
+        if (earlier is not null && Array.Exists(row, Source.IsUnchanged))
+            _misfit ??= earlier;
+        if (!HasKey(row))
+            _misfit ??= _table.Key[0];
+        if (_misfit is not null)
+            Misfits = Misfits.SetItem(Misfits.Count < MaxMisfits ? TextOfKey(record) : OtherRows, _misfit);
+        return new RowChanged(_table.FullName, before, HasKey(row) ? row : null);
+    }
+
+    private string? TakeMisfit(ReadRecord record)
+    {
+        if (Misfits.IsEmpty || !Misfits.TryGetValue(TextOfKey(record), out var column))
+            return null;
+        Misfits = Misfits.Remove(TextOfKey(record));
+        return column;
+    }
+
+    private Datum[] NewRow() => new Datum[_table.Layout.Count];
+
+    private bool HasKey(Datum[] row)
+    {
+        foreach (var (index, _) in _keyFields.Columns)
+        {
+            if (row[index].IsNull || Source.IsUnchanged(row[index]))
+                return false;
+        }
+        return true;
+    }
+
+    private Struct KeyOf(ReadRecord record) => _keys.ReadSplit(record.KeyBytes.Prefix, record.KeyBytes.Own).Struct
+        ?? throw new MissingRowException(_table.FullName);
+
+    private string TextOfKey(ReadRecord record) =>
+        System.Text.Encoding.UTF8.GetString(Value.Of(KeyOf(record)).ToJson());
+
+    private void ReadKey(ReadRecord record, Datum[] row)
+    {
+        var key = KeyOf(record);
+        if (_documents is not null)
+            row[0] = ReadDocument(_documents, $"{{\"{MongoDocuments.IdField}\":{key["id"].Text}}}")[0];
+        else if (key.Values.Count == _table.Key.Count && _keyFields.Match(key.Schema).Missing.Count == 0)
+            Read(_keyFields, key, HeaderOf(record, ChangeReader.VerbatimHeader), row);
+        else
+            throw new MissingRowException(_table.FullName);
+    }
+
+    /// <summary>A product with definitions names unchanged values in a header, so none of its texts stands for one.
+    /// </summary>
+    private Datum[] ReadRow(ReadRecord record, in Change change)
+    {
+        var row = NewRow();
+        var hasPlaceholders = _table.Columns.Count == 0 && change.Operation != ChangeOperation.Read;
+        _fields.Placeholders = hasPlaceholders ? ChangeReader.Default : null;
+        if (HeaderOf(record, ChangeReader.UnchangedHeader) is { } unchanged)
+            Array.ForEach(ChangeReader.UnchangedFields(unchanged), name => _fields.Overrides[name] = null);
+        Read(_fields, Checked(change.Row), HeaderOf(record, ChangeReader.VerbatimHeader), row);
+        return row;
+    }
+
+    private void Read(RowFields fields, Struct values, byte[]? verbatim, Datum[] row)
+    {
+        if (verbatim is not null)
+        {
+            foreach (var (name, text) in ChangeReader.VerbatimFields(verbatim))
+                fields.Overrides[name] = text;
+        }
+        var (names, columns, _) = fields.Match(values.Schema);
+        for (var i = 0; i < columns.Length; i++)
+        {
+            try
+            {
+                if (columns[i] >= 0)
+                    fields.Read(columns[i], names[i], values.Schema.Fields![i].Schema, values.Values[i], row);
+            }
+            catch (SqlException)
+            {
+                _misfit = fields.Columns[columns[i]].Column.Name;
+            }
+        }
+        fields.Overrides.Clear();
+    }
+
+    private Datum[] ReadDocument(MongoDocuments whole, string document)
+    {
+        var row = NewRow();
+        if (TryRead(whole))
+            return row;
+        for (var i = 0; i < row.Length; i++)
+        {
+            if (!TryRead(SingleColumns[i]))
+                _misfit ??= _table.Layout[i].Name;
+        }
+        return row;
+
+        bool TryRead(MongoDocuments reader)
+        {
+            try
+            {
+                reader.Read(document, row);
+                return true;
+            }
+            catch (SqlException)
+            {
+                return false;
+            }
+        }
+    }
+
+    /// <summary>In a product without definitions, only the events show that a table has other columns.</summary>
+    private Struct Checked(Struct? row)
+    {
+        if (row is null || !(ReferenceEquals(row.Schema, _checked) || Fits(row.Schema)))
+            throw new MissingRowException(_table.FullName);
+        _checked = row.Schema;
+        return row;
+    }
+
+    private bool Fits(Schema row) => _table.Columns.Count > 0 ? _table.Columns.All(it => row.IndexOf(it.Name) >= 0)
+        : InferredColumns.Of(row, []).ToHashSet().SetEquals(InferredColumns.Of(_table.Row, []));
+}

@@ -1,0 +1,99 @@
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Repairs;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Web.Sources;
+
+/// <summary>Carries out one user's statements about one source as a pipeline's commands.</summary>
+/// <param name="permitted">The connectors as the user may see and change them.</param>
+/// <param name="all">The server's connectors.</param>
+internal sealed class SourceControl(IConnectors permitted, IConnectors all, string name)
+{
+    private const string FilterWarning = "a row filter does not apply to the table's topic, so sinks, SUBSCRIBE and "
+        + "views that also read streams or another source get all rows of the table";
+
+    /// <inheritdoc cref="Streams.Sessions.ISqlConnectors.PlanCaptureAsync"/>
+    public async Task<PlannedCapture> PlanAsync(CreateSource statement, CancellationToken cancellation)
+    {
+        var request = SourceOptions.Of(statement);
+        var plan = await new CaptureControl(permitted).PlanAsync(name, request, cancellation);
+        if (!plan.Exists && all.Properties(plan.Connector) is not null)
+            throw new SqlException(SqlState.DuplicateTable, $"connector {plan.Connector} already exists");
+        var warnings = plan.Warnings.Select(it => TextOf(PipelineFinding.Of(it))).ToList();
+        if (request.Where.Count > 0)
+            warnings.Add(FilterWarning);
+        var capture =
+            new SourceCapture(plan.Connector, []) { Facts = plan.Facts, Definition = plan.Definition.Encode() };
+        return new PlannedCapture(capture, $"{plan.Database}", plan.Exists)
+        {
+            Tables = [.. plan.Tables.Select(it => new TableDescriptions(plan.Facts).Of(it, stored: null, missed: []))],
+            Warnings = warnings,
+            Start = () => SqlCaptures.TranslatedAsync(plan.Start, name),
+        };
+    }
+
+    /// <inheritdoc cref="Streams.Sessions.ISqlConnectors.AlterCaptureAsync"/>
+    public async Task<IReadOnlyList<string>> AlterAsync(
+        AlterSource statement, Catalog catalog, Func<string?, Task>? store, CancellationToken cancellation)
+    {
+        var request = SourceOptions.Of(statement);
+        var stored = StoredIn(catalog);
+        if (statement.Verb == SourceVerb.Refresh)
+            await PipelineRepairs.RestartFailedCaptureAsync(permitted, stored.Status.Capture);
+        else if (statement.Verb == SourceVerb.Resync)
+            await ResyncAsync();
+        else
+            return await ChangeAsync();
+        await (store?.Invoke(null) ?? Task.CompletedTask);
+        return [];
+
+        async Task ResyncAsync()
+        {
+            await ReleasedPipelines.AddJournalAsync(permitted, stored.Status.Capture, cancellation);
+            await new PipelineControl(permitted).ResyncAsync(stored, request.Tables, request.OverwriteTarget == true);
+        }
+
+        async Task<List<string>> ChangeAsync()
+        {
+            if (request is { Source: null } and ({ SourcePassword: not null } or { OverwriteTarget: true }))
+                throw new ConnectorException("password and overwrite_target have no effect without url", "give it too");
+            var plan = await new PipelineChange(permitted, stored, request, cancellation).RunForSqlAsync(store);
+            if (plan.Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
+                throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
+            var addsFilter = request.Where.Any(filter => !filter.EndsWith(':'));
+            return [.. LinesOf(plan), .. addsFilter ? [FilterWarning] : Array.Empty<string>()];
+        }
+    }
+
+    /// <summary>Readers that the user may not see share the capture all the same.</summary>
+    private StoredPipeline StoredIn(Catalog catalog)
+    {
+        var source = FedSource.In(catalog, catalog.Entries[name]) ?? throw new InvalidOperationException();
+        var connector = source.Capture.Connector;
+        var problem = all.States.FirstOrDefault(it => it.Name == connector)?.Trace ?? source.Capture.Problem;
+        return new StoredPipeline(all, source.Pipeline, source.Capture.Declared, problem)
+        {
+            HasSqlSibling = catalog.Entries.Values.Count(it => it.Capture?.Connector == connector) > 1,
+        };
+    }
+
+    private IEnumerable<string> LinesOf(PipelinePlan plan)
+    {
+        foreach (var line in plan.Changes.Concat(plan.Findings.Select(TextOf)))
+            yield return line;
+        if (plan.Tables.Count > 0)
+            yield return $"tables to copy: {NameList.Of(plan.Tables)}";
+        if (plan.RemovedTables.Count > 0)
+            yield return $"tables that are no longer followed: {NameList.Of(plan.RemovedTables)}";
+    }
+
+    private string TextOf(PipelineFinding finding) =>
+        SourceOptions.Reword($"{finding.Problem}. Fix: {finding.Fix}", name);
+}

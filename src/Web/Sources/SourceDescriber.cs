@@ -1,0 +1,73 @@
+using Millrace.Base;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sources;
+
+namespace Millrace.Web.Sources;
+
+/// <summary>
+/// Completes the definitions of one session's tables from the database's facts and SQL's catalog, and keeps those facts
+/// in the catalog. Owned by one task.
+/// </summary>
+internal sealed class SourceDescriber(
+    FedSource source, CatalogTopic catalog, SourceScheme scheme, TargetContext context)
+{
+    private static readonly TimeSpan FactsTimeout = TimeSpan.FromSeconds(10);
+
+    public string Revision => source.Revision;
+
+    public bool HasDocuments => scheme.HasDocuments;
+
+    private FedSource Latest => field = (field ?? source).Again(catalog.Current) ?? source;
+
+    private TableDescriptions Descriptions => new(Latest.Capture.Facts ?? new DatabaseFacts(scheme.Name));
+
+    /// <inheritdoc cref="TableDescriptions.Of(DescribedTable, CapturedTable, IEnumerable{Migration})"/>
+    public CapturedTable Of(DescribedTable table, CapturedTable? stored, IEnumerable<Migration> missed) =>
+        Latest.Layouts.WithLayout(Descriptions.Of(table, stored, missed));
+
+    /// <inheritdoc cref="TableDescriptions.After"/>
+    public CapturedTable? After(Migration migration, ChangeEntry entry, CapturedTable stored) =>
+        !HasOtherLayout(stored) && Descriptions.After(migration, entry, stored) is { } table
+            ? Latest.Layouts.WithLayout(table) : null;
+
+    public bool HasOtherLayout(CapturedTable stored) =>
+        Latest.Layouts.WithLayout(stored).Layout.Except(stored.Layout).Any();
+
+    public async Task ReadFactsAsync(CancellationToken cancellation)
+    {
+        var facts = await scheme.FactsAsync(context.Capture, cancellation);
+        if (!Latest.Has(facts))
+            await source.ChangeAsync(catalog, now => now.With(now.Capture with { Facts = facts }), cancellation);
+    }
+
+    /// <summary>The rest of a journal is applied even while its database is away.</summary>
+    public async Task TryReadFactsAsync(CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(FactsTimeout);
+        try
+        {
+            await ReadFactsAsync(timeout.Token);
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        {
+            context.Log($"cannot read the database's time zone, collations and types: {e.Message.As("reason")}");
+        }
+    }
+
+    /// <summary>Gives the stored tables the entries and the names that ALTER SOURCE has asked for.</summary>
+    public Task DeclareAsync(List<CapturedTable> stored, CancellationToken cancellation) =>
+        source.ChangeAsync(catalog, now =>
+        {
+            var tables = new SourceTables(now.Catalog, now.Entry.Name, stored) { AreStored = true }
+                .Follow(declaresDropped: false);
+            tables.Problems.ForEach(problem => context.Log($"{problem.Message.As("reason")}"));
+            return tables.Catalog;
+        }, cancellation);
+}

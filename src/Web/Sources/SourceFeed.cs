@@ -1,0 +1,101 @@
+using System.Diagnostics;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Hosting;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Running;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
+
+namespace Millrace.Web.Sources;
+
+/// <summary>
+/// Runs the pipeline of a source's tables, once for each of the source's revisions. It notes a stop in the catalog,
+/// where the statements of all nodes see it. Single use.
+/// </summary>
+internal sealed class SourceFeed(
+    IConnectors connectors, SqlEngine engine, CatalogEntry entry, Func<CancellationToken, Task<ISourceSession>> open)
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Errors that last longer count as a stop.</summary>
+    private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(20);
+
+    private IReadOnlyDictionary<string, string> _secrets = new Dictionary<string, string>();
+
+    /// <summary>Runs until it is cancelled, or the source is dropped.</summary>
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        for (var source = Latest(); source is not null && !cancellation.IsCancellationRequested; source = Latest())
+        {
+            await RunAsync(source, cancellation);
+            if (Latest() is null)
+                await ForgetAsync(source.Pipeline);
+        }
+
+        FedSource? Latest() => FedSource.In(engine.Catalog.Current, entry);
+    }
+
+    private async Task RunAsync(FedSource source, CancellationToken cancellation)
+    {
+        var pipeline = source.Pipeline;
+        var output = new ConnectorOutput(notice => engine.Host.Log(notice.From("source", entry.Name)),
+            text => SourceOptions.Reword(Secrets.Redact(text, _secrets), entry.Name));
+        var run = new HostedRun(new PipelineHost { Connectors = connectors }, pipeline.Reader, pipeline.Capture, output)
+        {
+            Sql = new SqlReader(pipeline, (context, token) => OpenAsync(source, context, token)),
+        };
+        var policy = new RunPolicy(pipeline.Reader, run.Repairs)
+        {
+            Jobs = PipelineDefinition.Of(pipeline.AsSink(), new Dictionary<string, string>()).Jobs
+                ?? PipelineSettings.DefaultJobs,
+            Adopts = true,
+            IsOfCapture = true,
+        };
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var running = run.RunAsync(policy, _ => Task.CompletedTask, ended.Token);
+        await WatchAsync(source, run.Progress, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.CancelAsync();
+        await running;
+    }
+
+    private async Task<ITarget> OpenAsync(FedSource source, TargetContext context, CancellationToken cancellation)
+    {
+        _secrets = context.Capture.Given;
+        var scheme = connectors.Plugins.SourceOf(context.Capture);
+        return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);
+    }
+
+    /// <summary>Returns when the source has another revision.</summary>
+    private async Task WatchAsync(FedSource source, RunProgress progress, CancellationToken cancellation)
+    {
+        var retrying = Stopwatch.StartNew();
+        for (var now = source; now?.Revision == source.Revision; now = now.Again(engine.Catalog.Current))
+        {
+            var report = progress.Summary;
+            if (report.Phase != RunPhase.Retrying)
+                retrying.Restart();
+            var problem = report.Phase == RunPhase.Failed ? report.Problem
+                : retrying.Elapsed > RetryTime ? now.Capture.Problem ?? report.Problem : null;
+            if (problem != now.Capture.Problem)
+                await source.ChangeAsync(
+                    engine.Catalog, it => it.With(it.Capture with { Problem = problem }), cancellation)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Tick, cancellation);
+        }
+    }
+
+    /// <summary>A capture that stays no longer keeps its journal for this source.</summary>
+    private async Task ForgetAsync(SqlSource pipeline)
+    {
+        if (connectors.Properties(pipeline.Capture) is not { } kept || !JournalProperties.HasJournal(kept))
+            return;
+        var capture = await connectors.ConfigAsync(pipeline.Capture, CancellationToken.None);
+        using var notes = new StateTopic(capture, connectors.BootstrapServers);
+        await notes.ForgetAsync(pipeline.Reader, CancellationToken.None);
+    }
+}

@@ -1,0 +1,179 @@
+using System.Diagnostics;
+using Millrace.Base;
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Status;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
+
+namespace Millrace.Web.Sources;
+
+/// <summary>Says how far a source's tables are behind its database, and waits for them, on any node. Thread-safe.
+/// </summary>
+internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, CatalogEntry entry, LogEnd end)
+{
+    private const long ReportedLagMs = 10_000;
+
+    /// <summary>For this long readers rely on good news, because a connector's report costs more than a lookup.
+    /// </summary>
+    private const long TrustMs = 200;
+
+    private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5), StallTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Between the requests for a mark. A commit that arrives meanwhile ends the wait at once.</summary>
+    private static readonly ExponentialBackoff Marks = new(FirstMs: 5, MaxMs: 500);
+
+    private volatile Look? _look;
+    private long _flushedAtMs;
+
+    public string Id => entry.Id;
+
+    private static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    private string Subject => $"source \"{entry.Name}\"";
+
+    private FedPosition? Position => FedPosition.Of(engine.Sources.CheckpointOf(entry));
+
+    private ConnectorReport? Connector => connectors.States.FirstOrDefault(it => it.Name == entry.Connector);
+
+    /// <inheritdoc cref="ICaptures.DelayOf"/>
+    public SourceDelay? DelayOf(string? table)
+    {
+        if (_look is not { Delay: null } look || Environment.TickCount64 > look.AtMs + TrustMs)
+        {
+            var report = Connector;
+            _look = look = new Look(Environment.TickCount64, report, StopOf(report) ?? LagOf(report));
+        }
+        return look is { Delay: null, Connector: { Findings.Count: > 0 } connector } && table is not null
+            ? FindingOf(connector, table) : look.Delay;
+    }
+
+    /// <inheritdoc cref="ICaptures.AwaitTablesAsync"/>
+    public async Task<SourceDelay?> AwaitAsync(
+        bool withDefinitions, Action<string> report, CancellationToken cancellation)
+    {
+        _look = null;
+        if (StopOf(Connector) is { } stop)
+            return stop;
+        var beganAtMs = NowMs;
+        Func<FedPosition, bool> isReached;
+        try
+        {
+            isReached = await GoalAsync(withDefinitions, report, cancellation);
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        {
+            return SqlCaptures.Unreachable(entry.Connector, e);
+        }
+        var obstacle = await AwaitAsync(isReached, report, cancellation);
+        if (obstacle is null)
+            _flushedAtMs = beganAtMs;
+        return obstacle;
+    }
+
+    private async Task<Func<FedPosition, bool>> GoalAsync(
+        bool withDefinitions, Action<string> report, CancellationToken cancellation)
+    {
+        var defined = withDefinitions ? await AwaitDefinitionsAsync(report, cancellation) : null;
+        var covers = await end.ReadAsync(cancellation);
+        var requests = RepairRequest.AllOf(connectors.Properties(entry.Connector) ?? new Dictionary<string, string>());
+        return position => !position.IsCopying && requests.TrueForAll(request => request.Id <= position.RepairId)
+            && (position.At.Journal != defined?.Journal || position.At.Offset >= defined.Offset)
+            && covers(position.At.Source) && HasAlterations(position);
+    }
+
+    /// <summary>A changed capture orders its copies without moving in the log. Its next mark comes after them.
+    /// </summary>
+    private bool HasAlterations(FedPosition position) => FedSource.In(engine.Catalog.Current, entry) is not { } source
+        || (position.Revision == source.Revision && position.At.CurrentAtMs >= source.Capture.AlteredAtMs);
+
+    private async Task<JournalPosition?> AwaitDefinitionsAsync(Action<string> report, CancellationToken cancellation)
+    {
+        var capture = await connectors.ConfigAsync(entry.Connector, cancellation);
+        var lacksDdl = connectors.Plugins.SourceOf(capture).HasEventTriggers;
+        if (!lacksDdl || !JournalProperties.HasJournal(capture.Given) || Position is null)
+            return null;
+        var defined = await new CaptureProbe(connectors, capture).AwaitDefinitionsAsync(cancellation);
+        if (defined is null)
+            report($"{Subject} has yet to see the latest migration of its database");
+        return defined;
+    }
+
+    private async Task<SourceDelay?> AwaitAsync(
+        Func<FedPosition, bool> isReached, Action<string> report, CancellationToken cancellation)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var reaching =
+            engine.Sources.AwaitAsync(entry, it => FedPosition.Of(it) is { } at && isReached(at), ended.Token);
+        var stopping = AwaitStopAsync(report, ended.Token);
+        var first = await Task.WhenAny(reaching, stopping);
+        await ended.CancelAsync();
+        await first;
+        return first == stopping ? await stopping : null;
+    }
+
+    private async Task<SourceDelay> AwaitStopAsync(Action<string> report, CancellationToken cancellation)
+    {
+        var (waiting, standing) = (Stopwatch.StartNew(), Stopwatch.StartNew());
+        for (var (attempt, progress) = (0, ""); standing.Elapsed < StallTimeout; attempt++)
+        {
+            await Task.Delay(Marks.Delay(attempt), cancellation);
+            end.RequestMark();
+            var (connector, position) = (Connector, Position);
+            if (StopOf(connector) is { } stop)
+                return stop;
+            var now = $"{position?.At.Source} {connector?.Changes}";
+            if (now != progress || position is { IsCopying: true })
+                standing.Restart();
+            progress = now;
+            if (waiting.Elapsed < ReportAfter)
+                continue;
+            waiting.Reset();
+            report($"waiting for {Subject} to "
+                + (position is { IsCopying: false } ? "reach the end of the log" : "copy its tables"));
+        }
+        return new SourceDelay($"{Subject} has made no progress for {StallTimeout.TotalSeconds} seconds");
+    }
+
+    /// <summary>Returns null if the source continues by itself.</summary>
+    private SourceDelay? StopOf(ConnectorReport? connector) =>
+        connector is null || !CaptureProbe.ContinuesByItself(connector.State) ? StateOf(connector)
+        : FedSource.In(engine.Catalog.Current, entry)?.Capture.Problem is { } problem
+            ? new SourceDelay($"{Subject} has stopped", problem) : null;
+
+    private SourceDelay StateOf(ConnectorReport? connector) => new(
+        $"connector {entry.Connector} is {connector?.State ?? "MISSING"}",
+        connector?.Trace is { } trace ? SourceOptions.Reword(trace, entry.Name) : null);
+
+    private SourceDelay? LagOf(ConnectorReport? connector) => Position switch
+    {
+        _ when connector?.State != "RUNNING" => StateOf(connector),
+        null => new($"{Subject} is starting"),
+        { IsCopying: true } => new($"{Subject} is copying tables"),
+        { At.CurrentAtMs: > 0 and var atMs } when NowMs - Math.Max(atMs, _flushedAtMs) is >= ReportedLagMs and var ms =>
+            new($"{Subject} is {ms / 1000} seconds behind"),
+        _ => null,
+    };
+
+    private SourceDelay? FindingOf(ConnectorReport connector, string table)
+    {
+        var finding = connector.Findings.FirstOrDefault(it => UnfollowedTables.TableOf(it)?.Name == table
+            || (it.Name switch
+            {
+                CaptureChecks.CascadeFinding => true,
+                "rows_left_behind" or "definition_changed" => !HasMigrations(),
+                _ => false,
+            } && SqlCaptures.Names(it, table)));
+        return finding is null ? null : new SourceDelay(
+            $"connector {connector.Name} has the finding {finding.Name} in its status",
+            SourceOptions.Reword($"{finding.Problem}\n  Fix: {finding.Cure}", entry.Name));
+
+        bool HasMigrations() => connectors.Properties(connector.Name) is { } it && MigrationProperties.AreProvided(it);
+    }
+
+    private sealed record Look(long AtMs, ConnectorReport? Connector, SourceDelay? Delay);
+}

@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines;
+using Millrace.Pipelines.Control;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
+using Millrace.Streams.Values;
+
+namespace Millrace.Web.Sources;
+
+/// <summary>Gives the SQL engine the databases behind the server's connectors.</summary>
+internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine) : ICaptures
+{
+    /// <summary>The findings after which a topic can differ from its table although its connector runs.</summary>
+    private static readonly string[] Alarming =
+        ["snapshot_failed", "rows_left_behind", "definition_changed", "foreign_key_cascade", "row_too_large"];
+
+    private readonly ConcurrentDictionary<string, LogEnd> _ends = [];
+    private readonly ConcurrentDictionary<string, SourceWatch> _watches = [];
+
+    public SourceDelay? DelayOf(CatalogEntry source, string? table) => WatchOf(source).DelayOf(table);
+
+    public Task<SourceDelay?> AwaitTablesAsync(
+        CatalogEntry source, bool withDefinitions, Action<string> report, CancellationToken cancellation) =>
+        WatchOf(source).AwaitAsync(withDefinitions, report, cancellation);
+
+    public async Task<SourceDelay?> AwaitTopicsAsync(
+        string connector, Action<string> report, CancellationToken cancellation)
+    {
+        var state = connectors.States.FirstOrDefault(it => it.Name == connector)?.State ?? "MISSING";
+        if (!CaptureProbe.ContinuesByItself(state))
+            return new SourceDelay($"connector {connector} is {state}");
+        try
+        {
+            var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
+            return probe.ReadsLog && await probe.AwaitAsync(EndOf(connector), report, cancellation) is { } cause
+                ? new SourceDelay(cause) : null;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        {
+            return Unreachable(connector, e);
+        }
+    }
+
+    /// <inheritdoc cref="FeedSource"/>
+    public async Task FeedAsync(
+        CatalogEntry source, Func<CancellationToken, Task<ISourceSession>> open, CancellationToken cancellation)
+    {
+        await new SourceFeed(connectors, engine(), source, open).RunAsync(cancellation);
+
+        // A connection would keep the database of a dropped source from being dropped.
+        _ = EndOf(source.Connector).CloseAsync();
+    }
+
+    internal static SourceDelay Unreachable(string connector, Exception error) =>
+        new($"the position of connector {connector} cannot be compared with its database", error.Message);
+
+    /// <summary>A finding names its table only in its text.</summary>
+    internal static bool Names(Finding finding, string table) =>
+        Regex.IsMatch(finding.Problem, $@"(?<!\w){Regex.Escape(table)}(?!\w)");
+
+    internal static string? FindingOf(ConnectorReport connector, string topic) =>
+        (from finding in connector.Findings
+         where Alarming.Contains(finding.Name)
+         from written in connector.Topics
+         where written.Topic == topic && written.Table is { } table && Names(finding, table)
+         select finding.Name).FirstOrDefault();
+
+    internal static SqlException ErrorOf(ConnectorRefusal refusal) => new(refusal.Kind switch
+    {
+        RefusalKind.Forbidden => SqlState.InsufficientPrivilege,
+        RefusalKind.Failed => SqlState.IoError,
+        _ => SqlState.InvalidParameter,
+    }, refusal.Message);
+
+    internal static Task TranslatedAsync(Func<Task> run, string source = "NAME") => TranslatedAsync(async () =>
+    {
+        await run();
+        return true;
+    }, source);
+
+    /// <summary>Turns the errors of connectors, and those of each database's driver, into SQL's.</summary>
+    /// <param name="source">The name in the statements that an error suggests.</param>
+    internal static async Task<T> TranslatedAsync<T>(Func<Task<T>> run, string source = "NAME")
+    {
+        try
+        {
+            return await run();
+        }
+        catch (Exception e) when (e is not (OperationCanceledException or SqlException))
+        {
+            throw e switch
+            {
+                PipelineException it => ErrorOf(it.Refusal with { Message = SourceOptions.Reword(it.Message, source) }),
+                ConnectorException it =>
+                    new SqlException(
+                        SqlState.NotInPrerequisiteState, SourceOptions.Reword(it.Problem, source), cause: e)
+                    {
+                        Hint = SourceOptions.Reword(it.Remedy, source),
+                    },
+                UnauthorizedAccessException => new SqlException(SqlState.InsufficientPrivilege, e.Message, cause: e),
+                ConfigException => new SqlException(SqlState.InvalidParameter, e.Message, cause: e),
+                _ => new SqlException(SqlState.ConnectionFailure, e.Message, cause: e),
+            };
+        }
+    }
+
+    private LogEnd EndOf(string connector) => _ends.GetOrAdd(connector, _ => new LogEnd(connectors, connector));
+
+    private SourceWatch WatchOf(CatalogEntry source) => _watches.GetValueOrDefault(source.Name) is { } watch
+        && watch.Id == source.Id ? watch
+        : _watches[source.Name] = new SourceWatch(connectors, engine(), source, EndOf(source.Connector));
+}
