@@ -142,7 +142,7 @@ public sealed record CatalogEntry(
         Math.Max(Generation, Alterations?.Max(it => (int?)it.Generation) ?? 0),
         Identities?[^1].Generation ?? Capture?.Types?[^1].Generation ?? 0);
 
-    internal bool HasQuery => IsContinuous || Kind == ObjectKind.View;
+    internal bool HasQuery => IsContinuous || Kind is ObjectKind.View or ObjectKind.Function;
 
     /// <summary>The connector of a source or a sink.</summary>
     internal string Connector => Capture?.Connector ?? Name;

@@ -103,7 +103,7 @@ internal static class Definitions
             AllowsPartial = options.Flag("allow_partial") ?? false,
             Topic = isMaterialized ? TopicOf(view, options) : null,
             IsExternal = entry.Engine is not null,
-            Source = entry.Source,
+            Source = entry.Engine is null ? entry.Source : null,
             StoreId = entry.StoreId,
         };
     }
@@ -256,7 +256,6 @@ internal static class Definitions
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
         var plan = PlanOf(view, context) with { ChosenKey = entry.Key };
-        plan = entry.Result?.Keyed(plan) ?? plan;
         if (entry.Source is { } source && plan.Inputs.FirstOrDefault(it => it.Source != source) is { } foreign)
             throw new SqlException(
                 SqlState.InvalidDefinition, $"\"{foreign.Name}\" does not belong to source \"{source}\"");
@@ -265,6 +264,7 @@ internal static class Definitions
         var names = plan.Columns.Select(
             (it, i) => view.Columns.ElementAtOrDefault(i) ?? new Name(it.Name, view.Query.At)).ToList();
         CheckNames(names, view.Name.At);
+        plan = entry.Result?.Keyed(plan, names.ConvertAll(name => name.Text)) ?? plan;
         var columns = plan.Columns.Zip(names, (column, name) => new Column(name.Text, column.Type)).ToList();
         relation = relation with
         {

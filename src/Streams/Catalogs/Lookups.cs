@@ -98,12 +98,15 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
         entry.Source is not null || _entries.Values.Any(it => it?.Capture is not null);
 
     /// <summary>
-    /// The relations that binding has found before its error, and the tables that are named after it. Another name
+    /// The objects that binding has found before its error, and the tables that are named after it. Another name
     /// there may be that of a WITH query, and so of a view that uses this one.
     /// </summary>
-    private List<string> NamedIn(CatalogEntry entry) =>
-        [.. _found.Union(entry.NamedRelations().Select(Entry).Where(it => it?.Kind == ObjectKind.Table)
-            .Select(it => it!.Name))];
+    private List<string> NamedIn(CatalogEntry entry)
+    {
+        var named = entry.NamedRelations().ConvertAll(Entry).Where(it => it?.Kind == ObjectKind.Table);
+        var functions = _entries.Values.Where(it => it?.Kind == ObjectKind.Function && it.Name != entry.Name);
+        return [.. _found.Union(named.Concat(functions).OfType<CatalogEntry>().Select(it => it.Name))];
+    }
 
     private Relation? FindRelation(Name name) => Entry($"{name}") is { } entry ? RelationOf(entry) : null;
 

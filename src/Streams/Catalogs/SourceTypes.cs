@@ -17,7 +17,8 @@ public sealed record SourceType(string Schema, string Name, string Type, int Gen
 /// </summary>
 internal static class SourceTypes
 {
-    /// <summary>Returns null if there is no such type, or if it is a domain over a type that SQL here lacks.</summary>
+    /// <summary>Returns null if there is no such type.</summary>
+    /// <exception cref="SqlException">It is a domain over a type that SQL here lacks.</exception>
     public static SqlType? Find(SourceCapture capture, string name, int generation, int depth = 0)
     {
         var known = Of(capture.Facts?.Types ?? [], 0).Concat(capture.Types ?? [])
@@ -27,10 +28,11 @@ internal static class SourceTypes
             ?? (known.Where(it => it.Name == name).GroupBy(it => it.Key).ToList() is [var only] ? only.Last() : null);
         return found is null || depth > Limits.Depth ? null : Resolve(Parser.ParseType(found.Type));
 
-        SqlType? Resolve(SqlType type) => type switch
+        SqlType Resolve(SqlType type) => type switch
         {
-            { Kind: TypeKind.Unknown, Name: { } other } => Find(capture, other, generation, depth + 1),
-            { Element: { } element } => Resolve(element) is { } resolved ? type with { Element = resolved } : null,
+            { Kind: TypeKind.Unknown, Name: { } other } => Find(capture, other, generation, depth + 1)
+                ?? Catalog.Empty.Context.Resolve(type),
+            { Element: { } element } => type with { Element = Resolve(element) },
             _ => type,
         };
     }

@@ -42,14 +42,14 @@ public sealed record ViewResult(IReadOnlyList<StoredColumn> Columns, bool HasCop
     }
 
     /// <summary>Gives a plan this key. If the tables' keys no longer prove it, the view checks it.</summary>
-    /// <exception cref="SqlException">The plan lacks a column.</exception>
-    internal QueryPlan Keyed(QueryPlan plan)
+    /// <exception cref="SqlException">The view would have other columns.</exception>
+    internal QueryPlan Keyed(QueryPlan plan, List<string> names)
     {
-        if (plan.Columns.Count != Columns.Count)
+        if (!Columns.Select(it => it.Name).SequenceEqual(names))
         {
-            var lost = Columns.Select(it => it.Name).Except(plan.Columns.Select(it => it.Name)).FirstOrDefault();
+            var lost = Columns.Select(it => it.Name).Except(names).FirstOrDefault();
             throw new SqlException(SqlState.UndefinedColumn,
-                lost is null ? "it has gained a column" : $"column \"{lost}\" does not exist");
+                lost is null ? "it would have other columns" : $"column \"{lost}\" does not exist");
         }
         plan = plan with { ChosenKey = null, HasCopies = HasCopies };
         return HasCopies || plan.Key?.SequenceEqual(Key) == true ? plan

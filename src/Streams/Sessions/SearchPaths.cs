@@ -13,6 +13,27 @@ internal static class SearchPaths
         Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system) =>
         FunctionDefinitions.WithSignature(WithSchemas(statement, path, catalog, system), catalog);
 
+    /// <summary>Warns of each name in a view that its source's search path would find in another schema.</summary>
+    public static IEnumerable<string> Differences(CatalogEntry view, IEnumerable<string> uses, Catalog catalog)
+    {
+        var plain = new Dictionary<string, string>();
+        Parser.Parse(view.Sql, name =>
+        {
+            if (!name.IsQualified)
+                plain[view.Bindings?.GetValueOrDefault(name.Text) ?? name.Text] = name.Text;
+            return null;
+        });
+        return
+            from table in uses.Where(plain.ContainsKey).Select(name => catalog.Entries[name])
+            where table.CapturedTable is not null
+            let capture = catalog.Entries[table.Input!].Capture!
+            let first = capture.Facts?.SearchPath.Select(schema => $"{schema}.{plain[table.Name]}")
+                .FirstOrDefault(capture.Declared.Contains)
+            where first is not null && first != table.CapturedTable
+            select $"\"{plain[table.Name]}\" is table {table.CapturedTable} here, but the database's search_path finds "
+                + "another first; write its schema";
+    }
+
     private static Statement WithSchemas(
         Statement statement, IReadOnlyList<string> path, Catalog catalog, ISystemCatalog? system)
     {

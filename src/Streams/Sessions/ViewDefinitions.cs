@@ -32,6 +32,8 @@ internal sealed class ViewDefinitions(SessionContext session)
             replacement.CheckView(relation);
             entry = replacement.WithHistory(entry, relation) with { Indexes = IndexesFor(relation, replacement.Old) };
         }
+        foreach (var difference in SearchPaths.Differences(entry, relation.Uses, catalog))
+            session.Notice(difference);
         if (relation.Plan is not { } plan)
             return entry;
         CatalogChanges.RequireNoLoop(entry, catalog, statement.Name.At);

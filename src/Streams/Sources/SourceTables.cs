@@ -156,7 +156,7 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
             .Select(key => new UniqueKey(key, [.. key.Where(IsNullable)])).ToList();
         return entry with
         {
-            Source = AreStored || _source.Capture!.Facts is not null ? _source.Name : null,
+            Source = _source.Name,
             CapturedTable = table.FullName,
             Divergence = table.Warning,
             Table = facts.IsLike(entry.Table) ? entry.Table : facts,
