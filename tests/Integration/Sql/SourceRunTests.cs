@@ -1,0 +1,143 @@
+using Millrace.Admin;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Restoring;
+using Millrace.Shared;
+using static System.StringComparison;
+
+namespace Millrace.Integration.Sql;
+
+/// <summary>A source's views advance together, and survive crashes, lost topics and each other's failures.</summary>
+public sealed class SourceRunTests(Servers servers) : IAsyncLifetime
+{
+    private readonly int _port = FreePort.Next();
+    private CapturedBank _bank = null!;
+    private MillraceServer _server = null!;
+    private SqlOverPort _sql = null!;
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _bank = await CapturedBank.CreateAsync(servers);
+        _server = await MillraceServer.Start("--sql", $"127.0.0.1:{_port}");
+        _sql = await SqlOverPort.OpenAsync(_port);
+        await _bank.CaptureAsync(_sql);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        TestContext.Current.TestOutputHelper!.WriteLine(_server?.AllErrors ?? "");
+        foreach (var part in new IAsyncDisposable?[] { _sql, _bank, _server }.OfType<IAsyncDisposable>())
+            await part.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task TopicsGetEachChangeOnceDespiteFillsCrashesAndALostChangelog()
+    {
+        using var cluster = new KafkaCluster(_server.Bootstrap);
+        var changelog = Assert.Single(
+            await cluster.Topics.ListAsync(Cancellation), it => it.Name.EndsWith("-changelog", Ordinal)).Name;
+        await _bank.WhileBusyAsync(async () =>
+        {
+            await _bank.DefineAsync(_sql, "rich", "SELECT id, rest FROM shares WHERE rest > 400");
+            await _server.Kill();
+            await StartAgainAsync();
+            await _bank.DefineAsync(
+                _sql, "branches", "SELECT branch, sum(cents) AS cents, count(*) AS n FROM accounts GROUP BY branch");
+            await _bank.DefineAsync(_sql, "digits", "SELECT cents % 4 AS digit FROM accounts");
+            await cluster.Topics.DeleteAsync([changelog], Cancellation);
+            await Poll.Until(() => _server.Errors.Contains($"topic {changelog} was deleted", Ordinal), () => "");
+            await FlushAsync();
+        });
+        await JudgeAsync();
+
+        Assert.Equal(0, await _server.Terminate());
+        await _bank.TransferAsync();
+        await StartAgainAsync();
+        await JudgeAsync();
+        await _sql.RunAsync($"DROP SOURCE {_bank.Name} CASCADE");
+        Assert.DoesNotContain(await cluster.Topics.ListAsync(Cancellation), it => it.Name == changelog);
+    }
+
+    [Fact]
+    public async Task AViewThatCannotRunStopsOnlyItsDependents()
+    {
+        await _bank.DefineAsync(_sql, "holders", "SELECT holder, cents FROM accounts", "WITH (key = 'holder')");
+        await _bank.DefineAsync(_sql, "most", "SELECT max(cents) AS cents FROM holders");
+        await _bank.Postgres.RunAsync("UPDATE accounts SET holder = 'twin' WHERE id < 2");
+        await OnlyHoldersStandStillAsync("several rows of the view have the key");
+
+        await _bank.Postgres.RunAsync("UPDATE accounts SET holder = 'single' WHERE id = 0");
+        await _sql.RunAsync("PAUSE holders");
+        await OnlyHoldersStandStillAsync("it is paused");
+        await _sql.RunAsync("RESUME holders");
+        await JudgeAsync();
+
+        using var cluster = new KafkaCluster(_server.Bootstrap);
+        await cluster.Topics.DeleteAsync(["holders"], Cancellation);
+        await Poll.Until(() => _server.Errors.Contains("the view's topic holders was deleted", Ordinal), () => "");
+        await OnlyHoldersStandStillAsync("was deleted");
+        await _bank.DefineAsync(_sql, "holders", "SELECT holder, cents FROM accounts", "WITH (key = 'holder')");
+
+        Assert.Contains("several rows", await _sql.FailsAsync(
+            "CREATE OR REPLACE MATERIALIZED VIEW holders WITH (key = 'holder') AS "
+            + "SELECT left(holder, 1) AS holder, cents FROM accounts"), Ordinal);
+        await _sql.RunAsync("ALTER VIEW digits SET (engine = 'flink')");
+        await _bank.TransferAsync();
+        Assert.Empty(await _sql.RunAsync("FLUSH; TABLE digits"));
+        await _sql.RunAsync("ALTER VIEW digits SET (engine = 'millrace')");
+        await JudgeAsync();
+    }
+
+    [Fact]
+    public async Task TheClockFailedRowsAndViewsOverTopicsWork()
+    {
+        await _sql.RunAsync("""
+            CREATE MATERIALIZED VIEW past AS SELECT id FROM transfers WHERE at < now();
+            CREATE MATERIALIZED VIEW ratios AS SELECT sum(100 / cents) FROM accounts;
+            CREATE TABLE cities (branch int PRIMARY KEY, city text); INSERT INTO cities VALUES (1, 'Oslo');
+            CREATE MATERIALIZED VIEW mixed AS SELECT city, cents FROM branches JOIN cities USING (branch)
+            """);
+        await _bank.Postgres.RunAsync(
+            "INSERT INTO transfers VALUES (0, now() + '2 s'); UPDATE accounts SET cents = 0 WHERE id = 1");
+        Assert.Equal(["Oslo|400"], await _sql.RunAsync("FLUSH; TABLE mixed"));
+        await Poll.Until(async () => await _sql.RunAsync("TABLE past") is ["0"], () => _sql.Notices);
+
+        await _server.Kill();
+        await StartAgainAsync();
+        await _sql.RunAsync("TABLE ratios");
+        Assert.Contains("division by zero", _sql.Notices, Ordinal);
+        await _bank.Postgres.RunAsync("UPDATE accounts SET cents = 100 WHERE id = 1");
+        await FlushAsync();
+        Assert.Equal(["20"], await _sql.RunAsync("TABLE ratios"));
+        Assert.Single(Librdkafka.Read(_server.Bootstrap, "ratios.dropped"));
+    }
+
+    private async Task OnlyHoldersStandStillAsync(string reason)
+    {
+        await _bank.TransferAsync();
+        await _sql.RunAsync("FLUSH");
+        Assert.Equal(await _bank.Postgres.RunAsync("TABLE shares"), await _sql.RunAsync("TABLE shares"));
+        Assert.DoesNotContain("holders", _sql.Notices, Ordinal);
+        Assert.Equal(20, (await _sql.RunAsync("TABLE holders")).Count);
+        Assert.Contains(reason, _sql.Notices, Ordinal);
+        await _sql.RunAsync("TABLE most");
+        Assert.Contains("it reads view \"holders\"", _sql.Notices, Ordinal);
+    }
+
+    private async Task StartAgainAsync()
+    {
+        await _sql.DisposeAsync();
+        await _server.StartAgain();
+        _sql = await SqlOverPort.OpenAsync(_port);
+    }
+
+    private Task FlushAsync() =>
+        Poll.Until(async () => await _sql.RunAsync("FLUSH") is [] && _sql.Notices == "", () => _sql.Notices);
+
+    private async Task JudgeAsync()
+    {
+        await FlushAsync();
+        await _bank.JudgeAsync(_sql, _server.Bootstrap);
+    }
+}
