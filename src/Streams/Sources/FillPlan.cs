@@ -30,7 +30,7 @@ internal sealed record WantedView(string Id, string Fingerprint, IReadOnlyList<s
 /// </summary>
 internal sealed class FillPlan
 {
-    private readonly Dictionary<string, string> _blocked = [];
+    private readonly HashSet<string> _blocked = [];
 
     /// <param name="wanted">Each after the views that it reads.</param>
     /// <param name="live">The fingerprints of the views that advance with the tables, by id.</param>
@@ -43,17 +43,16 @@ internal sealed class FillPlan
         foreach (var view in wanted)
         {
             var hasObstacle = view.Obstacle != Obstacle.None && !(view.Obstacle == Obstacle.Table && IsLive(view));
-            var cause = hasObstacle ? view.Id
-                : view.Inputs.FirstOrDefault(input => _blocked.ContainsKey(input) || !byId.ContainsKey(input))
-                    ?? failed.Find(other => !IsLive(view) && ShareReplacement(view, other))?.Id;
-            if (cause is not null)
-                _blocked[view.Id] = cause;
+            var lacksInput = view.Inputs.Any(input => _blocked.Contains(input) || !byId.ContainsKey(input));
+            var isTakenBack = !IsLive(view) && failed.Exists(other => ShareReplacement(view, other));
+            if (hasObstacle || lacksInput || isTakenBack)
+                _blocked.Add(view.Id);
         }
 
         // While a replacement can still be taken back, the old definition continues.
         Stop = [.. live.Keys.Where(id => byId.GetValueOrDefault(id)
             is null or { Obstacle: Obstacle.Paused } or { Obstacle: Obstacle.Failed, Replacements: [] })];
-        var due = wanted.Where(view => !_blocked.ContainsKey(view.Id) && !IsLive(view)).ToList();
+        var due = wanted.Where(view => !_blocked.Contains(view.Id) && !IsLive(view)).ToList();
         Cancel = [.. fills.Where(fill => !IsValid(fill, due))];
         var filling = fills.Except(Cancel).SelectMany(fill => fill).ToHashSet();
         Start = [.. Groups(due.FindAll(view => !filling.Contains(view.Fingerprint))).Where(group =>
@@ -62,8 +61,8 @@ internal sealed class FillPlan
         bool IsLive(WantedView view) => live.GetValueOrDefault(view.Id) == view.Fingerprint;
     }
 
-    /// <summary>The views that cannot be filled, each with its own id or that of the view for which it waits.</summary>
-    public IReadOnlyDictionary<string, string> Blocked => _blocked;
+    /// <summary>The ids of the views that cannot be filled.</summary>
+    public IReadOnlySet<string> Blocked => _blocked;
 
     /// <summary>The ids of the live views to stop. Those that read them stop too.</summary>
     public IReadOnlyList<string> Stop { get; }

@@ -97,12 +97,13 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
         var runner = RunnerOf(view);
         var reported = ReportOf(view);
         using var moment = runner?.Store?.TryRead();
+        var error = runner?.Error;
         if (moment is null)
-            return new QueryStatus(view.Name, view.Id, runner?.Error is null ? QueryState.Starting : QueryState.Retrying)
+            return new QueryStatus(view.Name, view.Id, error is null ? QueryState.Starting : QueryState.Retrying)
             {
                 Fingerprint = fingerprint,
-                Message = runner?.Error,
-                ErrorState = runner?.Error is null ? null : SqlState.IoError,
+                Message = error,
+                ErrorState = error is null ? null : SqlState.IoError,
             };
         var rows = moment.Relations.GetValueOrDefault(view.StoreId);
         var stored = StoredStatus.Of(view, fingerprint, rows);

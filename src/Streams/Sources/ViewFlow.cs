@@ -39,14 +39,11 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         _context = new OperatorContext(_state, Outbox.Drop, cancellation) { Stored = this };
         _output = new Output(view.Plan, _context);
         _dataflow = new Dataflow(view.Plan.Root, _context, _output.Push);
-        FollowsClock = view.Plan.Root.Nodes.Any(node => node is ClockFilterNode);
     }
 
     public PlannedView View { get; }
 
     public Outbox Outbox { get; }
-
-    public bool FollowsClock { get; }
 
     public string? Warning { get; private set; }
 
@@ -58,7 +55,7 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         });
 
     /// <summary>Whether the clock alone would change the view.</summary>
-    public bool IsDue(long now) => FollowsClock && now > _context.Time;
+    public bool IsDue(long now) => _dataflow.IsDue(now);
 
     /// <summary>Returns the changes of the result, which must be read before the next call.</summary>
     /// <param name="now">The value of now(), in microseconds.</param>

@@ -24,7 +24,7 @@ internal sealed class ViewSchedule(RunContext run, LiveViews live) : IDisposable
 
     /// <summary>Whether a view that was current when the run began has yet to join it.</summary>
     public bool IsRecovering => _wanted.Exists(view => live.Find(view.Id) is null
-        && !_plan.Blocked.ContainsKey(view.Id) && run.Store.Find(view.Id) is { Error: null });
+        && !_plan.Blocked.Contains(view.Id) && run.Store.Find(view.Id) is { Error: null });
 
     public bool HasFinishedFill => _fills.Exists(fill => fill.IsDone);
 
@@ -142,13 +142,17 @@ internal sealed class ViewSchedule(RunContext run, LiveViews live) : IDisposable
     /// <summary>Says why a view that has not failed is not being filled; null if it is.</summary>
     private string? WaitOf(PlannedView view)
     {
-        if (!_plan.Blocked.TryGetValue(view.Id, out var cause))
-            return null;
         if (view.Entry.IsPaused)
             return "it is paused";
-        if (MissingTableOf(view) is { } table)
-            return $"it waits for the copy of table \"{table.Name}\"";
-        return view.Inputs.FirstOrDefault(input => input.StoreId == cause) is { } inner
-            ? $"it reads view \"{inner.Name}\", which is not running" : "a view that is replaced with it has failed";
+        if (view.Inputs.FirstOrDefault(IsStopped) is { } inner)
+            return $"it reads view \"{inner.Name}\", which is not running";
+        if (!_plan.Blocked.Contains(view.Id))
+            return null;
+        return MissingTableOf(view) is { } table ? $"it waits for the copy of table \"{table.Name}\""
+            : "a view that is replaced with it has failed";
+
+        // A failed view counts as stopped also while it is tried again.
+        bool IsStopped(Relation input) => input.Plan is not null && (_plan.Blocked.Contains(input.StoreId)
+            || _wanted.Find(it => it.Id == input.StoreId) is not { } wanted || run.Failures.Of(wanted) is not null);
     }
 }

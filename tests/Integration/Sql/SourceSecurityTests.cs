@@ -23,7 +23,7 @@ public sealed class SourceSecurityTests(Servers servers)
         server.Environment = [$"MILLRACE_ENCRYPTION_MASTER_KEY={new string('a', 64)}"];
         await server.StartAgain();
         using var cluster = new KafkaCluster(server.Bootstrap, SecuredHttp.ClientProperties("admin"));
-        var settings = new Dictionary<string, string> { ["encryption.enable"] = "true", ["cleanup.policy"] = "compact" };
+        Dictionary<string, string> settings = new() { ["encryption.enable"] = "true", ["cleanup.policy"] = "compact" };
         await cluster.Topics.CreateAsync(
             new NewTopic($"{bank.Name}.public.accounts") { Configs = settings }, cancellation: Cancellation);
         var reads = SecuredServer.Running.Allow("ann", AclOperation.Read, bank.Name);

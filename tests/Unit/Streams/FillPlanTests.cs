@@ -8,7 +8,8 @@ public sealed class FillPlanTests
     [Fact]
     public void ViewsThatReadEachOtherOrShareAReplacementAreFilledTogether()
     {
-        var plan = Plan([View("a1"), View("b1"), View("c1", "ab"), Replaced("d2"), Replaced("e2"), View("f1")], "d1 e1");
+        var plan = Plan(
+            [View("a1"), View("b1"), View("c1", "ab"), Replaced("d2"), Replaced("e2"), View("f1")], "d1 e1");
 
         Assert.Equal(["abc", "de", "f"], Started(plan));
         Assert.Empty(plan.Stop);
@@ -39,7 +40,7 @@ public sealed class FillPlanTests
 
         Assert.Equal(["a"], Started(plan));
         Assert.Equal(["b"], plan.Stop);
-        Assert.Equal("b", plan.Blocked["c"]);
+        Assert.Equal(["b", "c"], plan.Blocked.Order(StringComparer.Ordinal));
     }
 
     [Fact]
