@@ -5,7 +5,7 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Queries;
 
 /// <summary>Writes a source's tables from its journal until it is cancelled, on the source's node.</summary>
-/// <param name="open">Begins a session, once the store is restored. The previous one must have been disposed of.</param>
+/// <param name="open">Begins a session, once the store is restored. The previous one must have ended.</param>
 internal delegate Task FeedSource(
     CatalogEntry source, Func<CancellationToken, Task<ISourceSession>> open, CancellationToken cancellation);
 
@@ -56,7 +56,7 @@ internal sealed record RowChanged(string Table, Datum[]? Before, Datum[]? After)
 
 internal sealed record TableTruncated(string Table) : TableChange(Table);
 
-/// <summary>Creates, renames or alters a table. Columns keep their values by their ids, and new ones are NULL.</summary>
+/// <summary>Creates, renames or alters a table. Columns keep their values by their ids; new ones are NULL.</summary>
 /// <param name="Definition">Null drops the table.</param>
 internal sealed record TableDefined(string Table, CapturedTable? Definition) : TableChange(Table)
 {

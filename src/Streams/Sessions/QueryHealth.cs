@@ -121,11 +121,11 @@ internal sealed class QueryHealth(SessionContext session)
         return cause is null ? null : $"{cause}, so the rows of \"{input.Name}\" may be out of date";
     }
 
-    /// <summary>The rows of a view can be read while it restores the state that has its failures.</summary>
+    /// <summary>A view over topics can be read while it restores the state that has its failures.</summary>
     private async Task<bool> MayHaveUnreportedFailuresAsync(
         Relation view, Catalog catalog, CancellationToken cancellation)
     {
-        if (view is not { Plan: { } plan, Key: not null })
+        if (view is not { Plan: { } plan, Key: not null, Source: null })
             return false;
         var state = session.Engine.Supervisor.StatusOf(catalog.Entries[view.Name]).State;
         if (state is QueryState.Starting or QueryState.Replacing
@@ -140,16 +140,18 @@ internal sealed class QueryHealth(SessionContext session)
     }
 
     /// <summary>A query's status, with a warning if an input is behind, in doubt, or was incomplete.</summary>
-    private QueryStatus StatusOf(CatalogEntry entry, Relation query)
+    /// <param name="seen">The views that have been checked, since layers can reach one in very many ways.</param>
+    private QueryStatus StatusOf(CatalogEntry entry, Relation query, HashSet<string>? seen = null)
     {
         var status = session.Engine.Supervisor.StatusOf(entry);
         if (status is { Warning: not null } or { State: QueryState.Failed or QueryState.Retrying or QueryState.Paused })
             return status;
-        if (InheritedWarningOf(query) is { } inherited)
+        if (InheritedWarningOf(query, seen ?? []) is { } inherited)
             return status with { Warning = inherited, Message = status.Message ?? inherited };
-        if (status.State != QueryState.Running)
+        if (status.State != QueryState.Running && entry.Source is null)
             return status;
-        var warning = query.Plan!.Inputs.Select(it => entry.Source is null ? ConnectorWarningOf(it) : TableWarningOf(it))
+        var warning = query.Plan!.Inputs
+            .Select(it => entry.Source is null ? ConnectorWarningOf(it) : TableWarningOf(it))
             .FirstOrDefault(it => it is not null)
             ?? (entry.IncompleteTopic is { } topic
                 ? $"rows may be missing, because topic {topic} had lost its first records when the view was created"
@@ -157,11 +159,12 @@ internal sealed class QueryHealth(SessionContext session)
         return warning is null ? status : status with { Warning = warning, Message = warning };
     }
 
-    private string? InheritedWarningOf(Relation query)
+    private string? InheritedWarningOf(Relation query, HashSet<string> seen)
     {
         var catalog = session.Engine.Catalog.Current;
-        var inner = query.Plan!.Inputs.FirstOrDefault(
-            input => input.Plan is not null && catalog.Entries.ContainsKey(input.Name) && IsInDoubt(input, catalog));
+        var inner = query.Plan!.Inputs.FirstOrDefault(input => input.Plan is not null && seen.Add(input.Name)
+            && catalog.Entries.TryGetValue(input.Name, out var entry)
+            && WarningOf(input, StatusOf(entry, input, seen)) is not null);
         return inner is null ? null
             : $"it reads view \"{inner.Name}\", whose rows may be out of date or wrong; see SHOW QUERIES";
     }

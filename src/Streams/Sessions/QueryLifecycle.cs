@@ -141,7 +141,8 @@ internal sealed class QueryLifecycle(SessionContext session)
         return session.Engine.Server.AwaitAllMarkersAsync(views.SelectMany(TopicsOf), cancellation);
 
         string[] TopicsOf(CatalogEntry view) => catalog.RelationOf(view).Topic is not { } topic ? []
-            : session.Engine.Supervisor.StatusOf(view).Dropped > 0 ? [topic, topic + ViewWriter.DroppedSuffix] : [topic];
+            : session.Engine.Supervisor.StatusOf(view).Dropped > 0 ? [topic, topic + ViewWriter.DroppedSuffix]
+            : [topic];
     }
 
     /// <summary>Deletes the topics of a query that has left the catalog. The target of an INSERT stays.</summary>

@@ -2,6 +2,7 @@ using Millrace.Streams.Catalogs;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Serving;
+using Millrace.Streams.Sources;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -58,12 +59,13 @@ internal sealed class SourceReads(SessionContext session) : IDisposable
         var repeated = _transaction?.MomentOf(source);
         if ((repeated?.Retain() ?? session.Engine.Sources.TryMoment(source)) is not { } moment)
             return null;
-        if (moment.Epoch < _epochs.GetValueOrDefault(source.Id))
+        var history = SourceEpochs.HistoryOf(moment) ?? source.Id;
+        if (moment.Epoch < _epochs.GetValueOrDefault(history))
         {
             moment.Dispose();
             return null;
         }
-        _epochs[source.Id] = moment.Epoch;
+        _epochs[history] = moment.Epoch;
         snapshot.Add(source, moment);
         if (repeated is null && session.Reads is not null)
             (_transaction ??= new Snapshot()).Add(source, moment.Retain());

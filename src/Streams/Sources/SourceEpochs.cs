@@ -21,7 +21,7 @@ internal sealed record SourceReport(
 /// </summary>
 internal sealed class SourceEpochs : IDisposable
 {
-    private const string PositionNote = "position", StateNote = "state";
+    private const string PositionNote = "position", StateNote = "state", HistoryNote = "history";
 
     /// <summary>The part of a large copy that one transaction logs.</summary>
     private const long SliceBytes = 32 << 20;
@@ -64,6 +64,9 @@ internal sealed class SourceEpochs : IDisposable
 
     /// <inheritdoc cref="ViewSchedule.IsRecovering"/>
     public bool IsRecovering => _schedule.IsRecovering;
+
+    /// <summary>Epochs compare only within one history. Another begins when the changelog has been lost.</summary>
+    public static string? HistoryOf(Moment moment) => moment.Notes.GetValueOrDefault(HistoryNote);
 
     public static SourceCheckpoint? CheckpointIn(Moment moment) =>
         moment.Notes.TryGetValue(PositionNote, out var position) ? new(position, moment.Notes[StateNote]) : null;
@@ -208,6 +211,8 @@ internal sealed class SourceEpochs : IDisposable
         _schedule.Describe();
         if (forces || _store.HasChanges || _run.Producer.IsOpen)
         {
+            if (_store.Last.Epoch == 0)
+                _store.SetNote(HistoryNote, CatalogEntry.NewId());
             _store.Prepare();
             _run.Producer.Commit();
             _store.Publish();

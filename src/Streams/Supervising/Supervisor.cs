@@ -47,6 +47,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     {
         { Engine: not null } => new QueryStatus(view.Name, view.Id, QueryState.External),
         { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused),
+        { Source: not null, Previous: { Source: null } previous } => TakingOver(Sources.StatusOf(view), previous),
         { Source: not null } => Sources.StatusOf(view),
         _ when _runners.TryGetValue(view.Id, out var runner) => runner.Status with { Node = host.NodeId },
         _ when _nodes?.StatusOf(view.Id) is { } reported => reported with { Name = view.Name },
@@ -159,6 +160,17 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
         { IsSwapping: false, Previous: { Source: null } previous } => previous,
         _ => null,
     };
+
+    /// <summary>Until the swap, readers get the rows of the view over topics, and so need its warning.</summary>
+    private QueryStatus TakingOver(QueryStatus status, CatalogEntry previous)
+    {
+        var old = StatusOf(previous);
+        return status.IsLive ? status : status with
+        {
+            Warning = old.State == QueryState.Running ? old.Warning
+                : "its rows may be out of date while its source takes it over",
+        };
+    }
 
     private void Notify() => _changes.Notify();
 
