@@ -102,7 +102,9 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         Assert.Single(await _postgres.RunAsync(
             $"SELECT 1 FROM pg_replication_slots WHERE database = '{_name}' AND NOT temporary"));
         await ChangeAndCompareAsync("DELETE FROM orders WHERE id = 1");
-        await ChangeAndCompareAsync("ALTER TABLE customers ADD score int DEFAULT (random() * 1e9)::int");
+        await _postgres.RunAsync("ALTER TABLE customers ADD score int DEFAULT (random() * 1e9)::int");
+        await _sql.RunAsync($"ALTER SOURCE {_name} REFRESH");
+        await CompareAsync();
         await ChangeAndCompareAsync("CREATE TABLE gifts (id int PRIMARY KEY); INSERT INTO gifts VALUES (1), (2)");
         Assert.Equal(["1", "2"], await _sql.RunAsync("TABLE gifts"));
         await _pipeline.UntilEqualAsync();
@@ -111,6 +113,7 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         await LoseAsync("DELETE FROM orders WHERE id = 2; UPDATE orders SET price = 7 WHERE id = 3");
         await _pipeline.CommandAsync(0, "resync");
         await CompareAsync();
+        await _pipeline.UntilEqualAsync();
         Assert.Equal(before + 2, Events(_name, "public.orders").Count);
 
         await _pipeline.CommandAsync(0, "delete");
@@ -141,9 +144,8 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         await _pipeline.UntilEqualAsync();
         Assert.Matches(@"public\.orders with the key \S+:20}: its event has 64\d{4} bytes",
             await _pipeline.UntilStatusAsync("lacks a change"));
-        await _sql.RunAsync("FLUSH");
-        Assert.Equal(await _postgres.RunAsync(Spent.Replace("GROUP", "WHERE orders.id <> 20 GROUP")),
-            await _sql.RunAsync("TABLE spent"));
+        await CompareAsync();
+        await _sql.RunAsync("SELECT _offset FROM orders");
         Assert.Contains("row_too_large", _sql.Notices);
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
 

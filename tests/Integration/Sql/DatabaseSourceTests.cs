@@ -14,7 +14,7 @@ namespace Millrace.Integration.Sql;
 /// <summary>
 /// CREATE SOURCE ... FROM a database. After FLUSH a view must have what the database answers.
 /// </summary>
-public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
+public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetime
 {
     private const string Password = "s3cret-of-shop";
 
@@ -107,7 +107,6 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
             """);
         await _sql.RunAsync(
             $"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (prices, tasks, parts, users, customers)");
-        Assert.Contains("public.users.mail is a citext", _sql.Notices, Ordinal);
         Assert.Contains("public.tasks (twice). Fix: compute them in a view", _sql.Notices, Ordinal);
         await _sql.RunAsync($"CREATE MATERIALIZED VIEW v AS {Query}");
         await _sql.RunAsync("CREATE MATERIALIZED VIEW latest AS SELECT max(state) FROM tasks");
@@ -126,8 +125,7 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         await _postgres.RunAsync("TRUNCATE rest");
         await Poll.Until(async () => (await _sql.RunAsync("TABLE parts")).Count == 0, () => _server.Errors);
         await _sql.RunAsync("FLUSH");
-        await _sql.RunAsync("TABLE latest");
-        Assert.Contains("to give it new labels", _sql.Notices, Ordinal);
+        await CompareAsync("SELECT max(state) FROM tasks", "TABLE latest");
 
         await _postgres.RunAsync("DROP TABLE prices");
         await _sql.RunAsync($"ALTER SOURCE {_name} REFRESH");
@@ -213,11 +211,14 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         Assert.Equal(["DE|1.50"], await _sql.RunAsync("TABLE v"));
         Assert.Equal(["1|DE|1.50|7"], await _sql.RunAsync("TABLE Orders"));
 
+        await source.SqlAsync("ALTER TABLE Orders RENAME COLUMN n TO m, ADD n int", "CREATE TABLE log (line text)",
+            "INSERT INTO log VALUES ('a'), ('a')", "DELETE FROM log LIMIT 1", "UPDATE Orders SET Id = 5");
+        Assert.Equal(["5|7||a"], await _sql.RunAsync("FLUSH; SELECT Id, m, n, line FROM Orders, log"));
+
         await source.SqlAsync("DROP TABLE Orders",
             "CREATE TABLE Orders (Id int PRIMARY KEY, code char(3), price decimal(8, 2), n int)");
         await _sql.RunAsync("FLUSH");
-        var rows = await _sql.RunAsync("TABLE v");
-        Assert.True(rows.Count == 0 || _sql.Notices.Contains("rows_left_behind", Ordinal), _sql.Notices);
+        Assert.Empty(await _sql.RunAsync("TABLE v"));
         await _sql.RunAsync("DROP SOURCE shop CASCADE");
     }
 
@@ -248,7 +249,7 @@ public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
         foreach (var (rest, expected) in new[]
         {
             ($"'{Url}' FOR TABLES (ordres)", "'ordres' matches no table"),
-            ($"'{Url}' FOR TABLES (log)", "public.log has no primary key"),
+            ($"'{Url}' FOR TABLES (log)", "set_replica_identity"),
             ($"'{Url}' FOR ALL TABLES EXCEPT (log)", "FOR TABLES (public.customers AS name)"),
             ($"'{Url}' FOR TABLES (orders AS sales)", "must be one table"),
             ($"'{Url}' FOR TABLES (customers) WITH (mask = 'customers.nmae')", "matches no column"),

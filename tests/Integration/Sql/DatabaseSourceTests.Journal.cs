@@ -1,0 +1,97 @@
+using System.Text.RegularExpressions;
+using Millrace.Shared;
+using static System.StringComparison;
+
+namespace Millrace.Integration.Sql;
+
+/// <summary>What a source gets from being a pipeline: exact changes, ALTER SOURCE and repairs.</summary>
+public sealed partial class DatabaseSourceTests
+{
+    [Fact]
+    public async Task UnusualChangesAreExactOrReported()
+    {
+        const string Rows = "SELECT id, n::text, md5(body) FROM docs UNION ALL SELECT 0, line, md5(body) FROM log";
+        await _postgres.RunAsync("""
+            CREATE TABLE docs (id int PRIMARY KEY, n numeric, body text);
+            CREATE TABLE log (line text, body text);
+            INSERT INTO docs SELECT i, i, string_agg(md5(j::text), '')
+              FROM generate_series(1, 3) i, generate_series(1, 300) j GROUP BY i;
+            INSERT INTO log SELECT 'same', body FROM docs
+            """);
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (docs, log) WITH (set_replica_identity)");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW v AS {Rows}");
+        string[] changes =
+        [
+            "UPDATE docs SET n = 7; UPDATE docs SET id = 9 WHERE id = 1",
+            "UPDATE docs SET body = '__debezium_unavailable_value' WHERE id = 2",
+            "UPDATE log SET line = NULL WHERE ctid = '(0,1)'; DELETE FROM log WHERE ctid = '(0,2)'",
+            "ALTER TABLE docs ADD x int; ALTER TABLE log ADD x int; UPDATE docs SET n = 8; UPDATE log SET x = 1",
+            "TRUNCATE log; INSERT INTO log VALUES ('new')",
+        ];
+        foreach (var change in changes)
+        {
+            await ChangeAsync(change);
+            await CompareAsync(Rows, "TABLE v");
+        }
+
+        foreach (var number in new[] { "NaN", "1", "NaN" })
+        {
+            await ChangeAsync($"UPDATE docs SET n = '{number}' WHERE id = 3");
+            await _sql.RunAsync("TABLE v");
+            Assert.Equal(number == "NaN", _sql.Notices.Contains("column \"n\" of public.docs has values", Ordinal));
+        }
+        await _sql.RunAsync("DROP VIEW v; ALTER TABLE docs ALTER n TYPE text; FLUSH");
+        await CompareAsync(Rows);
+        Assert.DoesNotContain("has values", _sql.Notices, Ordinal);
+        await _sql.RunAsync($"DROP SOURCE {_name}");
+    }
+
+    [Fact]
+    public async Task ASourceIsAlteredAndItsStopsNameTheirStatements()
+    {
+        await _sql.RunAsync(
+            $"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (customers) WITH (where = 'customers:id > 1')");
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW v AS SELECT id, name FROM customers");
+        Assert.Equal(["2|bob"], await _sql.RunAsync("TABLE v"));
+        var alter = $"ALTER SOURCE {_name} SET";
+        Assert.Contains("matches no column", await _sql.FailsAsync($"{alter} (mask = 'customers.nmae')"), Ordinal);
+        await _sql.RunAsync($"{alter} (where = 'customers:', dry_run)");
+        Assert.Contains("tables to copy: public.customers", _sql.Notices, Ordinal);
+        Assert.Equal(["2|bob"], await _sql.RunAsync("FLUSH; TABLE v"));
+
+        await _sql.RunAsync($"""
+            {alter} (tables = 'customers, public.orders', exclude_columns = 'orders.tags, orders.doc',
+              mask = 'customers.name', where = 'customers:', where = 'orders:id IN (1, 2, 60)',
+              rename = 'public.orders=sales', url = '{Url}?sslmode=disable')
+            """);
+        await ChangeAsync("UPDATE orders SET id = id + 57 WHERE id IN (2, 3)");
+        await CompareAsync("SELECT id, customer, price, day FROM orders WHERE id IN (1, 2, 60)", "TABLE sales");
+        Assert.Equal(["1|***", "2|***"], await _sql.RunAsync("TABLE v"));
+        Assert.DoesNotContain(Password, string.Concat(await _sql.RunAsync($"SHOW CREATE {_name}")), Ordinal);
+
+        await _postgres.RunAsync("ALTER TABLE customers RENAME name TO title; INSERT INTO customers VALUES (3)");
+        await RunTheFixAsync();
+        await CompareAsync("SELECT id, '***' FROM customers", "SELECT id, title FROM customers");
+        await _postgres.RunAsync("ALTER TABLE orders RENAME id TO number; DELETE FROM orders WHERE number = 1");
+        await RunTheFixAsync();
+        Assert.Equal(["60"], await _sql.RunAsync("SELECT number FROM sales"));
+        await _postgres.RunAsync($"ALTER PUBLICATION millrace_{_name} DROP TABLE orders; DELETE FROM orders");
+        await RunTheFixAsync();
+        Assert.Empty(await _sql.RunAsync("TABLE sales"));
+        await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
+    }
+
+    /// <summary>Waits until a reader is warned of a stop, and runs the statement that the warning names.</summary>
+    private async Task RunTheFixAsync()
+    {
+        await Poll.Until(async () =>
+        {
+            await _sql.RunAsync("TABLE sales");
+            return Fix().IsMatch(_sql.Notices);
+        }, () => $"{_sql.Notices}\n{_server.Errors}");
+        await _sql.RunAsync($"{Fix().Match(_sql.Notices)} FLUSH");
+    }
+
+    [GeneratedRegex("ALTER SOURCE [^;]+;")]
+    private static partial Regex Fix();
+}
