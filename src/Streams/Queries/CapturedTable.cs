@@ -31,12 +31,20 @@ public sealed record CapturedTable(string FullName, string Name, string Topic,
     /// <summary>The columns of its stored rows: the database's, as ALTER TABLE has changed them here.</summary>
     public IReadOnlyList<StoredColumn> Layout { get; init; } = [];
 
-    /// <summary>By the keys of the rows, a column whose type does not hold the database's value.</summary>
-    public ImmutableDictionary<string, string> Misfits { get; init; } = [];
+    /// <summary>By the keys of the rows, the columns whose types do not hold the database's values.</summary>
+    public ImmutableDictionary<string, string[]> Misfits { get; init; } = [];
+
+    /// <summary>Whether it has no key, and its copy may have seen changes that the journal repeats.</summary>
+    public bool MayRepeatRows { get; init; }
 
     /// <summary>Why its rows here may differ from the database's; null if nothing is known.</summary>
     [JsonIgnore]
-    public string? Warning => Misfits.Values.Min(StringComparer.Ordinal) is not { } column ? null
+    public string? Warning => !MayRepeatRows ? MisfitWarning
+        : $"table {FullName} has no key and was copied under writes without a lock, which can repeat rows (grant LOCK "
+        + "TABLES to the source's user, and use ALTER SOURCE ... RESYNC)";
+
+    private string? MisfitWarning =>
+        Misfits.Values.SelectMany(columns => columns).Min(StringComparer.Ordinal) is not { } column ? null
         : $"column \"{column}\" of {FullName} has values that its type here does not hold, and "
         + (Key.Contains(column) ? "their rows are missing" : "they are NULL")
         + " (ALTER TABLE can give it the type text)";

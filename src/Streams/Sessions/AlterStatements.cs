@@ -24,6 +24,8 @@ internal sealed class AlterStatements(SessionContext session)
             await session.Permissions.RequireOwnerAsync(entry, catalog, TopicOperation.Alter, cancellation);
             return statement.Actions.Aggregate(catalog, (before, action) => Apply(before, entry.Name, action));
         }, cancellation);
+        if (changed.Require(statement.Name).Source is { } source)
+            await session.Sources.AwaitTablesAsync(changed.Entries[source], withDefinitions: false, cancellation);
         return new SqlResult($"ALTER {changed.Require(statement.Name).Kind.Keywords()}");
     }
 

@@ -80,12 +80,14 @@ internal sealed class ShowStatements(SessionContext session)
                 ?? (entry.Capture is null ? null : TopicSource.Missing(entry.Connector));
             if (connector?.Delay is { } delay)
                 session.Notice($"connector {connector.Name} {delay}; see: millrace connector status {connector.Name}");
+            else if (entry.Capture is not null && session.Engine.Host.Captures?.DelayOf(entry, table: null) is { } own)
+                session.Notice(own.Cause);
             if (entry.Input is { } name && catalog.Entries.TryGetValue(name, out var input)
                 && session.Health.IsInDoubt(catalog.RelationOf(input), catalog))
                 session.Notice(
                     $"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
         }
-        foreach (var warning in objects.Select(it => QueryHealth.ConnectorWarningOf(it.Relation)).OfType<string>())
+        foreach (var warning in objects.Select(it => session.Health.TableWarningOf(it.Relation)).OfType<string>())
             session.Notice(warning);
         return TextRows("SHOW", statement, objects.Select(it =>
             new[] { it.Entry.Name, it.Entry.Kind.Keywords().ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));

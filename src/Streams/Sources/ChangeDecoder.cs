@@ -32,11 +32,13 @@ internal sealed class ChangeDecoder
     private readonly RowFields _fields;
     private readonly RowFields _keyFields;
     private readonly MongoDocuments? _documents;
+
+    /// <summary>The columns that do not fit in the present event.</summary>
+    private readonly HashSet<string> _misfits = [];
     private Schema? _checked;
-    private string? _misfit;
 
     /// <summary>The first half of a change of key. The second may need the row's unchanged values.</summary>
-    private (Datum[]? Key, string? Misfit) _moved;
+    private (Datum[]? Key, string[] Misfits) _moved = (null, []);
 
     public ChangeDecoder(CapturedTable table, bool hasDocuments)
     {
@@ -50,7 +52,10 @@ internal sealed class ChangeDecoder
     }
 
     /// <inheritdoc cref="CapturedTable.Misfits"/>
-    public ImmutableDictionary<string, string> Misfits { get; private set; }
+    public ImmutableDictionary<string, string[]> Misfits { get; private set; }
+
+    /// <summary>Whether the events are a copy's. In a journal, a snapshot repeats rows that the table has.</summary>
+    public bool IsOfCopy { get; init; }
 
     private MongoDocuments[] SingleColumns =>
         field ??= [.. _layout.Columns.Index().Select(column => new MongoDocuments(_layout, [column]))];
@@ -60,15 +65,16 @@ internal sealed class ChangeDecoder
     public TableChange? Decode(ReadRecord record)
     {
         var change = ChangeReader.Read(_values.ReadSplit(record.ValueBytes.Prefix, record.ValueBytes.Own));
-        _misfit = null;
-        if (change.Operation == ChangeOperation.Control)
+        _misfits.Clear();
+        var wouldRepeatRow = change.Operation == ChangeOperation.Read && !IsOfCopy && _layout.Key is null;
+        if (change.Operation == ChangeOperation.Control || wouldRepeatRow)
             return null;
         if (change.Operation == ChangeOperation.Truncate)
         {
             Misfits = Misfits.Clear();
             return new TableTruncated(_table.FullName);
         }
-        if (!change.IsEnvelope || record.KeyBytes.IsNull != _layout.Key is null)
+        if (!change.IsEnvelope || record.KeyBytes.IsNull != (_table.Key.Count == 0))
             throw new MissingRowException(_table.FullName);
         return _layout.Key is null ? DecodeWithoutKey(record, change)
             : change.Operation == ChangeOperation.Delete ? DecodeDelete(record) : DecodePut(record, change);
@@ -83,8 +89,8 @@ internal sealed class ChangeDecoder
         if (change.Operation is ChangeOperation.Update or ChangeOperation.Delete)
             Read(_fields, Checked(change.Before), HeaderOf(record, ChangeReader.OldVerbatimHeader), before = NewRow());
         var after = change.Row is null ? null : ReadRow(record, change);
-        if (_misfit is not null)
-            Misfits = Misfits.SetItem(OtherRows, _misfit);
+        if (_misfits.Count > 0)
+            NoteMisfits(OtherRows);
         return new RowChanged(_table.FullName, before, after);
     }
 
@@ -92,7 +98,7 @@ internal sealed class ChangeDecoder
     {
         var key = NewRow();
         ReadKey(record, key);
-        _moved = (HasKey(key) ? key : null, TakeMisfit(record));
+        _moved = (HasKey(key) ? key : null, TakeMisfits(record));
         return _moved.Key is null || HeaderOf(record, NewKeyHeader) is not null ? null
             : new RowChanged(_table.FullName, key, After: null);
     }
@@ -105,22 +111,32 @@ internal sealed class ChangeDecoder
         var row = _documents is null ? ReadRow(record, change) : ReadDocument(_documents, change.Document.Text!);
         if (!HasKey(row))
             ReadKey(record, row);
-        var (before, earlier) = HeaderOf(record, OldKeyHeader) is null ? (null, TakeMisfit(record)) : _moved;
-        if (earlier is not null && Array.Exists(row, Source.IsUnchanged))
-            _misfit ??= earlier;
-        if (!HasKey(row))
-            _misfit ??= _table.Key[0];
-        if (_misfit is not null)
-            Misfits = Misfits.SetItem(Misfits.Count < MaxMisfits ? TextOfKey(record) : OtherRows, _misfit);
+        var (before, earlier) = HeaderOf(record, OldKeyHeader) is null ? (null, TakeMisfits(record)) : _moved;
+        for (var i = 0; earlier.Length > 0 && i < row.Length; i++)
+        {
+            if (Source.IsUnchanged(row[i]) && earlier.Contains(_table.Layout[i].Name))
+                _misfits.Add(_table.Layout[i].Name);
+        }
+        if (!HasKey(row) && !_misfits.Overlaps(_table.Key))
+            _misfits.UnionWith(_table.Key);
+        if (_misfits.Count > 0)
+            NoteMisfits(Misfits.Count < MaxMisfits ? TextOfKey(record) : OtherRows);
         return new RowChanged(_table.FullName, before, HasKey(row) ? row : null);
     }
 
-    private string? TakeMisfit(ReadRecord record)
+    private void NoteMisfits(string key)
     {
-        if (Misfits.IsEmpty || !Misfits.TryGetValue(TextOfKey(record), out var column))
-            return null;
+        var known = Misfits.GetValueOrDefault(key, []);
+        if (!_misfits.IsSubsetOf(known))
+            Misfits = Misfits.SetItem(key, [.. _misfits.Union(known)]);
+    }
+
+    private string[] TakeMisfits(ReadRecord record)
+    {
+        if (Misfits.IsEmpty || !Misfits.TryGetValue(TextOfKey(record), out var columns))
+            return [];
         Misfits = Misfits.Remove(TextOfKey(record));
-        return column;
+        return columns;
     }
 
     private Datum[] NewRow() => new Datum[_table.Layout.Count];
@@ -182,7 +198,7 @@ internal sealed class ChangeDecoder
             }
             catch (SqlException)
             {
-                _misfit = fields.Columns[columns[i]].Column.Name;
+                _misfits.Add(fields.Columns[columns[i]].Column.Name);
             }
         }
         fields.Overrides.Clear();
@@ -196,7 +212,7 @@ internal sealed class ChangeDecoder
         for (var i = 0; i < row.Length; i++)
         {
             if (!TryRead(SingleColumns[i]))
-                _misfit ??= _table.Layout[i].Name;
+                _misfits.Add(_table.Layout[i].Name);
         }
         return row;
 

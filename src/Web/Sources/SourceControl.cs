@@ -2,8 +2,10 @@ using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
@@ -45,31 +47,39 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
     {
         var request = SourceOptions.Of(statement);
         var stored = StoredIn(catalog);
-        if (statement.Verb == SourceVerb.Refresh)
-            await PipelineRepairs.RestartFailedCaptureAsync(permitted, stored.Status.Capture);
-        else if (statement.Verb == SourceVerb.Resync)
-            await ResyncAsync();
-        else
-            return await ChangeAsync();
-        await (store?.Invoke(null) ?? Task.CompletedTask);
-        return [];
-
-        async Task ResyncAsync()
+        var capture = stored.Status.Capture;
+        if (statement.Verb == SourceVerb.Set)
+            return await ChangeAsync(stored, request, store, cancellation);
+        if (statement.Verb == SourceVerb.Resync)
         {
-            await ReleasedPipelines.AddJournalAsync(permitted, stored.Status.Capture, cancellation);
+            await ReleasedPipelines.AddJournalAsync(permitted, capture, cancellation);
             await new PipelineControl(permitted).ResyncAsync(stored, request.Tables, request.OverwriteTarget == true);
         }
-
-        async Task<List<string>> ChangeAsync()
+        else
         {
-            if (request is { Source: null } and ({ SourcePassword: not null } or { OverwriteTarget: true }))
-                throw new ConnectorException("password and overwrite_target have no effect without url", "give it too");
-            var plan = await new PipelineChange(permitted, stored, request, cancellation).RunForSqlAsync(store);
-            if (plan.Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
-                throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
-            var addsFilter = request.Where.Any(filter => !filter.EndsWith(':'));
-            return [.. LinesOf(plan), .. addsFilter ? [FilterWarning] : Array.Empty<string>()];
+            await PipelineRepairs.RestartFailedCaptureAsync(permitted, capture);
         }
+        await (store?.Invoke(null) ?? Task.CompletedTask);
+        return [.. permitted.States.Where(it => it.Name == capture).SelectMany(it => it.Findings)
+            .Where(it => UnfollowedTables.TableOf(it) is not null).Select(it => TextOf(PipelineFinding.Of(it)))];
+    }
+
+    private async Task<List<string>> ChangeAsync(
+        StoredPipeline stored, PipelineRequest request, Func<string?, Task>? store, CancellationToken cancellation)
+    {
+        if (request is { Source: null } and ({ SourcePassword: not null } or { OverwriteTarget: true }))
+            throw new ConnectorException("password and overwrite_target have no effect without url", "give it too");
+        var plan = await new PipelineChange(permitted, stored, request, cancellation).RunForSqlAsync(store);
+        if (plan.Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
+            throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
+        List<string> lines = [.. plan.Changes, .. plan.Findings.Select(TextOf)];
+        if (plan.Tables.Count > 0)
+            lines.Add($"tables to copy: {NameList.Of(plan.Tables)}");
+        if (plan.RemovedTables.Count > 0)
+            lines.Add($"tables that are no longer followed: {NameList.Of(plan.RemovedTables)}");
+        if (request.Where.Any(filter => !filter.EndsWith(':')))
+            lines.Add(FilterWarning);
+        return lines;
     }
 
     /// <summary>Readers that the user may not see share the capture all the same.</summary>
@@ -82,16 +92,6 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
         {
             HasSqlSibling = catalog.Entries.Values.Count(it => it.Capture?.Connector == connector) > 1,
         };
-    }
-
-    private IEnumerable<string> LinesOf(PipelinePlan plan)
-    {
-        foreach (var line in plan.Changes.Concat(plan.Findings.Select(TextOf)))
-            yield return line;
-        if (plan.Tables.Count > 0)
-            yield return $"tables to copy: {NameList.Of(plan.Tables)}";
-        if (plan.RemovedTables.Count > 0)
-            yield return $"tables that are no longer followed: {NameList.Of(plan.RemovedTables)}";
     }
 
     private string TextOf(PipelineFinding finding) =>

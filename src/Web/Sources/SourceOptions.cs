@@ -50,7 +50,8 @@ internal static partial class SourceOptions
             "resync" => options.Length == 0 ? "RESYNC;" : $"RESYNC WITH ({options});",
             _ => "REFRESH;",
         };
-    }).Replace("resume the pipeline", $"run ALTER SOURCE {SqlType.Quote(source)} REFRESH;", StringComparison.Ordinal);
+    }).Replace("resume the pipeline", $"run ALTER SOURCE {SqlType.Quote(source)} REFRESH;", StringComparison.Ordinal)
+        .Replace(";. ", "; ", StringComparison.Ordinal);
 
     private static string NameOf(string option) => option == "source" ? "url" : option.Replace('-', '_');
 

@@ -46,12 +46,13 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
             return null;
         var table = Defined(Of(names, row, after.Key), after, KeptBy(stored.Columns, migration));
         var kept = migration.Kept.ToDictionary(it => it.Old.Name, it => it.New.Name);
-        var hasLessMisfits = stored.Misfits.Values.Any(name => kept.GetValueOrDefault(name) != name);
+        var movesMisfits = stored.Misfits.Values.SelectMany(it => it).Any(name => kept.GetValueOrDefault(name) != name);
         var hasUnknownValues = table.Columns.ExceptBy(stored.Columns.Select(it => it.Id), it => it.Id)
             .Any(column => !migration.Added.Any(it => it.Name == column.Name && it.Generated is null));
-        return hasLessMisfits || hasUnknownValues ? null : table with
+        return movesMisfits || hasUnknownValues ? null : table with
         {
             Misfits = stored.Misfits,
+            MayRepeatRows = stored.MayRepeatRows,
             UniqueKeys = after.Parts is not null ? table.UniqueKeys : [.. stored.UniqueKeys
                 .Where(key => key.All(kept.ContainsKey)).Select(key => key.Select(name => kept[name]).ToList())],
         };

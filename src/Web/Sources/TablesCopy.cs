@@ -36,7 +36,7 @@ internal sealed class TablesCopy(CopyOrder order, Dictionary<ViewTable, Captured
     private async ValueTask StageAsync(ViewTable viewed, CancellationToken cancellation)
     {
         var table = tables[viewed];
-        var decoder = new ChangeDecoder(table, hasDocuments);
+        var decoder = new ChangeDecoder(table, hasDocuments) { IsOfCopy = true };
         var copy = _staged[viewed] = new StagedRows(table, session.Stage(table, TableLayouts.RelationOf(table)), 0);
         var count = 0L;
         await foreach (var events in order.View.ReadAsync(viewed, condition: null, cancellation))

@@ -27,6 +27,7 @@ internal sealed class TablesTarget : ITarget
     private readonly Dictionary<string, ChangeDecoder> _decoders = [];
     private (string Text, bool NeedsCopy, long RepairId) _state = ("", true, 0);
     private HashSet<string> _outdated = [];
+    private volatile bool _isWriting;
 
     public TablesTarget(ISourceSession session, SourceDescriber describer, TargetContext context)
     {
@@ -81,12 +82,15 @@ internal sealed class TablesTarget : ITarget
         await _describer.ReadFactsAsync(cancellation);
         var tables = order.Tables.ToDictionary(table => table.Table,
             table => _describer.Of(table, _tables.GetValueOrDefault(table.Table.Names.FullName), order.Missed));
+        var keyless = tables.Where(table => table.Value.Key.Count == 0).ToList();
+        if (keyless.Count > 0 && !order.View.Position.Covers(await order.View.EndAsync(cancellation)))
+            keyless.ForEach(table => tables[table.Key] = table.Value with { MayRepeatRows = true });
         return new TablesCopy(order, tables, _session, _describer.HasDocuments, SwitchAsync);
     }
 
     /// <summary>No connection can freeze here, and the views may take long for a large change.</summary>
     public Task<string?> ActivityAsync(CancellationToken cancellation) =>
-        Task.FromResult(IsWriting ? "its views compute their changes" : null);
+        Task.FromResult(_isWriting ? "its views compute their changes" : null);
 
     public ValueTask DisposeAsync()
     {
@@ -95,8 +99,6 @@ internal sealed class TablesTarget : ITarget
         return default;
     }
 
-    private bool IsWriting { get; set; }
-
     private static TableRefusedException CopyOf(string table, string reason) =>
         new(table, $"table {table} is copied again: {reason}") { IsOfMigration = true, CopyReason = reason };
 
@@ -104,7 +106,7 @@ internal sealed class TablesTarget : ITarget
     {
         try
         {
-            IsWriting = true;
+            _isWriting = true;
             await write();
         }
         catch (MissingRowException missing)
@@ -113,7 +115,7 @@ internal sealed class TablesTarget : ITarget
         }
         finally
         {
-            IsWriting = false;
+            _isWriting = false;
         }
     }
 
