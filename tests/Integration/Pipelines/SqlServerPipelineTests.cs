@@ -54,6 +54,28 @@ public sealed class SqlServerPipelineTests(Servers servers)
     }
 
     [Fact]
+    public async Task ASourceInSqlFollowsIt()
+    {
+        await using var source = new FakeSqlServer();
+        await source.CreateAsync("orders");
+        source.Shop.Commit(transaction => transaction.Put("orders", 1L, "a"));
+        var plugin = new InstalledPlugin(source.Properties("")["connector.class"], "sqlserver", () => source.Plugin);
+        await WithWorkerAsync(plugin, async worker =>
+        {
+            await using var sql = new Sql.SqlClient(worker.BootstrapServers, connectors: worker);
+            await sql.RunAsync($"CREATE SOURCE shop FROM '{SqlServerUrl}' FOR ALL TABLES");
+            Assert.Equal(["a"], await sql.RunAsync("CREATE MATERIALIZED VIEW v AS SELECT v FROM dbo.orders; TABLE v"));
+            source.Shop.Commit(transaction =>
+            {
+                transaction.Delete("orders", 1L);
+                transaction.Put("orders", 2L, "b");
+            });
+            Assert.Equal(["b"], await sql.RunAsync("FLUSH; TABLE v"));
+            Assert.Single(sql.Log, line => line.Contains("copying", StringComparison.Ordinal));
+        });
+    }
+
+    [Fact]
     public async Task TablesThatItsTargetHasAlreadyAreChecked()
     {
         servers.Require();
@@ -108,7 +130,10 @@ public sealed class SqlServerPipelineTests(Servers servers)
             await control.DeleteAsync(plan.Name, keepsCapture: false, Token);
         });
 
-    private async Task WithControlAsync(InstalledPlugin source, Func<PipelineControl, Task> use)
+    private Task WithControlAsync(InstalledPlugin source, Func<PipelineControl, Task> use) =>
+        WithWorkerAsync(source, worker => use(new PipelineControl(worker)));
+
+    private async Task WithWorkerAsync(InstalledPlugin source, Func<IConnectors, Task> use)
     {
         await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
         var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
@@ -122,7 +147,7 @@ public sealed class SqlServerPipelineTests(Servers servers)
         using var store = new TopicConnectorStore(broker.BootstrapServers);
         await using var worker = new Connectors([], host, new ConfigProviders([], plugins.Validate), store);
         pipelines.Connectors = worker;
-        await use(new PipelineControl(worker));
+        await use(worker);
     }
 
     private static InstalledPlugin WithUrls(InstalledPlugin standIn) =>

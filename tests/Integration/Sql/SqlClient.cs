@@ -8,6 +8,8 @@ using Millrace.Streams.State;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 using Millrace.Streams.Workers;
+using Millrace.Web.Sources;
+using Millrace.Web.Sql;
 
 namespace Millrace.Integration.Sql;
 
@@ -15,16 +17,21 @@ namespace Millrace.Integration.Sql;
 internal sealed class SqlClient : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-sql-");
+    private readonly SqlConnectors? _connectors;
     private SqlHost _host;
 
     public SqlClient(string bootstrap, StateLimits? limits = null, int? nodeId = null, string? registry = null,
-        Parallelism? parallelism = null)
+        Parallelism? parallelism = null, Millrace.Connect.Runtime.IConnectors? connectors = null)
     {
+        var captures = connectors is null ? null : new SqlCaptures(connectors, () => Engine!);
+        _connectors = connectors is null ? null : new SqlConnectors(connectors, connectors);
         _host = new SqlHost(_ => new ClientSettings(bootstrap), _folder.FullName, notice => Log.Enqueue(notice.Text))
         {
             Limits = limits ?? new(),
             Parallelism = parallelism ?? new(Threads: 1),
             NodeId = nodeId,
+            Captures = captures,
+            Feed = captures is null ? null : captures.FeedAsync,
             Registry = new(
                 registry is null ? [] : new Dictionary<string, string> { ["schema.registry.url"] = registry }),
         };
@@ -41,7 +48,7 @@ internal sealed class SqlClient : IAsyncDisposable
     public async Task<List<string>> RunAsync(string sql)
     {
         using var deadline = Shared.ChildProcess.Deadline();
-        using var session = Engine.OpenSession(new SqlCaller(null));
+        using var session = Engine.OpenSession(new SqlCaller(null) { Connectors = _connectors });
         session.Notice = Log.Enqueue;
         var rows = new List<string>();
         foreach (var statement in Parser.Parse(sql))
