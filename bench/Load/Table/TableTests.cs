@@ -35,6 +35,8 @@ public sealed class TableTests
             Note("sql", await Record.ExceptionAsync(() => SqlPart.RunAsync(report)));
         if (Plan.Has("sql-state"))
             Note("sql-state", await Record.ExceptionAsync(() => SqlStatePart.RunAsync(report)));
+        if (Plan.Has("views"))
+            Note("views", await Record.ExceptionAsync(() => ViewsPart.RunAsync(report)));
         if (Plan.Has("start"))
             Guard("start", () => NodeParts.Start(report));
         await File.WriteAllTextAsync(

@@ -16,6 +16,8 @@ internal sealed class ScanStep : Step
     {
         _run = run;
         _relation = node.Relation;
+
+        // Shared rows ask for all columns, also for the record metadata that none of their readers uses.
         _shape = new RowShape(node.Columns, Array.FindAll(columns, column => column < _relation.Columns.Count));
         Path = path;
         Reach = path.Reach;

@@ -122,6 +122,7 @@ public sealed class SqlHosting(
         Client = ClientOf(caller.Principal, caller.Address),
         Audit = statement => SqlAudit.RecordAsync(caller, statement),
         Connectors = new SqlConnectors(new CallerConnectors(connectors, () => caller), connectors),
+        MayRead = topic => SqlAudit.MayRead(caller, topic),
         CheckModel = address => CheckModel(caller, address),
     });
 

@@ -16,7 +16,7 @@ namespace Millrace.Web.Sql;
 public sealed record SqlPortSettings(IPEndPoint Address, string? TlsListener, int MaxConnections);
 
 /// <summary>
-/// Accepts PostgreSQL's clients, and serves each on the thread pool. Connections that have not logged in have a limit
+/// Accepts PostgreSQL's clients, and serves each on its own thread. Connections that have not logged in have a limit
 /// of their own, so that a cancel request gets through to a full server.
 /// </summary>
 public sealed class SqlPort : IAsyncDisposable

@@ -70,7 +70,7 @@ internal sealed class SqlPortClient(SqlPort port, Socket socket, IPAddress addre
             socket.NoDelay = true;
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 60);
-            _wire = new PgStream(_stream = new NetworkStream(socket));
+            _wire = new PgStream(_stream = new ThreadSocketStream(socket));
             var (version, startup) = await NegotiateAsync(deadline.Token);
             if (version == CancelRequest)
             {
