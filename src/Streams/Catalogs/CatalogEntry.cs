@@ -261,21 +261,6 @@ public sealed record TableFacts(string? Id, string? Alias, IReadOnlyList<ColumnF
     internal bool IsLike(TableFacts? other) => JsonSerializer.Serialize(this) == JsonSerializer.Serialize(other);
 }
 
-public sealed record ViewIndex(string Name, IReadOnlyList<string> Columns)
-{
-    /// <summary>One for each column; null in the indexes of releases up to 0.3.0.</summary>
-    public IReadOnlyList<IndexPart>? Parts { get; init; }
-
-    internal IReadOnlyList<IndexPart> AllParts() => Parts ?? [.. Columns.Select(_ => new IndexPart())];
-}
-
-/// <param name="Expression">What is computed from the column; null for the column itself.</param>
-public sealed record IndexPart(string? Expression = null, bool IsDescending = false, bool NullsFirst = false)
-{
-    internal string Describe(string column) => (Expression ?? column) + (IsDescending ? " DESC" : "")
-        + (NullsFirst == IsDescending ? "" : NullsFirst ? " NULLS FIRST" : " NULLS LAST");
-}
-
 /// <param name="Connector">The connector, which pipelines and other sources may share.</param>
 /// <param name="Declared">The database's tables that were declared once. One that a user drops stays away.</param>
 public sealed record SourceCapture(string Connector, IReadOnlyList<string> Declared)

@@ -21,7 +21,11 @@ internal static class TableDifference
     {
         var alterations = AlterationsOf(entry, relation, table, generation);
         if (alterations.Count > 0)
-            entry = entry with { Alterations = [.. entry.Alterations ?? [], .. alterations] };
+            entry = entry with
+            {
+                Alterations = [.. entry.Alterations ?? [], .. alterations],
+                Indexes = entry.Indexes?.Select(index => index.After(alterations)).OfType<ViewIndex>().ToList(),
+            };
         var key = relation.HasCopies ? [] : relation.Key!.Select(index => relation.Columns[index].Name).ToHashSet();
         if (relation.Topic == table.Topic && key.SetEquals(table.Key))
             return entry;

@@ -106,6 +106,15 @@ public sealed class ServingTests(ServedShop shop) : IClassFixture<ServedShop>, I
     }
 
     [Fact]
+    public async Task AnIndexFollowsARenamedColumn()
+    {
+        await _sql.RunAsync("CREATE INDEX pages ON visits (upper(page))");
+        await _postgres.RunAsync("ALTER TABLE visits RENAME page TO path; INSERT INTO visits VALUES (0, 'cart')");
+        Assert.Contains("Rows read: 1",
+            await _sql.RunAsync("FLUSH; EXPLAIN ANALYZE SELECT 1 FROM visits WHERE upper(path) = 'CART'"));
+    }
+
+    [Fact]
     public async Task AUniqueIndexSaysIfNothingEnforcesIt()
     {
         await _sql.RunAsync("CREATE UNIQUE INDEX proven ON spent (last, customer); DROP INDEX proven");
