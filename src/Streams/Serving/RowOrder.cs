@@ -36,7 +36,7 @@ internal sealed record RowOrder(IReadOnlyList<KeyPart> Parts, bool IsUnique)
             orders.Add(new RowOrder(ordered, isUnique) { Index = ordered.ConvertAll(part => part.Stored) });
         foreach (var index in catalog.Entries[relation.Name].Indexes ?? [])
         {
-            if (PartsOf(index, relation, catalog) is { } parts)
+            if (PartsOf(index, relation, catalog) is { } parts && !BeginsKey(parts))
                 orders.Add(new RowOrder([.. parts, .. raw], isUnique)
                 {
                     Name = index.Name,
@@ -44,6 +44,10 @@ internal sealed record RowOrder(IReadOnlyList<KeyPart> Parts, bool IsUnique)
                 });
         }
         return orders;
+
+        // The store keeps no entries for such an index.
+        bool BeginsKey(List<KeyPart> parts) =>
+            parts.Count <= raw.Count && parts.Zip(raw).All(it => it.Second.Sorts(it.First.Stored));
     }
 
     /// <summary>Returns null if a column of the index is gone, or has a type without an order.</summary>
