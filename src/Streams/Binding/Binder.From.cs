@@ -37,7 +37,8 @@ public sealed partial class Binder
             ? throw new SqlException(SqlState.SyntaxError, "there are more names than columns", names[^1].At)
             : scope with
             {
-                Columns = [.. scope.Columns.Select((it, i) => i < names.Count ? it with { Name = names[i].Text } : it)],
+                Columns = [.. scope.Columns.Select(
+                    (it, i) => i < names.Count ? it with { Name = names[i].Text, PresentName = null } : it)],
             };
 
     private static ValuesNode Constants(IReadOnlyList<Column> columns, IEnumerable<Datum[]> rows) =>

@@ -28,8 +28,8 @@ public sealed partial class Binder
         }
 
         // A full join is a left join and the right rows without a match. Each of the two reads both sides.
-        left = SubqueryRules.Repeatable(left);
-        right = SubqueryRules.Repeatable(right);
+        left = SubqueryRules.Repeatable(left, _rewriter);
+        right = SubqueryRules.Repeatable(right, _rewriter);
         var unmatched = JoinMatchesOfEachRow(JoinKind.Anti, right, left, null, mirrored);
         var nulls = left.Columns.Select(column => Expr.Literal(default, column.Type));
         return new UnionNode(JoinMatchesOfEachRow(JoinKind.Left, left, right, null, on),

@@ -32,7 +32,7 @@ public sealed partial class Binder
     private Binder(BindContext context, Approach approach)
     {
         _context = context;
-        _rewriter = Rewriter.Of(context);
+        _rewriter = approach.Shares ? Rewriter.Of(context).Sharing() : Rewriter.Of(context);
         _needed = _approach = approach;
         _generation = context.Generation;
         Functions.BeginRow();

@@ -54,8 +54,14 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
     /// <summary>Joins in the order of the query, as the views of earlier releases have their state.</summary>
     public static Rewriter Default { get; } = new(StableRules);
 
+    /// <summary>Whether a step that a rule needs several times is computed once.</summary>
+    public bool SharesCopies { get; private init; }
+
     public static Rewriter Of(BindContext context) =>
         !context.OrdersJoins ? Default : context.SharesSlices ? SharingSlices : OrderingJoins;
+
+    /// <summary>The same rules, for a query whose plan would be too large with copies of its steps.</summary>
+    public Rewriter Sharing() => new(rules) { SharesCopies = true };
 
     public PlanNode Rewrite(PlanNode node)
     {

@@ -48,12 +48,12 @@ internal static class SubqueryRules
             return null;
 
         // The arguments come from a second copy of the left side, which must compute the same rows.
-        var left = Repeatable(apply.Left);
+        var left = Repeatable(apply.Left, rewriter);
 
         // Without the wrapper, a watermark would close the groups of a window's bound, and drop late arguments.
         var keys = apply.Arguments.Select(it => apply.Left.BoundOf(it) is null ? it : Functions.Call("coalesce", it));
         var domain = new AggregateNode(left, [.. keys], [], onClose: false) { IsDomain = true };
-        var right = new DomainPushdown(domain, rewriter).Push(apply.Right);
+        var right = new DomainPushdown(Repeatable(domain, rewriter), rewriter).Push(apply.Right);
         var matches = apply.Arguments.Zip(right.References().Skip(apply.Right.Columns.Count),
             (argument, column) => Functions.Identical(argument, column.Shift(apply.Left.Columns.Count)));
         var join = rewriter.Join(apply.Kind, left, right, [.. matches, apply.Condition]);
@@ -61,7 +61,8 @@ internal static class SubqueryRules
     }
 
     /// <summary>Returns a node that has the same rows for each of several readers.</summary>
-    public static PlanNode Repeatable(PlanNode node) => node.Nodes.Any(MayDifferInCopy) ? new SharedNode(node) : node;
+    public static PlanNode Repeatable(PlanNode node, Rewriter rewriter) =>
+        rewriter.SharesCopies || node.Nodes.Any(MayDifferInCopy) ? new SharedNode(node) : node;
 
     /// <summary>The result of an aggregate from a column that is NULL if there were no rows.</summary>
     public static Expr OrOfNoRows(AggregateCall call, Expr result) => call.Name == "count"

@@ -33,6 +33,9 @@ public static class Limits
     /// <summary>The scans, filters, joins and so on in the plan of one query, or of a part that it shares.</summary>
     public const int Steps = 500;
 
+    /// <summary>The steps on one path through all shared parts of a plan.</summary>
+    public const int SharedSteps = 5000;
+
     /// <summary>The terms in all expressions of a statement, with its views expanded.</summary>
     public const int Terms = 500_000;
 

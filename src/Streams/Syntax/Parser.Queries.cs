@@ -9,7 +9,8 @@ public sealed partial class Parser
     private bool IsQuery() => BeginsQuery(0) || AfterQueryInParentheses(0) is "union" or "intersect" or "except";
 
     private bool BeginsQuery(int ahead) =>
-        Is("select", ahead) || Is("with", ahead) || (Is("values", ahead) && Is("(", ahead + 1));
+        Is("select", ahead) || Is("with", ahead) || (Is("values", ahead) && Is("(", ahead + 1))
+        || (ahead > 0 && Is("table", ahead) && !Is("(", ahead + 1));
 
     /// <summary>The token after parentheses that hold just a query; null if they hold anything else.</summary>
     private string? AfterQueryInParentheses(int ahead)

@@ -70,7 +70,7 @@ internal sealed class RandomQueries(Random random)
         if (depth == 0)
             return random.Next(3) == 0 ? Timed() : $"SELECT {Pick("id", "x")} AS x, y FROM {Pick("a", "a", "b", "e")}";
         var (l, r) = ($"({Query(depth - 1)}) l", $"({Query(random.Next(depth))}) r");
-        return random.Next(26) switch
+        return random.Next(32) switch
         {
             0 => $"SELECT {Value()} AS x, {Value()} AS y FROM {l} WHERE {Condition()}",
             1 or 2 => $"SELECT x, {Aggregate()} AS y FROM {l} GROUP BY x {Pick("", "HAVING count(*) > 1")}",
@@ -100,7 +100,7 @@ internal sealed class RandomQueries(Random random)
             19 => $"SELECT x, {Aggregate()} + grouping(x, z)::int AS y FROM (SELECT *, y % 2 AS z FROM {l}) g GROUP BY "
                 + Pick("ROLLUP (x, z)", "CUBE (x, z)", "GROUPING SETS ((x), (z), ())"),
 
-            // DuckDB cannot correlate a subquery over every join, and the engine refuses outer rows with ties.
+            // DuckDB cannot correlate a subquery over every join.
             20 => $"SELECT x, (SELECT {Aggregate()} FROM b r WHERE r.x {Pick("=", "<")} l.y) AS y FROM a l",
             21 => $"SELECT l.x, n.y FROM a l {Pick("", "LEFT")} JOIN LATERAL (SELECT r.y FROM b r WHERE r.x "
                 + $"{Pick("=", ">=")} l.x ORDER BY r.y NULLS LAST LIMIT 2) n ON true",
@@ -108,9 +108,25 @@ internal sealed class RandomQueries(Random random)
             23 => $"SELECT a.x, count(l.y)::int AS y FROM a LEFT JOIN {l} ON l.x = a.y GROUP BY a.id [[||, a.x]]",
             24 => $"SELECT x, {Pick("first_value(y)", "last_value(y)", "nth_value(y, 2)")} "
                 + $"OVER ({AnyFrame("y", "")}) AS y FROM {l}",
-            _ => $"SELECT {Aggregate()} AS x, x AS y FROM {l} GROUP BY l.x",
+            25 => $"SELECT {Aggregate()} AS x, x AS y FROM {l} GROUP BY l.x",
+            _ => OfApplications(l, r),
         };
     }
+
+    /// <summary>Recursion, the clock outside a plain filter, ordered sets and whole rows.</summary>
+    private string OfApplications(string l, string r) => Pick(
+        $"SELECT * FROM (WITH RECURSIVE w (x, y) AS (SELECT x, y FROM {l} UNION SELECT w.x, (w.y + b.y) % 7 "
+            + $"FROM w {Pick("JOIN", "LEFT JOIN")} b ON b.x = w.y) SELECT * FROM w) q",
+        $"SELECT * FROM (WITH RECURSIVE w (x, y) AS (SELECT x, 0 FROM {l} UNION ALL SELECT a.y, w.y + 1 "
+            + "FROM a JOIN w ON a.id = w.x WHERE w.y < 3) SELECT * FROM w) q",
+        $"SELECT x, CASE WHEN {OnClock("y")} THEN y END AS y FROM {l} WHERE x > 2 OR {OnClock("x")}",
+        $"SELECT l.x, r.y FROM {l} {Join()} {r} ON l.x = r.x AND {OnClock(Pick("l.y", "r.y"))}",
+        $"SELECT x, (4 * {Pick("percentile_cont", "percentile_disc")}({Pick("0", "0.25", "0.5", "1")}) "
+            + $"WITHIN GROUP (ORDER BY y))::int AS y FROM {l} GROUP BY x",
+        $"SELECT l.x, count([[r.*||r.x]])::int AS y FROM {l} LEFT JOIN {r} ON r.x = l.y GROUP BY l.x");
+
+    private string OnClock(string value) => $"abs({value}) % 7 * 5 {Pick("<", "<=", "=", "<>", ">", ">=")} "
+        + $"extract(epoch FROM [[now()||{{now}}]]) {Pick("", "% 15")}";
 
     private string Frame(string order, string distance) => Pick($"ORDER BY {order}",
         $"ORDER BY {order} RANGE BETWEEN {distance} PRECEDING AND CURRENT ROW",
