@@ -61,8 +61,8 @@ internal static class SubqueryRules
     }
 
     /// <summary>Returns a node that has the same rows for each of several readers.</summary>
-    public static PlanNode Repeatable(PlanNode node, Rewriter rewriter) =>
-        rewriter.SharesCopies || node.Nodes.Any(MayDifferInCopy) ? new SharedNode(node) : node;
+    public static PlanNode Repeatable(PlanNode node, Rewriter? rewriter = null) =>
+        rewriter is { SharesCopies: true } || node.Nodes.Any(MayDifferInCopy) ? new SharedNode(node) : node;
 
     /// <summary>The result of an aggregate from a column that is NULL if there were no rows.</summary>
     public static Expr OrOfNoRows(AggregateCall call, Expr result) => call.Name == "count"
