@@ -4,8 +4,9 @@ FROM debian:12-slim
 ARG TARGETARCH
 COPY millrace_*_${TARGETARCH}.deb /tmp/millrace.deb
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates etcd-server libicu72 postgresql-client \
+ && apt-get install -y --no-install-recommends ca-certificates etcd-server libicu72 locales postgresql-client \
       /tmp/millrace.deb \
+ && localedef -i en_US -f UTF-8 en_US.UTF-8 \
  && rm -rf /var/lib/apt/lists/* /tmp/millrace.deb
 ENV KAFKA_LISTENERS=PLAINTEXT://:9092 MILLRACE_HTTP_LISTENERS=0.0.0.0:8083
 USER millrace

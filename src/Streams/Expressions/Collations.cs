@@ -43,7 +43,8 @@ internal static partial class Collations
         var type = SharedType(values);
 
         // Another type's equal values have equal texts, if the source has written both.
-        if (Array.Exists(values, it => it.Kind == ExprKind.Literal || it.Type.Leaf.Collation != type.Leaf.Collation))
+        if (type.Leaf.Collation is { Provider: CollationProvider.OtherType }
+            && Array.Exists(values, it => IsConstant(it) || it.Type.Leaf.Collation != type.Leaf.Collation))
             NoteOtherType(type);
         return ForEachText(type, FoldOf) is not { } fold ? values : Array.ConvertAll(values,
             value => value.Is(FoldName) ? value : Expr.Call(FoldName, type, [value], Functions.Strict(fold)));
@@ -115,6 +116,9 @@ internal static partial class Collations
 
     private static void NoteOtherType(Collation other) => Meaning.Current.Differences.Add(
         $"values of its type {other} are text here, with the operators and the order of text");
+
+    private static bool IsConstant(Expr value) =>
+        !value.Descendants.Any(it => it.Kind is ExprKind.Column or ExprKind.Outer or ExprKind.Subquery);
 
     private static SqlType SharedType(Expr[] values) => Derive(values[0].Type, values.Select(value => value.Type));
 

@@ -24,7 +24,8 @@ public static partial class Functions
     /// <summary>Binds a function of jsonb that an overload cannot describe; null for any other.</summary>
     private static Expr? JsonCall(string name, Expr[] args) => (name, args) switch
     {
-        ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var rows]) when LeafType(rows.Type).IsRow =>
+        ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var rows])
+            when HasJsonByField(rows.Type.Leaf) =>
             RowsAsJson(rows),
         ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var arg]) when arg.Typed() is var value =>
             ZonedJson(value) ?? Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
@@ -87,6 +88,10 @@ public static partial class Functions
             [.. args.Select((arg, i) => i % 2 == 0 ? arg.Widen(SqlType.Text) : Call("to_jsonb", arg))],
             all => Lax(all, a => Jsonb.ObjectOf(a.Chunk(2).Select(pair => (pair[0], pair[1])))));
     }
+
+    /// <summary>Earlier releases wrote the times of a struct in the form of a topic.</summary>
+    private static bool HasJsonByField(SqlType type) => type.IsRow || (type.Kind == TypeKind.Struct
+        && type.Fields.Any(it => it.Type.HasInstant || it.Type.IsTimestamp) && !Meaning.Current.IsReleased);
 
     private static Datum KeyOf(Datum key, SqlType type) => key.IsNull ? key : Jsonb.AsText(ToJsonb(key, type));
 

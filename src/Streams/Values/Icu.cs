@@ -29,14 +29,17 @@ internal sealed class Icu(nint library, int release)
     private delegate int MapTitle(
         ref ushort result, int capacity, in ushort text, int length, nint words, byte[] locale, ref int status);
 
+    private delegate int CountAvailable();
+
     private delegate nint GetAvailable(int index);
 
     /// <summary>Null if it is not installed.</summary>
     public static Icu? Library => Loaded.Value;
 
     /// <summary>The language tags for which PostgreSQL creates collations.</summary>
-    public IReadOnlySet<string> Locales => field ??= Enumerable.Range(0, int.MaxValue)
-        .Select(Function<GetAvailable>("uloc_getAvailable").Invoke).TakeWhile(name => name != 0)
+    public IReadOnlySet<string> Locales => field ??= Enumerable
+        .Range(0, Function<CountAvailable>("uloc_countAvailable")())
+        .Select(Function<GetAvailable>("uloc_getAvailable").Invoke)
         .Select(name => Marshal.PtrToStringUTF8(name)!.Replace('_', '-')).Append("und").ToHashSet();
 
     /// <summary>Returns null if the locale is invalid.</summary>

@@ -80,7 +80,7 @@ internal static class ArrowBatches
         {
             BooleanType => [Bits(values, it => it.IsTrue)],
             Int16Type => [Fixed(values, it => (short)it.Long)],
-            Int32Type or Date32Type => [Fixed(values, it => (int)it.Long)],
+            Int32Type or Date32Type => [Fixed(values, it => int.CreateSaturating(it.Long))],
             FloatType => [Fixed(values, it => (float)it.Double)],
             DoubleType => [Fixed(values, it => it.Double)],
             Decimal128Type number => [Fixed(values, it => it.IsNull ? 0 : Unscaled(it.Numeric, number))],
