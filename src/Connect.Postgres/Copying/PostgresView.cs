@@ -44,6 +44,9 @@ internal sealed class PostgresView : IRawCopyView
 
     public IReadOnlyList<string> Unfollowed => _catalog.Unpublished;
 
+    public string BeginSql =>
+        $"{_snapshot.BeginSql} SET row_security = on; SET application_name = '{ViewSessions.WorkerNameOf(_id)}'";
+
     public async Task OpenAsync(CancellationToken cancellation)
     {
         await _snapshot.ConnectAsync(cancellation);

@@ -4,6 +4,10 @@ namespace Millrace.Connect.Copying;
 /// </summary>
 internal interface IRawCopyView : ICopyView
 {
+    /// <summary>Begins a read-only transaction with the view's rows in another session, which ends with the view.
+    /// </summary>
+    string BeginSql => throw new NotSupportedException();
+
     /// <summary>Whether the raw rows of a described table have the values of its events: no rule changes them.
     /// </summary>
     bool CanCopy(ViewTable table);

@@ -93,6 +93,12 @@ internal sealed class Follower(TargetCursor cursor)
     {
         for (var i = 0; i < entries.Count; i++)
         {
+            while (!_isWithinTransaction && !IsAtomic
+                && cursor.Policy.Brake?.WaitAt(cursor.Position.Offset) is { } held)
+            {
+                await CommitAsync(cancellation);
+                await held.WaitAsync(cancellation);
+            }
             _isWithinTransaction = entries[i] is not CommitEntry;
             if (entries[i] is not CommitEntry commit)
             {

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 
 namespace Millrace.Pipelines.Running;
@@ -30,16 +31,21 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
 
     /// <summary>Returns the last commit that a view has; null if a gap hides it, or the view lacks tables.</summary>
     /// <param name="before">The journal's end before the view was opened.</param>
-    public async Task<JournalPosition?> FindAsync(
-        LogPosition view, JournalPosition before, CancellationToken cancellation)
+    public Task<JournalPosition?> FindAsync(LogPosition view, JournalPosition before, CancellationToken cancellation) =>
+        FindAsync(parts.Journal, parts.Source, view, before, () => progress.Await(Capture), cancellation);
+
+    /// <summary>The same outside a run.</summary>
+    /// <param name="awaiting">Is called whenever it begins to wait for a later commit.</param>
+    public static async Task<JournalPosition?> FindAsync(IJournal journal, ICopySource source, LogPosition view,
+        JournalPosition before, Action awaiting, CancellationToken cancellation)
     {
-        var known = parts.Source.Parse(before.Source);
+        var known = source.Parse(before.Source);
         if (!view.Covers(known))
             return null;
         if (known.Covers(view))
             return before;
-        using var reader = parts.Journal.ReadAfter(before, JournalContent.Definitions);
-        progress.Await(Capture);
+        using var reader = journal.ReadAfter(before, JournalContent.Definitions);
+        awaiting();
         for (var last = before; ;)
         {
             foreach (var entry in await reader.ReadAsync(cancellation))
@@ -52,12 +58,12 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
                     continue;
                 }
 
-                var at = parts.Source.Parse(commit.Source);
+                var at = source.Parse(commit.Source);
                 if (!view.Covers(at))
                     return last;
                 if (at.Covers(view))
                     return commit;
-                progress.Await(Capture);
+                awaiting();
                 last = commit;
             }
         }

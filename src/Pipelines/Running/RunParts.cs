@@ -53,6 +53,8 @@ internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairReque
 
     public bool SetsAside { get; init; }
 
+    public Brake? Brake { get; init; }
+
     /// <inheritdoc cref="PipelineSettings.Adopts"/>
     public bool Adopts { get; init; }
 

@@ -104,6 +104,9 @@ public sealed record CatalogEntry(
     /// <summary>The source whose store has the rows of a table or of a materialized view.</summary>
     public string? Source { get; init; }
 
+    /// <summary>The source whose database has written the text of a view or a function.</summary>
+    public string? ImportedFrom { get; init; }
+
     /// <summary>For a source's view that has been replaced, the id of its first definition.</summary>
     public string? FirstId { get; init; }
 

@@ -137,7 +137,7 @@ internal static class SourceViews
     }
 
     /// <summary>The operators get no rows, so the store never creates its file.</summary>
-    private static List<Read> ReadsOf(QueryPlan plan)
+    public static List<Read> ReadsOf(QueryPlan plan)
     {
         using var store = StateStore.Temporary("", new StateLimits());
         var context = new OperatorContext(store, _ => { }, CancellationToken.None);
@@ -152,5 +152,5 @@ internal static class SourceViews
     private static string Hash(string text) =>
         Convert.ToHexStringLower(SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(text)), 0, 16);
 
-    private sealed record Read(Relation Relation, HashSet<int> Columns);
+    public sealed record Read(Relation Relation, HashSet<int> Columns);
 }

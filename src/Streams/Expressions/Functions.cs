@@ -33,6 +33,8 @@ public static partial class Functions
     /// <exception cref="SqlException">There is no such function for these types.</exception>
     public static Expr Call(string name, params Expr[] args)
     {
+        if (TreeCall(name, args) is { } ofTree)
+            return ofTree;
         foreach (var arg in Table.Contains(name) ? args : [])
             Collations.NoteOtherType(arg.Type);
         var special = CitextCall(name, args) ?? ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args)

@@ -81,6 +81,8 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
         {
             "oid" => SqlType.BigInt,
             _ when name.Split('.')[^1] == SqlType.Citext.Name => SqlType.Citext,
+            _ when name.Split('.')[^1] is ("ltree" or "lquery" or "inet" or "cidr" or "macaddr") and var other =>
+                SqlType.Other(other),
             "name" or "jsonpath" => SqlType.Text,
             "char" => SqlType.Text with { IsPadded = true, Precision = 1 },
             _ => throw SqlException.Unknown(SqlState.UndefinedObject, "type", name, Parser.KnownTypes, type.At),

@@ -19,6 +19,9 @@ public interface ICaptures
     /// <summary>The same for the topics of a source connector. It returns at once if that reads no database's log.
     /// </summary>
     Task<SourceDelay?> AwaitTopicsAsync(string connector, Action<string> report, CancellationToken cancellation);
+
+    /// <exception cref="Values.SqlException">The database cannot be reached.</exception>
+    internal Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation);
 }
 
 /// <param name="Cause">A clause that every reader may see.</param>

@@ -25,6 +25,8 @@ public sealed record AuditedStatement(string Action, string Name, bool ChangesCa
         CreateIndex it => new("CREATE INDEX", $"{it.View}", true),
         DropIndex it => new("DROP INDEX", it.Name.Text, true),
         InsertStatement it => new("INSERT", $"{it.Target}", it.IsContinuous),
+        ImportViews it => new("IMPORT VIEW", string.Join(", ", it.Views), true),
+        VerifyView it => new("VERIFY VIEW", $"{it.Name}", false),
         TestStatement => new("TEST", "", false),
         ExportView it => new("EXPORT VIEW", $"{it.Name}", false),
         DescribeStatement it => new("DESCRIBE", $"{it.Name}", false),

@@ -1,4 +1,5 @@
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -10,6 +11,9 @@ internal sealed class CreateStatements(SessionContext session)
 {
     /// <summary>Whether the statement stands for dbt's renaming; see <see cref="ModelSwaps"/>.</summary>
     public bool ReplacesModel { get; init; }
+
+    /// <inheritdoc cref="CatalogEntry.ImportedFrom"/>
+    public string? ImportedFrom { get; init; }
 
     public async Task<SqlResult> CreateAsync(CreateStatement statement, CancellationToken cancellation)
     {
@@ -31,6 +35,7 @@ internal sealed class CreateStatements(SessionContext session)
             Bindings = statement.Bindings,
             Owner = session.Caller.User,
             Rules = CatalogEntry.SourceRules,
+            ImportedFrom = ImportedFrom,
         };
         if (statement is CreateSource source)
         {
@@ -54,7 +59,7 @@ internal sealed class CreateStatements(SessionContext session)
     private async Task<CatalogEntry> DefineAsync(CreateStatement statement, CatalogEntry entry, Catalog catalog,
         List<Func<Task>> undo, CancellationToken cancellation)
     {
-        var old = catalog.Entries.GetValueOrDefault(entry.Name);
+        var old = await ReplacedAsync(entry, catalog, cancellation);
         if (old is not null && !(statement.OrReplace && old.Kind == entry.Kind))
             throw statement is CreateFunction
                 ? new SqlException(SqlState.DuplicateFunction, $"function {entry.Name} already exists", statement.At)
@@ -63,7 +68,8 @@ internal sealed class CreateStatements(SessionContext session)
         if (old is null)
             CatalogChanges.RequireFreePlace(catalog, statement.At);
         SchemaStatements.RequireSchema(catalog, entry.Schema, statement.Name.At);
-        entry = entry with { FirstName = old is null ? catalog.FreeFirstName(entry.Name) : old.FirstName };
+        var namesake = catalog.Entries.GetValueOrDefault(entry.Name);
+        entry = entry with { FirstName = namesake is null ? catalog.FreeFirstName(entry.Name) : namesake.FirstName };
         statement = entry.Named(statement);
 
         // The topic stays, so its records keep the form and the meaning that its consumers know.
@@ -89,6 +95,18 @@ internal sealed class CreateStatements(SessionContext session)
                 .DefineViewAsync(statement, entry, replacement, catalog, undo, cancellation),
         };
         return replacement is null ? entry : WithAwaitedViews(entry, replacement, catalog);
+    }
+
+    /// <summary>An import can materialize a view that it has created before, which then counts as a new one.</summary>
+    private async Task<CatalogEntry?> ReplacedAsync(CatalogEntry entry, Catalog catalog, CancellationToken cancellation)
+    {
+        var old = catalog.Entries.GetValueOrDefault(entry.Name);
+        if (old?.Kind != ObjectKind.View || entry is not { Kind: ObjectKind.MaterializedView, ImportedFrom: not null })
+            return old;
+        await session.Permissions.RequireOwnerAsync(old, catalog, TopicOperation.Write, cancellation);
+        new Replacement(catalog, old, default, ReplacesModel)
+            .Affected(catalog.With(entry.Name, entry with { Source = ImportedFrom }));
+        return null;
     }
 
     /// <summary>A view that has failed before cannot make a replacement fail.</summary>

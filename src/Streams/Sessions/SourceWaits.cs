@@ -53,6 +53,23 @@ internal sealed class SourceWaits(SessionContext session)
             session.Notice(WarningOf(delay, source.Name, source.Owner));
     }
 
+    /// <summary>Connects to a source's database for IMPORT or VERIFY, once its tables are up to date.</summary>
+    public async Task<ISourceDatabase> OpenDatabaseAsync(
+        CatalogEntry source, Statement statement, CancellationToken cancellation)
+    {
+        if (source.Capture is null || Captures is null)
+            throw new SqlException(
+                SqlState.WrongObjectType, $"\"{source.Name}\" is not a source that was created from a URL");
+        await session.Permissions.Connectors(statement)
+            .RequireLoginAsync(source.Connector, runsOwnText: statement is VerifyView, cancellation);
+        if (source.Capture.Facts?.Product != "postgresql")
+            throw SqlException.Unsupported(
+                $"{AuditedStatement.Of(statement).Action} with another database than PostgreSQL",
+                statement.At, "Views here are written in PostgreSQL's dialect, which that database does not have.");
+        await AwaitTablesAsync(source, withDefinitions: true, cancellation);
+        return await Captures.OpenDatabaseAsync(source, cancellation);
+    }
+
     /// <summary>Says why the stored rows of a source's table may be out of date; null if nothing is known.</summary>
     public string? WarningOf(Relation table)
     {

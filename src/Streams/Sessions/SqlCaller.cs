@@ -43,6 +43,10 @@ public interface ISqlConnectors
     /// <summary>Returns null if the target keeps every record, or if the connector cannot be created.</summary>
     SinkKey? KeyOf(string name, IReadOnlyDictionary<string, string> properties);
 
+    /// <summary>Checks that the user may use a connector's login.</summary>
+    /// <param name="runsOwnText">Also needs the right to change its properties, which can run any statement.</param>
+    Task RequireLoginAsync(string connector, bool runsOwnText, CancellationToken cancellation);
+
     /// <summary>Deletes a connector if it exists.</summary>
     /// <exception cref="Values.SqlException">The user may not.</exception>
     Task DeleteAsync(string name);

@@ -103,7 +103,8 @@ public sealed partial class Parser
     /// <summary>Parses what follows OPERATOR, and returns the operator.</summary>
     private string ParseQualifiedOperator() => InParentheses(() =>
     {
-        Accept("pg_catalog", ".");
+        // The operators of citext and ltree are in the schema of their extension.
+        _index += IsName && Is(".", 1) ? 2 : 0;
         return Current.Kind == TokenKind.Symbol ? Advance().Text : throw Unexpected("an operator");
     });
 

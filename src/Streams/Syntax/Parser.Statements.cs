@@ -44,6 +44,10 @@ public sealed partial class Parser
             return ParseSubscribe();
         if (Accept("test"))
             return ParseTest();
+        if (Accept("import"))
+            return ParseImport();
+        if (Accept("verify"))
+            return ParseVerify();
         if (Accept("explain"))
             return ParseExplain();
         if (Accept("show"))

@@ -82,6 +82,9 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>The type of an array's innermost elements, or else this.</summary>
     internal SqlType Leaf => Kind == TypeKind.Array ? Element!.Leaf : this;
 
+    /// <summary>The source's name of a type, or of an array's elements, that is text only here.</summary>
+    internal string? OtherName => Leaf.Collation is { Provider: CollationProvider.OtherType } it ? it.Locale : null;
+
     internal bool IsCollatable => Leaf is { Kind: TypeKind.Text, Labels: null };
 
     internal bool HasInstant => Has(static type => type.Kind == TypeKind.TimestampTz);
@@ -111,6 +114,9 @@ public sealed record SqlType(TypeKind Kind)
     public static SqlType MapOf(SqlType value) => new(TypeKind.Map) { Element = value };
 
     public static SqlType StructOf(IEnumerable<SqlField> fields) => new(TypeKind.Struct) { Fields = [.. fields] };
+
+    /// <inheritdoc cref="OtherName"/>
+    internal static SqlType Other(string name) => Text.With(new Collation(CollationProvider.OtherType, name));
 
     internal static SqlType RowOf(IEnumerable<SqlField> fields) => StructOf(fields) with { IsRow = true };
 

@@ -27,6 +27,8 @@ internal sealed class SourceFeed(
 
     private IReadOnlyDictionary<string, string> _secrets = new Dictionary<string, string>();
 
+    public required Brake Brake { get; init; }
+
     /// <summary>Runs until it is cancelled, or the source is dropped.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -54,6 +56,7 @@ internal sealed class SourceFeed(
             Jobs = PipelineDefinition.Of(pipeline.AsSink(), new Dictionary<string, string>()).Jobs
                 ?? PipelineSettings.DefaultJobs,
             Adopts = true,
+            Brake = Brake,
             IsOfCapture = true,
         };
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -5,7 +5,10 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Running;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Moments;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Values;
@@ -21,6 +24,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
 
     private readonly ConcurrentDictionary<string, LogEnd> _ends = [];
     private readonly ConcurrentDictionary<string, SourceWatch> _watches = [];
+    private readonly ConcurrentDictionary<string, Brake> _brakes = [];
 
     public SourceDelay? DelayOf(CatalogEntry source, string? table) => WatchOf(source).DelayOf(table);
 
@@ -46,11 +50,26 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
         }
     }
 
+    public Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
+        TranslatedAsync<ISourceDatabase>(async () =>
+        {
+            var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
+            var capture = await connectors.ConfigAsync(source.Connector, cancellation);
+            var session = await connectors.Plugins.SourceOf(capture).OpenCatalogAsync(capture, cancellation);
+            return new SourceDatabase(connectors, capture, session, fed, engine().Sources)
+            {
+                Brake = _brakes.GetValueOrDefault(source.Id),
+                End = EndOf(source.Connector),
+            };
+        });
+
     /// <inheritdoc cref="FeedSource"/>
     public async Task FeedAsync(
         CatalogEntry source, Func<CancellationToken, Task<ISourceSession>> open, CancellationToken cancellation)
     {
-        await new SourceFeed(connectors, engine(), source, open).RunAsync(cancellation);
+        var brake = _brakes[source.Id] = new Brake();
+        await new SourceFeed(connectors, engine(), source, open) { Brake = brake }.RunAsync(cancellation);
+        _brakes.TryRemove(KeyValuePair.Create(source.Id, brake));
 
         // A connection would keep the database of a dropped source from being dropped.
         _ = EndOf(source.Connector).CloseAsync();

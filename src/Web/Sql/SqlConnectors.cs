@@ -38,6 +38,15 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
         }
     }
 
+    public Task RequireLoginAsync(string connector, bool runsOwnText, CancellationToken cancellation) =>
+        SqlCaptures.TranslatedAsync(async () =>
+        {
+            await permitted.ConfigAsync(connector, cancellation);
+            if (runsOwnText)
+                Check(permitted.Authorize(
+                    new Dictionary<string, string>(all.Properties(connector)!) { ["name"] = connector }));
+        });
+
     public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
 
     public Task<PlannedCapture> PlanCaptureAsync(CreateSource statement, CancellationToken cancellation) =>

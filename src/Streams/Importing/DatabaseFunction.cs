@@ -1,0 +1,40 @@
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Importing;
+
+/// <summary>A function as PostgreSQL's catalog has it.</summary>
+/// <param name="Header">Its statement without language, settings and body.</param>
+/// <param name="Sql">Its whole statement.</param>
+internal sealed record DatabaseFunction(string Header, string Language, string Body, string Sql)
+{
+    private const string PathSetting = "search_path=";
+
+    /// <summary>Each as NAME=VALUE.</summary>
+    public required string[] Settings { get; init; }
+
+    public required IReadOnlyList<string> UsualPath { get; init; }
+
+    /// <summary>The function with a body that stands in for its own.</summary>
+    public CreateFunction Outline => (CreateFunction)Parser.Parse($"{Header} RETURN NULL")[0];
+
+    /// <exception cref="SqlException">It cannot be written in SQL.</exception>
+    public ObjectDefinition InSql()
+    {
+        var own = Array.Find(Settings, it => it.StartsWith(PathSetting, StringComparison.Ordinal));
+        var text = Language switch
+        {
+            "sql" => Sql,
+            "plpgsql" => Header + string.Concat(Settings.Where(it => it != own).Select(SetClause))
+                + $" LANGUAGE sql AS $translated$ {new Procedural(Outline, Body).ToQuery()} $translated$",
+            _ => throw SqlException.Unsupported($"LANGUAGE {Language}"),
+        };
+        return new ObjectDefinition(text)
+        {
+            Path = own is null ? UsualPath : [.. own[PathSetting.Length..].Split(',').Select(it => it.Trim(' ', '"'))],
+        };
+
+        static string SetClause(string setting) =>
+            $" SET {setting.Split('=')[0]} = {SqlText.Quote(setting.Split('=', 2)[1])}";
+    }
+}

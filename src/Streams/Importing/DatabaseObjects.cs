@@ -1,0 +1,123 @@
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Importing;
+
+/// <summary>A table, view or function of a source's database.</summary>
+/// <param name="Quoted">The name with its schema, as SQL.</param>
+internal sealed record DatabaseObject(string Oid, ObjectKind Kind, string Schema, string Name, string Quoted)
+{
+    public string Key => SchemaNames.Key(Schema, Name);
+
+    public override string ToString() => $"{Kind.Keywords().ToLowerInvariant()} {Quoted}";
+}
+
+/// <param name="Text">A view's query, or the statement that creates a function.</param>
+internal sealed record ObjectDefinition(string Text)
+{
+    /// <summary>The OIDs of the functions that it calls; null if the database knows only their names.</summary>
+    public string[]? Calls { get; init; }
+
+    /// <summary>The schemas of its names that have none.</summary>
+    public IReadOnlyList<string> Path { get; init; } = [];
+}
+
+/// <summary>Reads the definitions in a PostgreSQL database, except those of extensions.</summary>
+/// <param name="path">The search path of the connector's login.</param>
+internal sealed class DatabaseObjects(
+    ISourceDatabase database, IReadOnlyList<string> path, CancellationToken cancellation)
+{
+    private const string IsUsers = "o.oid >= 16384 "
+        + "AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = o.tableoid AND objid = o.oid AND deptype = 'e')";
+
+    /// <summary>With this search path, the server writes each name with its schema.</summary>
+    private const string Names = $"""
+        SET default_transaction_read_only = on; SET search_path = pg_catalog; SET IntervalStyle = postgres;
+        SET jit = off;
+        SELECT id, kind, nspname, name, format('%I.%I', nspname, name) FROM (
+          SELECT oid, CASE relkind WHEN 'v' THEN 'View' WHEN 'm' THEN 'MaterializedView' ELSE 'Table' END,
+            relnamespace, relname FROM pg_class o WHERE relkind IN ('v', 'm', 'r', 'p', 'f') AND {IsUsers}
+          UNION ALL SELECT oid, 'Function', pronamespace, proname FROM pg_proc o WHERE {IsUsers}
+        ) objects (id, kind, namespace, name) JOIN pg_namespace n ON n.oid = namespace ORDER BY id
+        """;
+
+    private List<DatabaseObject> _all = [];
+
+    public async Task ListAsync() => _all = (await QueryAsync(Names))
+        .ConvertAll(row => new DatabaseObject(row[0], Enum.Parse<ObjectKind>(row[1]), row[2], row[3], row[4]));
+
+    /// <exception cref="SqlException">The database has no such view.</exception>
+    public DatabaseObject RequireView(Name name)
+    {
+        var views = _all.FindAll(it => it.Kind is ObjectKind.View or ObjectKind.MaterializedView);
+        return Find(name, path).Intersect(views).FirstOrDefault() ?? throw SqlException.Unknown(
+            SqlState.UndefinedObject, "the database's view", name.Written, views.Select(it => it.Key), name.At);
+    }
+
+    /// <summary>The relation or the overloads that a name stands for.</summary>
+    public List<DatabaseObject> Find(Name name, IReadOnlyList<string> schemas)
+    {
+        var named = _all.FindAll(it => name.Text.StartsWith(it.Name, StringComparison.Ordinal)
+            && name.Text[it.Name.Length..] == (it.Kind == ObjectKind.Function ? CreateFunction.AnyParameters : ""));
+        return (name.IsQualified ? [name.Schema ?? SchemaNames.Public] : schemas)
+            .Select(schema => named.FindAll(it => it.Schema == schema)).FirstOrDefault(found => found.Count > 0) ?? [];
+    }
+
+    /// <exception cref="SqlException">The view needs something that its text does not show.</exception>
+    public async Task<ObjectDefinition> ViewAsync(DatabaseObject view)
+    {
+        var row = (await QueryAsync($"""
+            WITH used AS (SELECT refclassid, refobjid FROM pg_depend JOIN pg_rewrite r ON r.oid = objid
+              WHERE classid = r.tableoid AND ev_class = {view.Oid} AND ev_type = '1')
+            SELECT pg_get_viewdef({view.Oid}::oid, true),
+              (SELECT string_agg(refobjid::text, ' ') FROM used WHERE refclassid = 'pg_proc'::regclass),
+              coalesce(
+                (SELECT 'operator ' || min(oid)::regoperator FROM pg_operator o
+                  WHERE (tableoid, oid) IN (TABLE used) AND {IsUsers}),
+                (SELECT 'cast by ' || min(castfunc)::regprocedure FROM pg_cast o
+                  WHERE ('pg_proc'::regclass, castfunc) IN (TABLE used) AND {IsUsers}))
+            """))[0];
+        return row is [var query, var calls, ""] ? new ObjectDefinition(query.TrimEnd(';')) { Calls = calls.Split(' ') }
+            : throw SqlException.Unsupported($"the database's own {row[2]}");
+    }
+
+    public async Task<DatabaseFunction> FunctionAsync(DatabaseObject function) => await QueryAsync($"""
+        SELECT pg_get_function_arguments(p.oid), pg_get_function_result(p.oid), proisstrict, lanname, prosrc,
+          pg_get_functiondef(p.oid), array_to_string(proconfig, chr(10))
+        FROM pg_proc p JOIN pg_language l ON l.oid = prolang WHERE p.oid = {function.Oid} AND prokind = 'f'
+        """) is [[var parameters, var result, var isStrict, var language, var body, var sql, var settings]]
+        ? new DatabaseFunction($"CREATE OR REPLACE FUNCTION {function.Quoted}({parameters}) RETURNS {result}"
+            + (isStrict == "t" ? " STRICT" : ""), language, body, sql.TrimEnd())
+        {
+            Settings = settings.Split('\n', StringSplitOptions.RemoveEmptyEntries),
+            UsualPath = path,
+        }
+        : throw SqlException.Unsupported("a user's aggregate");
+
+    /// <summary>The statements that create a materialized view's indexes.</summary>
+    public async Task<List<string>> IndexesAsync(DatabaseObject view) => (await QueryAsync(
+        $"SELECT pg_get_indexdef(indexrelid) FROM pg_index WHERE indrelid = {view.Oid} ORDER BY indexrelid"))
+        .ConvertAll(row => row[0]);
+
+    /// <summary>The expressions of a table's generated columns, by their names.</summary>
+    public async Task<Dictionary<string, string>> GeneratedColumnsAsync(DatabaseObject table) => (await QueryAsync($"""
+        SELECT attname, format('CAST(%s AS %s)', pg_get_expr(adbin, adrelid, true), format_type(atttypid, atttypmod))
+        FROM pg_attribute JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+        WHERE attrelid = {table.Oid} AND attgenerated <> '' ORDER BY attnum
+        """)).ToDictionary(row => row[0], row => row[1]);
+
+    /// <summary>The tables that inherit from one, and are no partitions.</summary>
+    public async Task<List<DatabaseObject>> HeirsAsync(DatabaseObject table)
+    {
+        var heirs = await QueryAsync($"""
+            WITH RECURSIVE tree (id) AS (SELECT {table.Oid}::oid UNION SELECT inhrelid FROM tree
+              JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE NOT relispartition)
+            SELECT id FROM tree WHERE id <> {table.Oid}
+            """);
+        return _all.FindAll(it => it.Kind == ObjectKind.Table && heirs.Exists(row => row[0] == it.Oid));
+    }
+
+    private async Task<List<string[]>> QueryAsync(string sql) =>
+        (await database.QueryAsync(sql, cancellation)).ConvertAll(row => Array.ConvertAll(row, value => value ?? ""));
+}

@@ -1,0 +1,124 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Moments;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+using Millrace.Streams.Verifying;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>VERIFY VIEW: compares a view's stored rows with its query in the database, at one source commit.</summary>
+internal sealed class VerifyStatements(SessionContext session, VerifyView statement)
+{
+    private const int MaxAttempts = 3, MaxShown = 20, FetchedRows = 200;
+
+    public async Task<SqlResult> VerifyAsync(Catalog catalog, CancellationToken cancellation)
+    {
+        var described = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
+        if (described is not { Kind: ObjectKind.MaterializedView, Source: { } source })
+            throw new SqlException(SqlState.WrongObjectType,
+                $"\"{statement.Name}\" is not a materialized view of one source's tables", statement.Name.At);
+        await session.Permissions.RequireAsync(TopicOperation.Read, [described], cancellation);
+        await using var database =
+            await session.Sources.OpenDatabaseAsync(catalog.Entries[source], statement, cancellation);
+        catalog = session.Engine.Catalog.Current;
+        var entry = catalog.Require(statement.Name);
+        await session.Lifecycle.AwaitViewAsync(entry, catalog, cancellation);
+        var view = new VerifiedView(catalog, entry);
+        RequireTrustedText(view, catalog.Entries[source]);
+
+        using var moment = await BeginAsync(database, view, cancellation);
+        RequireCurrent(moment.Relations.GetValueOrDefault(entry.StoreId), catalog.FingerprintOf(entry));
+        using var store = session.Engine.Host.TemporaryStore();
+        var columns = catalog.RelationOf(entry).Columns;
+        var comparison = new RowComparison(columns, store.Scratch(), view.SumsFloats);
+        var count = moment.Count(entry.StoreId);
+        for (var rows = moment.Rows(entry.StoreId); rows.MoveNext(); cancellation.ThrowIfCancellationRequested())
+            comparison.Add(rows.Row, rows.Copies);
+        moment.Dispose(); // The database can take long, and an open moment keeps what later epochs replace.
+        try
+        {
+            await DeclareAsync(database, view, catalog, cancellation);
+            while (await database.QueryAsync($"FETCH {FetchedRows} FROM verified", cancellation) is [_, ..] fetched)
+                fetched.ForEach(row => comparison.Add([.. row.Zip(columns, ValueOf)], -1));
+        }
+        catch (SqlException e)
+            when (e.State is SqlState.NotSupported or SqlState.InvalidText or SqlState.InvalidDateTime)
+        {
+            throw Undecided(e.Message);
+        }
+        Report(comparison, view, count);
+        return new SqlResult("VERIFY VIEW");
+    }
+
+    private static Datum ValueOf(string? text, Column column) =>
+        text is null ? default : SqlText.Parse(text, column.Type);
+
+    /// <summary>The text runs with the connector's login, so no other user may have written a part of it.</summary>
+    private void RequireTrustedText(VerifiedView view, CatalogEntry source)
+    {
+        string?[] trusted = [null, session.Caller.User, source.Owner];
+        if (view.Parts.Find(part => part.ImportedFrom is null && !trusted.Contains(part.Owner)) is { } foreign)
+            throw new SqlException(SqlState.InsufficientPrivilege,
+                $"another user has written \"{foreign.Name}\", so its text cannot run with the connector's login")
+            {
+                Hint = "Review its definition, and create a view of your own with it.",
+            };
+    }
+
+    private async Task<Moment> BeginAsync(ISourceDatabase database, VerifiedView view, CancellationToken cancellation)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            if (await database.BeginAsync(view.Tables, cancellation) is { } moment)
+                return moment;
+        }
+        throw Undecided("its tables keep changing, and the source could not stop at the database's snapshot",
+            "Try again when the source is not behind and the database has no long transaction. In a cluster, use the "
+            + "node that SHOW QUERIES names.");
+    }
+
+    private void RequireCurrent(StoredRelation? stored, string fingerprint)
+    {
+        if (stored?.Error is not null || stored?.Entry?.Fingerprint != fingerprint)
+            throw Undecided("it is paused, has failed or is being computed again", "SHOW QUERIES has its state.");
+    }
+
+    private async Task DeclareAsync(
+        ISourceDatabase database, VerifiedView view, Catalog catalog, CancellationToken cancellation)
+    {
+        var tables = new Dictionary<string, TableOrigin>();
+        foreach (var table in view.Tables)
+            tables[table.Name] = await database.OriginOfAsync(table, cancellation);
+        if (view.MaskedColumn(tables) is { } column)
+            throw Undecided($"it reads column {column}, which the source masks");
+        await database.QueryAsync("RESET TimeZone; SET IntervalStyle = postgres; SET cursor_tuple_fraction = 1; "
+            + $"DECLARE verified NO SCROLL CURSOR FOR {new SourceQuery(catalog, tables).Of(view.Parts[0])}",
+            cancellation);
+    }
+
+    private void Report(RowComparison comparison, VerifiedView view, long count)
+    {
+        var extra = 0L;
+        var missing = 0L;
+        foreach (var (row, copies) in comparison.Differences())
+        {
+            if (extra + missing < MaxShown)
+                session.Notice($"only {(copies > 0 ? "here" : "in the database")}: ({comparison.Describe(row)})");
+            extra += Math.Max(0, copies);
+            missing += Math.Max(0, -copies);
+        }
+        var difference = $"{extra} of its {count} row(s) are not in the database's result, and it lacks {missing}";
+        if (extra + missing == 0)
+            session.Notice($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");
+        else if (view.Doubts().ToList() is [_, ..] doubts)
+            throw Undecided(difference, $"Both results may be right, because {string.Join(", and ", doubts)}.");
+        else
+            throw new SqlException(SqlState.AssertFailure, $"\"{statement.Name}\" differs: {difference}");
+    }
+
+    private SqlException Undecided(string reason, string? hint = null) =>
+        new(SqlState.NotInPrerequisiteState, $"cannot verify \"{statement.Name}\": {reason}") { Hint = hint };
+}

@@ -1,0 +1,25 @@
+namespace Millrace.Streams.Syntax;
+
+/// <param name="Views">As the source's database names them.</param>
+public sealed record ImportViews(IReadOnlyList<Name> Views, Name Source) : Statement;
+
+public sealed record VerifyView(Name Name) : Statement;
+
+public sealed partial class Parser
+{
+    private ImportViews ParseImport()
+    {
+        Accept("materialized");
+        Expect("view");
+        var views = Separated(ParseQualifiedName);
+        Expect("from", "source");
+        return new ImportViews(views, ParseName());
+    }
+
+    private VerifyView ParseVerify()
+    {
+        Accept("materialized");
+        Expect("view");
+        return new VerifyView(ParseRelationName());
+    }
+}

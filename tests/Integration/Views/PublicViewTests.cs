@@ -1,0 +1,116 @@
+using Millrace.Integration.Apps;
+using Millrace.Integration.Apps.Databases;
+using Millrace.Shared;
+using Npgsql;
+
+namespace Millrace.Integration.Views;
+
+/// <summary><c>./dev views</c>: applications' views are imported as they are, and equal PostgreSQL's.</summary>
+public sealed class PublicViewTests(AppServers servers, ITestOutputHelper output) : IClassFixture<AppServers>
+{
+    private const string Views = """
+        SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class c
+        WHERE oid >= 16384 AND relkind IN ('v', 'm')
+            AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
+        ORDER BY oid
+        """;
+
+    private const string Definitions = """
+        SELECT pg_get_viewdef(oid, true) FROM pg_class WHERE oid >= 16384 AND relkind IN ('v', 'm')
+        UNION ALL SELECT prosrc FROM pg_proc p
+        WHERE oid >= 16384 AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = p.oid AND deptype = 'e')
+        """;
+
+    /// <summary>The statements after which tables take generated rows, and can be captured without a key.</summary>
+    private const string Loosening = """
+        SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint
+        WHERE conrelid >= 16384 AND contype IN ('c', 'f', 'x') AND coninhcount = 0
+        UNION ALL SELECT format('ALTER TABLE %s DISABLE TRIGGER USER', tgrelid::regclass) FROM pg_trigger
+        UNION ALL SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', oid::regclass) FROM pg_class c
+        WHERE oid >= 16384 AND relkind IN ('r', 'p')
+            AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)
+        """;
+
+    /// <summary>Generated rows can violate a materialized view's unique index.</summary>
+    private const string IndexRemovals = """
+        SELECT 'DROP INDEX ' || indexrelid::regclass
+        FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE relkind = 'm'
+        """;
+
+    [Fact(Explicit = true)]
+    public async Task ChosenApplications()
+    {
+        var folder = Environment.GetEnvironmentVariable("MILLRACE_VIEWS");
+        Assert.SkipWhen(folder is null, "MILLRACE_VIEWS is not set");
+        var port = FreePort.Next();
+        await using var server = await MillraceServer.Start("--sql", $"127.0.0.1:{port}");
+        await using var millrace = new Session(
+            new NpgsqlConnection(
+                $"Host=127.0.0.1;Port={port};Database=millrace;Username=ann;GSS Encryption Mode=Disable"),
+            "SET timezone = 'UTC'");
+        var all = new List<Judgement>();
+        foreach (var path in Directory.GetDirectories(folder).Order(StringComparer.Ordinal))
+        {
+            foreach (var (view, it) in await TryAsync(path, millrace))
+            {
+                output.WriteLine($"{Path.GetFileName(path)} {view}: {it.Verdict}, {it.Rows} rows. "
+                    + it.Detail.ReplaceLineEndings(" "));
+                all.Add(it);
+            }
+        }
+        var accepted = all.Count(it => it.Verdict != Verdict.Refused);
+        output.WriteLine($"{all.Count} views, {accepted} accepted, {all.Count(it => it.Rows > 0)} with rows: "
+            + string.Join(", ",
+                all.CountBy(it => it.Verdict).OrderBy(it => it.Key).Select(it => $"{it.Value} {it.Key}")));
+        Assert.DoesNotContain(all, it => it.Verdict == Verdict.Different);
+        Assert.True(accepted > 0 && accepted >= 0.9 * all.Count, "Under 90 % of the views are accepted.");
+    }
+
+    private static async Task RunEachAsync(AppDatabase database, string statements)
+    {
+        foreach (var statement in await database.Admin.LinesAsync(statements))
+            await database.Admin.TryAsync(statement);
+    }
+
+    /// <summary>The owner is a superuser only while it creates extensions.</summary>
+    private static async Task LoadAsync(AppDatabase database, AppFolder app)
+    {
+        await database.Admin.QueryAsync($"ALTER ROLE {database.Name} SUPERUSER");
+        foreach (var script in app.Scripts("postgresql"))
+            Assert.Null((await database.TryScriptAsync(await File.ReadAllTextAsync(script)))?.Message);
+        await database.Admin.QueryAsync($"ALTER ROLE {database.Name} NOSUPERUSER");
+        await RunEachAsync(database, Loosening);
+    }
+
+    private async Task<Dictionary<string, Judgement>> TryAsync(string path, Session millrace)
+    {
+        await using var database = await servers.SourceAsync("postgresql");
+        await LoadAsync(database, new AppFolder(path));
+        var chosen = Path.Combine(path, "views.txt");
+        var views = File.Exists(chosen) ? [.. await File.ReadAllLinesAsync(chosen)]
+            : await database.Admin.LinesAsync(Views);
+        var tables = await database.TablesAsync();
+        var definitions = string.Join('\n', await database.Admin.LinesAsync(Definitions));
+        var rows = new MatchingRows(database, tables, definitions, new Random(1));
+        await rows.FillAsync();
+
+        var source = await millrace.TryAsync($"CREATE SOURCE app FROM '{database.Url}' FOR ALL TABLES");
+        var results = new Dictionary<string, Judgement>();
+        foreach (var view in views)
+        {
+            if ((source.Error ?? (await millrace.TryAsync($"IMPORT VIEW {view} FROM SOURCE app")).Error) is { } refusal)
+                results[view] = new Judgement(Verdict.Refused, Detail: refusal.Message);
+        }
+        await RunEachAsync(database, IndexRemovals);
+        var judge = new ViewJudge(database, tables, millrace);
+        var before = await judge.JudgeAsync(views.Except(results.Keys));
+        await rows.ChangeAsync();
+        foreach (var (view, after) in await judge.JudgeAsync(before.Keys))
+        {
+            var worse = after.Verdict > before[view].Verdict ? after : before[view];
+            results[view] = worse with { Rows = Math.Max(after.Rows, before[view].Rows) };
+        }
+        await millrace.QueryAsync("DROP SOURCE IF EXISTS app CASCADE");
+        return results;
+    }
+}

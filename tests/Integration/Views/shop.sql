@@ -1,0 +1,44 @@
+CREATE EXTENSION citext;
+CREATE EXTENSION ltree;
+CREATE SCHEMA report;
+CREATE TYPE state AS ENUM ('new', 'paid');
+CREATE TABLE customers (id int PRIMARY KEY, name citext, region ltree, secret text);
+CREATE TABLE orders (id int PRIMARY KEY, customer int, state state, net numeric, note text, at timestamptz,
+    gross numeric GENERATED ALWAYS AS (net * 1.2) STORED);
+CREATE TABLE events (id int PRIMARY KEY);
+CREATE TABLE old_events (PRIMARY KEY (id)) INHERITS (events);
+CREATE TABLE left_out (id int PRIMARY KEY);
+INSERT INTO customers VALUES (1, 'Mia', 'eu.de.berlin', 'pin-1'), (2, 'zoe', 'eu.denmark', 'pin-2'), (3, NULL, 'us', NULL);
+INSERT INTO orders SELECT i, i % 3, (ARRAY['new', 'paid'])[i % 2 + 1]::state, i * 1.5, (ARRAY['7', 'x', NULL])[i % 3 + 1],
+    timestamptz '2026-03-01 02:00Z' + i * interval '5 hours' FROM generate_series(1, 300) i;
+INSERT INTO events VALUES (1);
+INSERT INTO old_events VALUES (2);
+
+CREATE FUNCTION rate() RETURNS numeric LANGUAGE sql RETURN 0.5;
+CREATE FUNCTION report.fee(amount numeric) RETURNS numeric LANGUAGE sql AS 'SELECT amount * rate()';
+CREATE FUNCTION as_number(written text) RETURNS int LANGUAGE plpgsql AS $$
+BEGIN RETURN written::int; EXCEPTION WHEN OTHERS THEN RETURN -1; END $$;
+CREATE FUNCTION label(who int) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    result text := 'last ';
+    newest int;
+BEGIN
+    SELECT net INTO newest FROM orders WHERE customer = who ORDER BY id DESC;
+    IF newest IS NULL THEN RETURN 'none'; ELSIF who = 1 THEN result := upper(result); END IF;
+    CASE who WHEN 2, 3 THEN newest = newest + 1; ELSE NULL; END CASE;
+    RETURN result || newest;
+END $$;
+CREATE FUNCTION looping(n int) RETURNS int LANGUAGE plpgsql AS $$
+BEGIN WHILE n > 1 LOOP n := n - 2; END LOOP; RETURN n; END $$;
+
+CREATE VIEW paid AS SELECT id, customer, gross, note, at::date AS day FROM orders WHERE state = 'paid';
+CREATE MATERIALIZED VIEW report.spent AS SELECT c.id, name, report.fee(sum(gross)), sum(as_number(note)), max(day)
+    FROM customers c JOIN paid ON customer = c.id GROUP BY c.id;
+CREATE UNIQUE INDEX spent_id ON report.spent (id);
+CREATE VIEW "Odd ones" AS SELECT id, label(id), name = 'MIA' AS is_mia, region <@ 'eu.de' AS is_german,
+    region ~ '*.de*|x.*{,1}' AS matches, nlevel(region), subpath(region, -1) || 'a'::ltree AS last,
+    (SELECT count(*) FROM events) FROM customers;
+CREATE VIEW secrets AS SELECT id, secret FROM customers;
+CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
+CREATE VIEW parity AS SELECT id, looping(id) FROM paid;
+CREATE VIEW uncaptured AS TABLE left_out;
