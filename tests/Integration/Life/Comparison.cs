@@ -45,7 +45,7 @@ internal sealed class Comparison(Scene scene)
     private bool HasPlainTopic(Table table) => table.Oddity != Oddity.Name
         && !(table.Oddity is Oddity.Keyless or Oddity.Deferrable && scene.Millrace.MayHaveCompacted);
 
-    private static string? Between(string subject, IEnumerable<string> source, IEnumerable<string> copy)
+    public static string? Between(string subject, IEnumerable<string> source, IEnumerable<string> copy)
     {
         var extra = copy.Order(StringComparer.Ordinal).ToList();
         var missing = source.Order(StringComparer.Ordinal).Where(line => !extra.Remove(line)).ToList();

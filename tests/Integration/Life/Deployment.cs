@@ -18,6 +18,8 @@ internal sealed class Deployment : IAsyncDisposable
 
     public string Bootstrap => string.Join(',', Nodes.Select(node => node.Bootstrap));
 
+    public List<int> SqlPorts { get; } = [];
+
     public bool MayHaveCompacted => _daysAhead > 0;
 
     public async Task StartAsync(bool isCluster, bool hasSmallDisk)
@@ -28,6 +30,11 @@ internal sealed class Deployment : IAsyncDisposable
         Nodes[0].Settings.TryAdd("listeners", $"PLAINTEXT://{Nodes[0].Bootstrap}");
         foreach (var node in Nodes) // fewer logs make each restart cheaper
             node.Settings["offsets.topic.num.partitions"] = node.Settings["transaction.state.log.num.partitions"] = "3";
+        foreach (var node in Nodes)
+        {
+            SqlPorts.Add(FreePort.Next());
+            node.Arguments = ["--sql", $"127.0.0.1:{SqlPorts[^1]}"];
+        }
         await Task.WhenAll(Nodes.Select(node => node.Start()));
     }
 

@@ -31,6 +31,7 @@ internal enum StepKind
     LongPause,
     AlterFilter,
     AlterName,
+    ChangeViews,
 }
 
 /// <summary>A step draws its details from its own seed when it runs, so that any subset of steps can run.</summary>
@@ -55,12 +56,20 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
         StepKind.FreezeSource, StepKind.FreezeTarget,
     ];
 
+    /// <summary>The steps that concern a source's views too.</summary>
+    private static readonly StepKind[] StepsOfViews =
+    [
+        StepKind.Migrate, StepKind.Resync, StepKind.KillMillrace, StepKind.KillSource, StepKind.LoseLog,
+        StepKind.SourceFailover, StepKind.PastSource, StepKind.PastDirectory, StepKind.EmptySource,
+        StepKind.FreezeSource, StepKind.FullDisk, StepKind.LongPause,
+    ];
+
     public bool HasOddTables => Seed % 5 is 1 or 2 or 4;
 
     public static History Of(int seed, LifeOptions options)
     {
         var random = new Random(seed);
-        var product = options.Product ?? Products[seed % Products.Length];
+        var product = options.HasViews ? "postgresql" : options.Product ?? Products[seed % Products.Length];
         var possible = Enum.GetValues<StepKind>().Where(kind => IsPossible(kind, product, options)).ToList();
         var rules = possible.FindAll(kind => kind is StepKind.AlterFilter or StepKind.AlterName);
         var kinds = options.Kinds?.Where(possible.Contains)
@@ -87,6 +96,7 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
     private static int WeightOf(StepKind kind) => kind switch
     {
         StepKind.Migrate => 14,
+        StepKind.ChangeViews => 8,
         StepKind.KillMillrace or StepKind.LoseLog or StepKind.AlterTables or StepKind.RefuseRow => 6,
         StepKind.FreezeSource or StepKind.FreezeTarget or StepKind.FullDisk or StepKind.LongPause => 1,
         _ => 3,
@@ -95,6 +105,8 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
     private static bool IsPossible(StepKind kind, string product, LifeOptions options) => kind switch
     {
         StepKind.Replicate => false,
+        StepKind.ChangeViews => options.HasViews,
+        _ when options.HasViews && !StepsOfViews.Contains(kind) => false,
         StepKind.AlterMask or StepKind.AlterColumns or StepKind.AlterFilter or StepKind.AlterName =>
             !options.IsReleased && product != "mongodb",
         StepKind.AlterTables or StepKind.AlterAddress or StepKind.AlterUser or StepKind.AlterPolicies =>

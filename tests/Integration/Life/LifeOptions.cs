@@ -14,6 +14,9 @@ internal sealed record LifeOptions
 
     public bool IsCluster { get; init; }
 
+    /// <summary>Adds views and their sinks to a history of PostgreSQL.</summary>
+    public bool HasViews { get; init; }
+
     /// <summary>Leaves out the commands and options that releases without a journal lack.</summary>
     public bool IsReleased { get; init; }
 
@@ -33,6 +36,7 @@ internal sealed record LifeOptions
             Jobs = Variable("JOBS") is { } jobs ? NumberOf(jobs) : Environment.ProcessorCount,
             Product = Variable("PRODUCT"),
             IsCluster = Variable("CLUSTER") is not null,
+            HasViews = Variable("VIEWS") is not null,
             IsReleased = Variable("RELEASED") is not null,
             Steps = Variable("STEPS")?.Split(',').Select(NumberOf).ToList(),
             Kinds = Variable("KINDS")?.Split(',').Select(kind => Enum.Parse<StepKind>(kind, ignoreCase: true)).ToList(),
@@ -40,7 +44,7 @@ internal sealed record LifeOptions
     }
 
     public string CommandFor(History history) => $"./dev life {history.Seed} --product {history.Product}"
-        + (IsCluster ? " --cluster" : "")
+        + (IsCluster ? " --cluster" : "") + (HasViews ? " --views" : "")
         + (IsReleased ? " --released" : "")
         + (Kinds is null ? "" : $" --kinds {string.Join(',', Kinds)}")
         + $" --steps {string.Join(',', history.Steps.Select(step => step.Number))}";

@@ -52,10 +52,14 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
         if (!step.IsQuiet)
             scene.Application.Writer.Start();
         await ActAsync(step.Kind, judge, new Random(step.Seed));
+        if (options.HasViews && step.Kind == StepKind.Replicate)
+            await scene.Views.CreateAsync();
         if (!step.IsQuiet)
             await scene.Application.WriteAsync();
         await judge.ConcludeAsync();
         await scene.Reader.EndStepAsync();
+        if (options.HasViews)
+            await scene.Views.ConcludeAsync();
         scene.Source.Proxy.CloseFrozen();
         scene.Target.Proxy.CloseFrozen();
     }
@@ -79,6 +83,7 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
             StepKind.Replicate => definition.ReplicateAsync(options.IsReleased),
             StepKind.Migrate => MigrateAsync(random),
             StepKind.Resync => scene.User.RunAsync("pipeline", "resync", User.Pipeline),
+            StepKind.ChangeViews => scene.Views.ChangeAsync(random),
             StepKind.AlterTables => definition.AlterTablesAsync(),
             StepKind.AlterMask => definition.AlterMaskAsync(),
             StepKind.AlterColumns => definition.AlterColumnsAsync(),

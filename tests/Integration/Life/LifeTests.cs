@@ -16,6 +16,16 @@ public sealed class LifeTests(ITestOutputHelper output)
         Assert.True(outcome.Failure is null, outcome.Failure);
     }
 
+    [Fact]
+    public async Task ViewsAndTheirSinksSurviveAHistory()
+    {
+        StepKind[] kinds = [StepKind.Migrate, StepKind.ChangeViews, StepKind.KillMillrace, StepKind.LoseLog];
+
+        var outcome = await LifeRun.RunAsync(seed: 1, new LifeOptions { HasViews = true, Kinds = kinds });
+
+        Assert.True(outcome.Failure is null, outcome.Failure);
+    }
+
     /// <summary><c>./dev life</c>.</summary>
     [Fact(Explicit = true)]
     public async Task ChosenSeeds()

@@ -20,6 +20,7 @@ internal sealed class Scene : IAsyncDisposable
         Definition.SetsIdentities = Source is PostgresDatabase && Application.Oddities.Count > 0;
         User = new User(Millrace, options.IsReleased, Note) { Fixing = fix => Definition.Follow(fix, Copied) };
         Reader = new TargetReader(Target, () => Copied);
+        Views = new LiveViews(this) { JudgesSinks = !history.Has(StepKind.PastDirectory) };
     }
 
     public Database Source { get; }
@@ -35,6 +36,8 @@ internal sealed class Scene : IAsyncDisposable
     public User User { get; }
 
     public TargetReader Reader { get; }
+
+    public LiveViews Views { get; }
 
     /// <summary>The pipeline's tables, without the ledger.</summary>
     public IEnumerable<Table> Copied => Application.Tables.Where(table => !Definition.Excluded.Contains(table));
@@ -55,6 +58,7 @@ internal sealed class Scene : IAsyncDisposable
         Target.Proxy.Redirect(null);
         await Application.DisposeAsync();
         await Reader.DisposeAsync();
+        await Views.DisposeAsync();
         await Source.DisposeAsync();
         await Target.DisposeAsync();
         User.Dispose();
