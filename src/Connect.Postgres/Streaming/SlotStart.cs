@@ -28,6 +28,7 @@ internal sealed class SlotStart(
 
     private const int FirstWithFailover = 17;
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxUnexplainedWait = TimeSpan.FromSeconds(45);
     private readonly string _slot = config[PostgresProperties.SlotName];
     private readonly string _mode = config[PostgresProperties.SnapshotMode];
     private SnapshotQueue _queue = SnapshotQueue.Empty;
@@ -135,8 +136,14 @@ internal sealed class SlotStart(
         var creating = replication.QueryAsync(
             $"CREATE_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} LOGICAL pgoutput "
                 + (failsOver ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"), cancellation);
+        var unexplained = TimeSpan.Zero;
         while (await Task.WhenAny(creating, Task.Delay(WaitReport, cancellation)) != creating)
-            await ReportWaitAsync(cancellation);
+        {
+            unexplained = await ReportBlockersAsync(cancellation) ? TimeSpan.Zero : unexplained + WaitReport;
+            if (unexplained >= MaxUnexplainedWait && JournalProperties.HasJournal(config.All))
+                throw new IOException($"slot {_slot} was not created within {unexplained.TotalSeconds} seconds. The "
+                    + "connection is frozen, or the slot waits for a prepared transaction or for a standby's primary");
+        }
         var row = (await creating).Single();
         ExportedSnapshot = row[2];
         var mark = new HistoryMark(Lsn.Parse(row[1] ?? "0/0"), HistoryMark.NewSlot, HistoryMark.FilterOf(config));
@@ -206,15 +213,18 @@ internal sealed class SlotStart(
             await ReplicationSlot.DropAsync(sql, _slot, cancellation);
     }
 
-    private async Task ReportWaitAsync(CancellationToken cancellation)
+    /// <summary>Returns whether there are any.</summary>
+    private async Task<bool> ReportBlockersAsync(CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand("""
             SELECT string_agg(pid || ' (' || coalesce(usename, '?') || ', since ' || xact_start::timestamptz(0) || ')',
                               ', ')
             FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
             """, sql);
-        if (await command.ExecuteScalarAsync(cancellation) is string blockers)
-            log($"slot creation is waiting for running transactions to end: {blockers.As("blockers")}");
+        if (await command.ExecuteScalarAsync(cancellation) is not string blockers)
+            return false;
+        log($"slot creation is waiting for running transactions to end: {blockers.As("blockers")}");
+        return true;
     }
 }
 
