@@ -81,7 +81,7 @@ internal sealed partial class LiveViews : IAsyncDisposable
         await _sinks.DisposeAsync();
     }
 
-    [GeneratedRegex(@"ALTER SOURCE live( [A-Z]+| \([^)]*\))+")]
+    [GeneratedRegex("ALTER SOURCE live [^;]*;")]
     private static partial Regex NamedStatement();
 
     private static async Task<List<string>> RowsAsync(SqlDatabase database, string query) =>
