@@ -10,7 +10,9 @@ internal static class DatabaseFactsQuery
     private const string Collation = $"""
         SELECT json_build_object('schema', 'pg_catalog', 'name', 'default',
           'provider', CASE j ->> 'datlocprovider' {Providers}, 'caseLocale', datctype, 'rules', j ->> 'daticurules',
-          'locale', coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate), 'version', j ->> 'datcollversion')
+          'locale', coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate),
+          'version', coalesce(j ->> 'datcollversion',
+            (SELECT max(collversion) FROM pg_collation WHERE collprovider = 'c')))
         FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()
         """;
 

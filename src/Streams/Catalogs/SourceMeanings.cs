@@ -13,7 +13,7 @@ internal static class SourceMeanings
     {
         var facts = columns.ToLookup(column => column.Name);
         return WithTexts(table, new(table.Source, database), (name, text) =>
-            facts[name].FirstOrDefault() is { } column ? TypeOf(text, column, database) : text);
+            facts[name].FirstOrDefault() is { } column ? TypeOf(text, column) : text);
     }
 
     /// <summary>A view that is not materialized has the meaning of its reader, unless it has a source's.</summary>
@@ -30,7 +30,7 @@ internal static class SourceMeanings
     private static Relation WithTexts(
         Relation relation, SourceDatabase database, Func<string, SqlType, SqlType> typeOf)
     {
-        var usual = database.Facts.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
+        var usual = Collation.DefaultOf(database.Facts);
         var columns = relation.Columns.Select(column => column with
         {
             Type = column.Type.Map(
@@ -39,16 +39,15 @@ internal static class SourceMeanings
         return relation with { Database = database, Columns = [.. columns] };
     }
 
-    private static SqlType TypeOf(SqlType text, ColumnFacts column, DatabaseFacts database)
+    private static SqlType TypeOf(SqlType text, ColumnFacts column)
     {
         var own = column.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Column) : null;
         return column.Type.Split('(', '[')[0].Split('.')[^1].ToLowerInvariant() switch
         {
             "citext" => SqlType.Citext.With(own),
-            "name" or "\"char\"" when database.Product == "postgresql" =>
-                text.With(own ?? new(CollationProvider.Libc, "C") { Origin = CollationOrigin.Column }),
-            "" or "text" or "character" or "character varying" or "bpchar" or "char" or "varchar" or "nchar"
-                or "nvarchar" or "ntext" or "sysname" or "tinytext" or "mediumtext" or "longtext" => text.With(own),
+            "name" or "\"char\"" => text.With(own ?? new(CollationProvider.Libc, "C") { Origin = CollationOrigin.Column }),
+            "" or "text" or "character" or "character varying" or "bpchar" or "char" or "varchar" or "tinytext"
+                or "mediumtext" or "longtext" => text.With(own),
             var other => text.With(new(CollationProvider.OtherType, other)),
         };
     }

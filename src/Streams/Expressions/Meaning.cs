@@ -51,8 +51,7 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     }
 
     /// <summary>Returns the collation of text that has none of its own.</summary>
-    public Collation? DefaultCollation() =>
-        Source()?.Collation is { } facts ? Collation.Of(facts, CollationOrigin.Database) : null;
+    public Collation? DefaultCollation() => Collation.DefaultOf(Source());
 
     /// <summary>Returns the zone, for an expression that depends on it.</summary>
     public SqlTimeZone Zone()
@@ -96,8 +95,12 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
 
     private SqlTimeZone ZoneOfSource()
     {
-        var name = Source()?.TimeZone ?? SqlTimeZone.Utc.Name;
-        if (SqlTimeZone.OfSetting(name) is { } zone)
+        if (Source() is not { TimeZone: { } name } source)
+            return SqlTimeZone.Utc;
+
+        // MySQL's offsets count eastward. Of its system's zone it gives only the abbreviation of one season.
+        var isSetting = source.Product == "postgresql" || name == SqlTimeZone.Utc.Name || name.Contains('/');
+        if ((isSetting ? SqlTimeZone.OfSetting(name) : DateTimeText.ParseOffset(name)) is { } zone)
             return zone;
         Differences.Add($"its time zone \"{name}\" is unknown here, so UTC is used. Name a zone with AT TIME ZONE");
         return SqlTimeZone.Utc;

@@ -67,6 +67,16 @@ internal sealed record Collation(CollationProvider Provider, string Locale)
         _ => new(CollationProvider.OtherProduct, facts.Locale) { Origin = CollationOrigin.Column },
     };
 
+    /// <summary>That of text without its own. SQL Server's is not read, and all of them ignore trailing spaces.
+    /// </summary>
+    public static Collation? DefaultOf(DatabaseFacts? database) => database switch
+    {
+        { Collation: { } facts } => Of(facts, CollationOrigin.Database),
+        { Product: "sqlserver" } =>
+            new(CollationProvider.OtherProduct, "in SQL Server") { Origin = CollationOrigin.Database },
+        _ => null,
+    };
+
     /// <summary>The collation of a call with two such operands, by PostgreSQL's rules.</summary>
     /// <exception cref="SqlException">Two COLLATE clauses differ.</exception>
     public static Collation? Combine(Collation? a, Collation? b)

@@ -55,6 +55,15 @@ public sealed class SourceMeaningTests
         Assert.Equal(isRebuilt ? 2 : 1, fingerprints.Distinct().Count());
     }
 
+    [Fact]
+    public void OtherProductsSpellTheirSettingsDifferently()
+    {
+        const string Query = "SELECT DISTINCT at::date, name FROM t";
+        Assert.Equal("<+08>-08", PlanOf(Query, new("mysql") { TimeZone = "+08:00" }).Meaning.UsedZone?.Name);
+        AssertWarning("\"EST\" is unknown", PlanOf(Query, new("mysql") { TimeZone = "EST" }));
+        AssertWarning("SQL Server", PlanOf(Query, new("sqlserver")));
+    }
+
     private static void AssertWarning(string? expected, QueryPlan plan)
     {
         if (expected is null)
