@@ -32,8 +32,9 @@ internal sealed partial class ImportPlan(
 
     private Catalog Catalog => _catalog ?? before;
 
+    /// <param name="at">For errors. One with a place runs again if the source has yet to learn of a new column.</param>
     /// <exception cref="SqlException">An object cannot be created.</exception>
-    public async Task FindAsync()
+    public async Task FindAsync(Position at)
     {
         try
         {
@@ -43,7 +44,7 @@ internal sealed partial class ImportPlan(
         catch (SqlException e)
         {
             var failed = _open.Peek();
-            throw new SqlException(e.State, $"cannot import {string.Join(", for ", _open)}: {e.Message}", cause: e)
+            throw new SqlException(e.State, $"cannot import {string.Join(", for ", _open)}: {e.Message}", at, e)
             {
                 Hint = _open.Count == 1 ? e.Hint
                     : $"{e.Hint} An import uses {failed} if you create it here first.".Trim(),

@@ -70,7 +70,7 @@ internal static class SubqueryRules
         : result;
 
     /// <summary>Ties are broken by the columns that an operator stores, and a copy stores other ones.</summary>
-    private static bool MayDifferInCopy(PlanNode node) => node switch
+    public static bool MayDifferInCopy(PlanNode node) => node switch
     {
         ModelNode or WindowNode { Kind: WindowKind.Absent } => true,
         TopNode top => HasTies(top.Input, top.Expressions),

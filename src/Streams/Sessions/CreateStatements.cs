@@ -42,7 +42,7 @@ internal sealed class CreateStatements(SessionContext session)
             await new SourceStatements(session).CreateAsync(source, draft, cancellation);
             return result;
         }
-        if (statement is CreateView { Kind: ObjectKind.MaterializedView } view)
+        if (statement is CreateView { Kind: ObjectKind.MaterializedView } view && ImportedFrom is null)
             await session.Sources.AwaitInputsAsync(view, cancellation);
         var entry = await session.Changes.StoreAsync(
             (catalog, id, undo) => DefineAsync(

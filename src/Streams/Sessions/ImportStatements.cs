@@ -47,7 +47,7 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
         };
         try
         {
-            await plan.FindAsync();
+            await plan.FindAsync(import.At);
             return plan;
         }
         finally

@@ -66,7 +66,7 @@ internal sealed class SourceWaits(SessionContext session)
             throw SqlException.Unsupported(
                 $"{AuditedStatement.Of(statement).Action} with another database than PostgreSQL",
                 statement.At, "Views here are written in PostgreSQL's dialect, which that database does not have.");
-        await AwaitTablesAsync(source, withDefinitions: true, cancellation);
+        await AwaitTablesAsync(source, withDefinitions: statement is VerifyView, cancellation);
         return await Captures.OpenDatabaseAsync(source, cancellation);
     }
 

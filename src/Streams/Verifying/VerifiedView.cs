@@ -35,7 +35,7 @@ internal sealed class VerifiedView
     {
         if (_plans.Exists(plan => plan.FollowsClock))
             yield return "it reads the clock";
-        if (_plans.Exists(plan => SubqueryRules.Repeatable(plan.Root) != plan.Root))
+        if (Nodes.Any(SubqueryRules.MayDifferInCopy))
             yield return "it chooses or numbers rows by an order that can have ties";
         if (Calls.Any(call => call is { Name: "array_agg" or "string_agg", IsDistinct: false }))
             yield return "it collects values, whose order is open unless ORDER BY decides it";

@@ -45,8 +45,8 @@ public sealed class PublicViewTests(AppServers servers, ITestOutputHelper output
         var port = FreePort.Next();
         await using var server = await MillraceServer.Start("--sql", $"127.0.0.1:{port}");
         await using var millrace = new Session(
-            new NpgsqlConnection(
-                $"Host=127.0.0.1;Port={port};Database=millrace;Username=ann;GSS Encryption Mode=Disable"),
+            new NpgsqlConnection($"Host=127.0.0.1;Port={port};Username=ann;Command Timeout=120;Database=millrace;"
+                + "GSS Encryption Mode=Disable"),
             "SET timezone = 'UTC'");
         var all = new List<Judgement>();
         foreach (var path in Directory.GetDirectories(folder).Order(StringComparer.Ordinal))

@@ -24,7 +24,7 @@ internal sealed record Judgement(Verdict Verdict, int Rows = 0, string Detail = 
 /// <summary>Compares views through the driver. JSON counts by its value, and a fraction by twelve digits.</summary>
 internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tables, Session millrace)
 {
-    private const int Shuffles = 8, MaxShown = 300;
+    private const int Shuffles = 6, MaxShown = 300;
 
     /// <summary>A view that fails stays without rows, and so fails its readers.</summary>
     private const string Refresh = """
@@ -37,12 +37,24 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
 
     public async Task<Dictionary<string, Judgement>> JudgeAsync(IEnumerable<string> views)
     {
-        await database.Admin.QueryAsync($"SET jit = off; {Refresh}");
+        await database.Admin.QueryAsync(
+            $"SET jit = off; ANALYZE {string.Join(", ", tables.Select(it => it.Sql))}; {Refresh}");
         await millrace.QueryAsync("FLUSH");
-        var judgements = new Dictionary<string, Judgement>();
+        var open = new List<Results>();
         foreach (var view in views)
-            judgements[view] = await JudgeAsync($"SELECT * FROM {view}");
-        return judgements;
+        {
+            var query = $"SELECT * FROM {view}";
+            open.Add(new Results(view, await database.Admin.TryAsync(query), await millrace.TryAsync(query), []));
+        }
+        var judgements = new Dictionary<string, Judgement>();
+        for (var seed = 0; ; seed++)
+        {
+            open.ForEach(view => judgements[view.Name] = Judge(view));
+            open.RemoveAll(view => judgements[view.Name].Verdict != Verdict.Different);
+            if (open.Count == 0 || seed == Shuffles)
+                return judgements;
+            await AddVariantsAsync(open, seed);
+        }
     }
 
     private static List<string> Lines(Effect result, IEnumerable<Func<string?[], string>> cells) =>
@@ -72,10 +84,9 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
         };
     }
 
-    private async Task<Judgement> JudgeAsync(string query)
+    private static Judgement Judge(Results view)
     {
-        var expected = await database.Admin.TryAsync(query);
-        var actual = await millrace.TryAsync(query);
+        var (_, expected, actual, variants) = view;
         if ((expected.Error ?? actual.Error) is { } error)
             return new(expected.Error is null ? Verdict.Different : Verdict.NotJudged, Detail: error.Message);
         var width = expected.Rows.Concat(actual.Rows).Max(row => (int?)row.Length) ?? 0;
@@ -84,7 +95,6 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
         var count = expected.Rows.Count;
         if (Agrees(actual, cells))
             return new(Verdict.Equal, count);
-        var variants = await VariantsAsync(query);
         var determined = new List<Func<string?[], string>>();
         foreach (var cell in cells)
         {
@@ -108,25 +118,27 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
     }
 
     /// <summary>PostgreSQL's results for the same rows in other places of their tables.</summary>
-    private async Task<List<Effect>> VariantsAsync(string query)
+    private async Task AddVariantsAsync(List<Results> views, int seed)
     {
-        var variants = new List<Effect>();
-        for (var i = 0; i < Shuffles; i++)
+        var moves =
+            from table in tables
+            let written = table.Columns.Where(it => !it.IsGenerated)
+            let columns = string.Join(", ", written.Select(it => database.Quote(it.Name)))
+            select $"WITH gone AS (DELETE FROM ONLY {table.Sql} RETURNING *) INSERT INTO {table.Sql} ({columns}) "
+                + $"OVERRIDING SYSTEM VALUE SELECT {columns} FROM gone "
+                + $"ORDER BY md5(gone::text || {seed / 2}) {(seed % 2 == 0 ? "ASC" : "DESC")}; ";
+        await database.Admin.QueryAsync(
+            $"BEGIN; SET LOCAL enable_indexscan = off; {string.Concat(moves)}{Refresh}; SAVEPOINT moved");
+        foreach (var view in views)
         {
-            var moves =
-                from table in tables
-                let columns = string.Join(", ",
-                    table.Columns.Where(it => !it.IsGenerated).Select(it => database.Quote(it.Name)))
-                select $"WITH gone AS (DELETE FROM ONLY {table.Sql} RETURNING *) INSERT INTO {table.Sql} ({columns}) "
-                    + $"OVERRIDING SYSTEM VALUE SELECT {columns} FROM gone ORDER BY md5(gone::text || {i}); ";
-            await database.Admin.QueryAsync(
-                $"BEGIN; SET LOCAL enable_indexscan = off; {string.Concat(moves)}{Refresh}");
-            variants.Add(await database.Admin.TryAsync(query));
-            await database.Admin.QueryAsync("ROLLBACK");
+            if (await database.Admin.TryAsync($"ROLLBACK TO moved; TABLE {view.Name}") is { Error: null } variant)
+                view.Variants.Add(variant);
         }
-        return variants.FindAll(it => it.Error is null);
+        await database.Admin.QueryAsync("ROLLBACK");
     }
 
     [GeneratedRegex(@"(?<![\w.:])\d+\.\d+(?![\w.])")]
     private static partial Regex Fraction();
+
+    private sealed record Results(string Name, Effect Expected, Effect Actual, List<Effect> Variants);
 }
