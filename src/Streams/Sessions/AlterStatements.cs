@@ -38,10 +38,13 @@ internal sealed class AlterStatements(SessionContext session)
         var exists = catalog.RelationOf(entry).Columns.Any(it => it.Name == column.Text);
         var altered = With(entry, new Alteration(catalog.Generation + 1, column.Text, type));
         var after = catalog.With(table, altered);
-        if (exists && UserOf(column.Text, entry, catalog) is { } user)
+        // A new column can break a function, whose * grows.
+        var user = exists ? UserOf(column.Text, entry, catalog) : catalog.DependentsOf(table)
+            .FirstOrDefault(it => ColumnsOf(it, after) is null && ColumnsOf(it, catalog) is not null);
+        var verb = type is null ? "drop" : exists ? "change the type of" : "add";
+        if (user is not null)
             throw new SqlException(SqlState.DependentObjects,
-                $"cannot {(type is null ? "drop" : "change the type of")} column \"{column}\" of \"{table}\" because "
-                    + $"\"{user.Name}\" depends on it", column.At)
+                $"cannot {verb} column \"{column}\" of \"{table}\" because \"{user.Name}\" depends on it", column.At)
             {
                 Hint = $"Drop \"{user.Name}\" first, or replace it with a query that does not use the column.",
             };

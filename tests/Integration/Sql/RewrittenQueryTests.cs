@@ -41,7 +41,8 @@ public sealed class RewrittenQueryTests(Servers servers)
     ], ["SELECT * FROM l150"]);
 
     private static IEnumerable<string> LinesOf(string file, params string[] verbs) =>
-        File.ReadLines(Checkout.File("tests", "Integration", "Sql", file)).Where(it => verbs.Contains(it.Split(' ')[0]));
+        File.ReadLines(Checkout.File("tests", "Integration", "Sql", file))
+            .Where(it => verbs.Contains(it.Split(' ')[0]));
 
     /// <param name="clock">The options of the views that read the clock.</param>
     private async Task CompareAsync(string[] definitions, IEnumerable<string> queries, string clock = "")
@@ -62,7 +63,8 @@ public sealed class RewrittenQueryTests(Servers servers)
             {
                 Rules = CatalogEntry.JoinOrderRules,
             };
-            if (await Record.ExceptionAsync(() => CompareAsync(query, catalog.With("v", view), postgres)) is { } failure)
+            if (await Record.ExceptionAsync(() => CompareAsync(query, catalog.With("v", view), postgres))
+                is { } failure)
                 failures.Add($"{query}\n{failure}");
         }
         Assert.True(failures.Count == 0, string.Join("\n\n", failures));

@@ -220,7 +220,7 @@ public sealed class ViewTests : IDisposable
     [Theory]
     [InlineData("SELECT count(*) FROM s WHERE at > now() - interval '1 h'", "bounded by the number of keys")]
     [InlineData("SELECT id FROM s WHERE at > now() - interval '1 h'", "bounded by time")]
-    [InlineData("SELECT id FROM s WHERE x = 1 OR at > now() - interval '1 h'", "bounded by time")]
+    [InlineData("SELECT count(*) FILTER (WHERE at > now() - interval '1 h') FROM s", "bounded by the number of keys")]
     [InlineData("SELECT now() - at AS age FROM s", "UNBOUNDED")]
     [InlineData("SELECT id FROM s WHERE x > 1", "none")]
     [InlineData("SELECT window_end, count(*) FROM HOP(s, at, '1 s', '5 s') GROUP BY 1", "bounded by time")]
