@@ -135,31 +135,39 @@ internal sealed class Output
     private IEnumerable<(long Added, long Removed)> Keys()
     {
         var cursor = new Cursor(_changes).Seek([]);
-        for (var hasMore = cursor.MoveNext(); hasMore;)
+        for (var hasMore = MoveNext(cursor, out var count, out var keyLength); hasMore;)
         {
             var added = 0L;
             var removed = 0L;
             do
             {
-                var count = Read(cursor);
+                Keep(cursor.Key, count, keyLength);
                 added += Math.Max(0, count);
                 removed += Math.Max(0, -count);
-                hasMore = cursor.MoveNext();
+                hasMore = MoveNext(cursor, out count, out keyLength);
             }
             while (hasMore && _copies is null && cursor.Key.StartsWith(_entry.Span));
             yield return (added, removed);
         }
     }
 
-    /// <summary>Keeps an entry's key, and its row by its sign. Returns its count.</summary>
-    private long Read(Cursor cursor)
+    /// <summary>Reads the next value at once, because its page can be evicted before the entry's turn.</summary>
+    private static bool MoveNext(Cursor cursor, out long count, out int keyLength)
     {
+        count = keyLength = 0;
+        if (!cursor.MoveNext())
+            return false;
         var value = new RowReader(cursor.Value);
-        var count = value.Long();
-        var length = (int)value.Long();
-        (count < 0 ? _before : _after).Reset().Raw(cursor.Key[length..]);
-        _entry.Reset().Raw(_copies is null ? cursor.Key[..length] : cursor.Key);
-        return count;
+        count = value.Long();
+        keyLength = (int)value.Long();
+        return true;
+    }
+
+    /// <summary>Keeps an entry's key, and its row by the sign of its count.</summary>
+    private void Keep(ReadOnlySpan<byte> entry, long count, int keyLength)
+    {
+        (count < 0 ? _before : _after).Reset().Raw(entry[keyLength..]);
+        _entry.Reset().Raw(_copies is null ? entry[..keyLength] : entry);
     }
 
     private SqlException RepeatedKey(Datum[] row)
