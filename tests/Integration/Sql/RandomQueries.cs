@@ -1,10 +1,12 @@
+using System.Text.RegularExpressions;
+
 namespace Millrace.Integration.Sql;
 
 /// <summary>
 /// Writes random queries whose columns are the integers x and y. A part in [[ours||DuckDB's]] differs between the two
 /// dialects; in DuckDB's, {e} is the watermark of e, {ef} the lower one of e and f, and {now} the clock's time.
 /// </summary>
-internal sealed class RandomQueries(Random random)
+internal sealed class RandomQueries(Random random, bool hasStreams = true)
 {
     public const string Definitions = """
         CREATE TABLE a (id int PRIMARY KEY, x int, y int);
@@ -26,6 +28,16 @@ internal sealed class RandomQueries(Random random)
     /// <summary>A query, and whether it must be created with EMIT ON WINDOW CLOSE.</summary>
     public (string Sql, bool OnClose) Next() => random.Next(8) == 0 ? (Closed(), true)
         : (Query(random.Next(1, 4)), false);
+
+    /// <summary>A query without the clock that PostgreSQL runs too, if e is a table.</summary>
+    public static string OverTables(Random random)
+    {
+        var query = new RandomQueries(random, hasStreams: false).Query(random.Next(1, 4));
+
+        // PostgreSQL 15 has no DISTINCT in windows, and an internal error for last_value in some frames.
+        return Regex.IsMatch(query, @"now\(\)|DISTINCT y\) OVER|last_value") ? OverTables(random)
+            : Regex.Replace(query, @"\[\[(.*?)\|\|.*?\]\]", "$1");
+    }
 
     /// <summary>A query with just one operator: a frame, or a pattern or frame by event time.</summary>
     public string NextSimple() => random.Next(5) switch
@@ -68,7 +80,8 @@ internal sealed class RandomQueries(Random random)
     private string Query(int depth)
     {
         if (depth == 0)
-            return random.Next(3) == 0 ? Timed() : $"SELECT {Pick("id", "x")} AS x, y FROM {Pick("a", "a", "b", "e")}";
+            return hasStreams && random.Next(3) == 0 ? Timed()
+                : $"SELECT {Pick("id", "x")} AS x, y FROM {Pick("a", "a", "b", "e")}";
         var (l, r) = ($"({Query(depth - 1)}) l", $"({Query(random.Next(depth))}) r");
         return random.Next(32) switch
         {
