@@ -49,6 +49,10 @@ internal sealed class ProjectStep : Step
 
     public override string Description => $"Project ({string.Join<Expr>(", ", _exprs)})";
 
+    /// <summary>A subquery's arguments reach its lookups as a computed row.</summary>
+    public override bool Uses(Variables variables) =>
+        _exprs.SelectMany(expr => expr.Descendants).Any(it => it.Detail == variables) || base.Uses(variables);
+
     public override IEnumerable<Datum[]> Rows()
     {
         foreach (var row in Inputs[0].Rows())

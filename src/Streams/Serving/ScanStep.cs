@@ -1,3 +1,4 @@
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
@@ -35,6 +36,8 @@ internal sealed class ScanStep : Step
             + (Path.Order.Name is { } name ? $"index {name}" : "its key")
             + (Path.Restricted.Any() ? $" on ({string.Join(", ", Path.Restricted)})" : "")
             + (Path.IsBackward ? ", backward" : "");
+
+    public override bool Uses(Variables variables) => Path.Uses(variables);
 
     public override IEnumerable<Datum[]> Rows()
     {

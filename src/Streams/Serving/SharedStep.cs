@@ -1,3 +1,4 @@
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Serving;
@@ -12,6 +13,8 @@ internal sealed class SharedStep(StatementRun run, Step input, int[] columns) : 
 
     /// <summary>No reader's lookup reaches them.</summary>
     public override IEnumerable<ScanStep> Scans => [];
+
+    public override bool Uses(Variables variables) => false;
 
     public override IEnumerable<Datum[]> Rows()
     {

@@ -52,6 +52,9 @@ internal abstract class Step(params Step[] inputs)
 
     public virtual IEnumerable<ScanStep> Scans => Inputs.SelectMany(input => input.Scans);
 
+    /// <summary>Whether some variables choose the rows that it reads.</summary>
+    public virtual bool Uses(Variables variables) => Inputs.Any(input => input.Uses(variables));
+
     /// <summary>Each row is borrowed until the next, and has only the wanted columns.</summary>
     public abstract IEnumerable<Datum[]> Rows();
 

@@ -73,7 +73,7 @@ internal sealed partial class StepPlanner
         var ofOuter = new Variables(join.Row) { IsOfRow = true };
         var lookup = !MayExplore ? null
             : Plan(inner.Node, demand with { Conditions = [.. join.Conditions.Select(OverInner)] });
-        var isLookup = lookup is { Reach: < Reach.All } && lookup.Scans.Any(scan => scan.Path.Uses(ofOuter));
+        var isLookup = lookup is { Reach: < Reach.All } && lookup.Uses(ofOuter);
         var whole = new Lazy<Step>(() => Plan(
             inner.Node, demand with { Conditions = [.. join.Conditions.Where(inner.Provides).Select(OverInner)] }));
         return new JoinStep(run, join, leader.Step, isLookup ? lookup : null, whole);

@@ -151,6 +151,13 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
         var (_, rows) = await client.Send("POST /sql",
             $"{create} WITH (mask = 'masks_t.name'); FLUSH; SELECT count(*) AS n FROM masks_t WHERE name = '***'");
         Assert.True(rows.Contains("\"n\":2"), rows);
+
+        // The rows come from the source's store, and still need Read on the table's topic.
+        await server.Admin.Acls.CreateAsync(
+            [Allow("writer", AclOperation.Describe, "masks.")], TestContext.Current.CancellationToken);
+        using var other = server.Client("writer");
+        var denial = await other.Send("POST /sql", "TABLE masks_t");
+        Assert.True(denial.Status == HttpStatusCode.Forbidden && denial.Body.Contains("masks.public"), denial.Body);
         var (status, body) = await client.Send("POST /sql", "DROP SOURCE masks CASCADE");
         Assert.True(status == HttpStatusCode.OK, body);
     }

@@ -96,6 +96,16 @@ public sealed class ServingTests(ServedShop shop) : IClassFixture<ServedShop>, I
     }
 
     [Fact]
+    public async Task SubqueriesEqualPostgresAlsoFromCachedPlans()
+    {
+        await _sql.RunAsync("CREATE INDEX ON a (x); CREATE INDEX ON b (x, y DESC); CREATE INDEX ON b (n)");
+        var queries = ServedShop.Read("../rewritten-queries.sql").Split('\n')
+            .Where(line => line.StartsWith("SELECT", StringComparison.Ordinal) && !line.Contains("now()"));
+        foreach (var query in queries)
+            await CompareAsync($"{query}; {query}; {query}");
+    }
+
+    [Fact]
     public async Task AStatementCanAlsoReadTopics()
     {
         await _sql.RunAsync(
