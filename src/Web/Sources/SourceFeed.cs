@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
@@ -32,6 +33,8 @@ internal sealed class SourceFeed(
     /// <summary>Runs until it is cancelled, or the source is dropped.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
+        // The pipeline would take a long restore of the store for a frozen connection.
+        (await open(cancellation)).Dispose();
         for (var source = Latest(); source is not null && !cancellation.IsCancellationRequested; source = Latest())
         {
             await RunAsync(source, cancellation);
@@ -70,6 +73,9 @@ internal sealed class SourceFeed(
     {
         _secrets = context.Capture.Given;
         var scheme = connectors.Plugins.SourceOf(context.Capture);
+        if (scheme.HasDocuments && !context.Capture.All["capture.mode"].Contains("full", StringComparison.Ordinal))
+            throw new ConnectorException($"the updates of connector {entry.Connector} lack their documents",
+                $"remove its capture.mode, and run 'millrace pipeline resync {source.Pipeline.Reader}'");
         return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);
     }
 
