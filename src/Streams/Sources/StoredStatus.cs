@@ -19,7 +19,7 @@ internal static class StoredStatus
             Fingerprint = fingerprint,
             IsLive = isLive,
             Warning = warning,
-            Message = warning,
+            Message = stored?.Warning,
         };
     }
 }
