@@ -25,17 +25,16 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
         var isNew = (await services.Server.PartitionsAsync(source.Changelog, cancellation)).Count == 0
             && await services.Server.CreateTopicAsync(source.Changelog, isCompacted: true, cancellation);
         _changelogId = await services.Server.AwaitTopicAsync(source.Changelog, cancellation);
-        var tables = catalog.Entries.Values.Where(it => it.Input == source.Name && it.CapturedTable is not null);
-        await EncryptLikeAsync([.. tables.Select(table => catalog.RelationOf(table).Topic!)], cancellation);
+        await EncryptLikeAsync(TableTopicsIn(catalog), cancellation);
         return isNew;
     }
 
     /// <summary>Encrypts the changelog before it gets the rows of an encrypted topic.</summary>
-    public async Task EncryptLikeAsync(IReadOnlyList<string> topics, CancellationToken cancellation)
+    public async Task EncryptLikeAsync(IEnumerable<string> topics, CancellationToken cancellation)
     {
-        if (services.Host.Limits.MasterKeys is not null && topics.Count > 0
-            && await services.Server.IsAnyEncryptedAsync(topics, cancellation)
-            && !await services.Server.IsAnyEncryptedAsync([source.Changelog], cancellation))
+        if (services.Host.Limits.MasterKeys is not null
+            && !await services.Server.IsAnyEncryptedAsync([source.Changelog], cancellation)
+            && await services.Server.IsAnyEncryptedAsync(topics, cancellation))
             await services.Server.EncryptAsync(source.Changelog, cancellation);
     }
 
@@ -62,6 +61,7 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
                 if (await FindDeletedAsync(cancellation) is { } topic)
                     return topic;
                 await CheckRightsAsync(denied, cancellation);
+                await EncryptLikeAsync(TableTopicsIn(services.Catalog.Current), cancellation);
             }
             catch (ClusterException)
             {
@@ -75,6 +75,9 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
         foreach (var router in _owners.Values)
             router.Dispose();
     }
+
+    private IEnumerable<string> TableTopicsIn(Catalog catalog) =>
+        catalog.TablesOf(source.Name).Select(table => catalog.RelationOf(table).Topic!);
 
     private async Task<string?> FindDeletedAsync(CancellationToken cancellation)
     {

@@ -61,7 +61,7 @@ internal sealed class CapturedBank(string name, Servers servers, SqlOverPort pos
     public async Task WhileBusyAsync(Func<Task> work)
     {
         await using var teller = await ConnectAsync(name, servers);
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         var working = work();
         while (!working.IsCompleted && await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken))
             await TransferAsync(teller);

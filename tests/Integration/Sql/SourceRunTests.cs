@@ -47,7 +47,7 @@ public sealed class SourceRunTests(Servers servers) : IAsyncLifetime
             await _bank.DefineAsync(_sql, "digits", "SELECT cents % 4 AS digit FROM accounts");
             await cluster.Topics.DeleteAsync([changelog], Cancellation);
             await Poll.Until(() => _server.Errors.Contains($"topic {changelog} was deleted", Ordinal), () => "");
-            await FlushAsync();
+            await _sql.RunAsync("FLUSH");
         });
         await JudgeAsync();
 

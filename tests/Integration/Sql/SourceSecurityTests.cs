@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using Millrace.Admin;
 using Millrace.Admin.Access;
-using Millrace.Admin.Topics;
+using Millrace.Admin.Settings;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Http;
 using Millrace.Shared;
@@ -23,13 +23,13 @@ public sealed class SourceSecurityTests(Servers servers)
         server.Environment = [$"MILLRACE_ENCRYPTION_MASTER_KEY={new string('a', 64)}"];
         await server.StartAgain();
         using var cluster = new KafkaCluster(server.Bootstrap, SecuredHttp.ClientProperties("admin"));
-        Dictionary<string, string> settings = new() { ["encryption.enable"] = "true", ["cleanup.policy"] = "compact" };
-        await cluster.Topics.CreateAsync(
-            new NewTopic($"{bank.Name}.public.accounts") { Configs = settings }, cancellation: Cancellation);
         var reads = SecuredServer.Running.Allow("ann", AclOperation.Read, bank.Name);
         await cluster.Acls.CreateAsync(
             [reads, SecuredServer.Running.Allow("ann", AclOperation.All, "ann_")], Cancellation);
-        await RunAsync("admin", bank.CreateSource);
+        await RunAsync("admin", $"{bank.CreateSource}; FLUSH");
+        foreach (var topic in new[] { $"{bank.Name}.public.accounts", $"{bank.Name}-journal" })
+            await cluster.Configs.AlterAsync(new ConfigResource(ConfigResourceType.Topic, topic),
+                new Dictionary<string, string?> { ["encryption.enable"] = "true" }, cancellation: Cancellation);
         await RunAsync("ann", "CREATE MATERIALIZED VIEW ann_v AS SELECT holder, cents FROM accounts");
 
         await cluster.Acls.DeleteAsync(AclFilter.Of(reads), Cancellation);
@@ -41,7 +41,7 @@ public sealed class SourceSecurityTests(Servers servers)
 
         Assert.Equal(0, await server.Terminate());
         Assert.DoesNotContain(Directory.GetFiles(server.Data, "*", SearchOption.AllDirectories),
-            file => File.ReadAllText(file, Encoding.Latin1).Contains("holder-1"));
+            file => File.ReadAllText(file, Encoding.Latin1).Contains("newcomer"));
 
         async Task<string> RunAsync(string user, string sql)
         {
