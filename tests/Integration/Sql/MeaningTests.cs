@@ -75,7 +75,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
             $"LOCPATH={_folder.FullName}", $"MILLRACE_SQL_LISTENERS=127.0.0.1:{port}");
         _sql = await SqlOverPort.OpenAsync(port);
         var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}/{database}";
-        await _sql.RunAsync($"CREATE SOURCE shop FROM '{url}' FOR TABLES (people)");
+        await _sql.RunAsync($"CREATE SOURCE {database} FROM '{url}' FOR TABLES (people)");
     }
 
     private async Task DifferencesAreReportedAsync()

@@ -54,7 +54,7 @@ public sealed partial class SqlPortTests(SqlPortServer server, Servers servers) 
     {
         await using var source = NpgsqlDataSource.Create($"{server.Source.ConnectionString};{setting}");
         await using var command = source.CreateCommand("SELECT $1::timestamptz::text");
-        command.Parameters.AddWithValue(NpgsqlDbType.Unknown, "2024-01-31 10:00");
+        command.Parameters.AddWithValue(NpgsqlDbType.Text, "2024-01-31 10:00");
         Assert.Equal("2024-01-31 10:00:00+09", await command.ExecuteScalarAsync(Token));
     }
 
