@@ -86,6 +86,9 @@ public sealed record CatalogEntry(
     /// <summary>Whether every epoch in a view's topic has its deletions first, as since release 0.4.0.</summary>
     public bool DeletesFirst { get; init; }
 
+    /// <summary>Set for a sink of a source's table or view.</summary>
+    public SinkInput? SinkInput { get; init; }
+
     /// <summary>The key of a sink's target, if it is only a part of its view's key.</summary>
     public IReadOnlyList<string>? PartialKey { get; init; }
 

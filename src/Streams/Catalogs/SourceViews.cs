@@ -88,10 +88,6 @@ internal static class SourceViews
         return catalog;
     }
 
-    /// <summary>Whether a replacement is taken back if this view cannot be computed with it.</summary>
-    public static bool IsTentative(this Catalog catalog, CatalogEntry view) =>
-        catalog.Entries.Values.Any(it => it.Awaited?.Contains(view.StoreId) == true);
-
     /// <summary>The materialized views among some entries and below them, each after those that it uses.</summary>
     private static List<CatalogEntry> InOrder(Catalog catalog, IEnumerable<CatalogEntry> entries)
     {

@@ -28,6 +28,8 @@ internal sealed class Feed : IDisposable
         _time = time;
         Now = Times.Of(time.GetUtcNow().UtcDateTime);
         Inputs = [.. sources.Select(source => new Input(this, source))];
+        foreach (var input in Inputs)
+            input.Relation.RequireRowsInTopic();
         Watermarks = new(from.Watermarks);
         foreach (var input in Inputs)
         {

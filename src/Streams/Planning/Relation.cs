@@ -196,4 +196,12 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     internal IReadOnlyList<string> Origins => field ??= Plan is not null && !IsExternal
         ? [.. Plan.Inputs.SelectMany(input => input.Origins).Append(Topic!).Distinct()]
         : [IsDebezium && TransactionTopic != "" ? Topic!.Split('.')[0] + ".*" : Topic!];
+
+    /// <summary>Without a key, a table's change events do not say which row they replace.</summary>
+    internal void RequireRowsInTopic(Position at = default)
+    {
+        if (Kind == ObjectKind.Table && HasCopies)
+            throw SqlException.Unsupported($"reading \"{Name}\", which has no key, from its topic", at,
+                "Create a materialized view of only that table, and read the view.");
+    }
 }

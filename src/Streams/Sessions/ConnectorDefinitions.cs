@@ -35,7 +35,7 @@ internal sealed class ConnectorDefinitions(SessionContext session)
             foreach (var (name, value) in ConnectorDefaults.OfSink(input, properties, session.Notice))
                 properties.TryAdd(name, value);
             sql = $"{sql} FROM {SqlType.Quote(input.Name)}";
-            entry = entry with { Input = input.Name };
+            entry = entry with { Input = input.Name, SinkInput = input.Source is null ? null : SinkInput.Of(input) };
             if (input.Key is not null
                 && session.Permissions.Connectors(statement).KeyOf(entry.Name, properties) is { } key)
             {

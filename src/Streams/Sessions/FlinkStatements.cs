@@ -111,6 +111,10 @@ internal sealed class FlinkStatements(SessionContext session)
 
     private static async Task<IReadOnlyList<string>> ScriptOfAsync(Relation view, FlinkTarget target, Name name)
     {
+        if (view.Problem is { } problem)
+            throw new SqlException(problem.State, $"view \"{name}\" has failed: {problem.Message}", name.At);
+        foreach (var input in view.Plan!.Inputs)
+            input.RequireRowsInTopic(name.At);
         try
         {
             IReadOnlyList<string> script = [];

@@ -82,8 +82,11 @@ internal sealed class ShowStatements(SessionContext session)
                 session.Notice($"connector {connector.Name} {delay}; see: millrace connector status {connector.Name}");
             else if (entry.Capture is not null && session.Engine.Host.Captures?.DelayOf(entry, table: null) is { } own)
                 session.Notice(own.Cause);
-            if (entry.Input is { } name && catalog.Entries.TryGetValue(name, out var input)
-                && session.Health.IsInDoubt(catalog.RelationOf(input), catalog))
+            if (entry.Input is not { } name || !catalog.Entries.TryGetValue(name, out var input))
+                continue;
+            if (entry.SinkInput?.DifferenceFrom(catalog.RelationOf(input)) is { } difference)
+                session.Notice($"\"{name}\" {difference}; adapt the target, and create sink {entry.Name} again");
+            if (session.Health.IsInDoubt(catalog.RelationOf(input), catalog))
                 session.Notice(
                     $"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
         }

@@ -48,8 +48,7 @@ internal sealed class SourceStatements(SessionContext session)
         SourceTables Declare(Catalog catalog)
         {
             RequireFreeName(catalog, statement);
-            var tables = new SourceTables(catalog.With(source.Name, source), source.Name, capture.Tables)
-                .Follow(declaresDropped: true);
+            var tables = new SourceTables(catalog.With(source.Name, source), source.Name, capture.Tables).Follow();
             return tables.Problems is [var first, ..] ? throw first : tables;
         }
     }

@@ -75,9 +75,8 @@ internal sealed class ViewDefinitions(SessionContext session)
         CatalogEntry entry, CatalogEntry? old, Relation view, Name name, CancellationToken cancellation)
     {
         var plan = view.Plan!;
-        if (plan.Inputs.FirstOrDefault(it => it is { Kind: ObjectKind.Table, HasCopies: true }) is { } keyless)
-            throw SqlException.Unsupported($"reading \"{keyless.Name}\", which has no key, from its topic", name.At,
-                "Create a materialized view of only that table, and read the view.");
+        foreach (var input in plan.Inputs)
+            input.RequireRowsInTopic(name.At);
         if (view.Key is null || view.AllowsPartial)
             return entry;
         if (old is not null)

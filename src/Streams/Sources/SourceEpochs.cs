@@ -163,7 +163,7 @@ internal sealed class SourceEpochs : IDisposable
         var catalog = _run.Services.Change(source, latest =>
         {
             var tables = new SourceTables(latest, source.Name, definitions) { AreStored = true };
-            problems = tables.Follow(declaresDropped: false).Problems;
+            problems = tables.Follow().Problems;
             return tables.Catalog;
         }, _run.Cancellation);
         foreach (var problem in problems)

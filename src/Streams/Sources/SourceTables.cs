@@ -32,8 +32,8 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
     /// <summary>What could not be followed.</summary>
     public List<SqlException> Problems { get; } = [];
 
-    /// <param name="declaresDropped">Whether a table that a user has dropped is declared again.</param>
-    public SourceTables Follow(bool declaresDropped)
+    /// <summary>A table that a user has dropped stays away.</summary>
+    public SourceTables Follow()
     {
         var before = Catalog;
         var entries = Match();
@@ -45,8 +45,7 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
             Attempt(() => Update(entries[table.FullName], table));
         Move(moved.ToDictionary(it => entries[it.FullName].Name));
         var names = new TableNames(Catalog, _source);
-        var added = tables.Where(it => !entries.ContainsKey(it.FullName))
-            .Where(it => declaresDropped || !_declared.Contains(it.FullName));
+        var added = tables.Where(it => !_declared.Contains(it.FullName));
         foreach (var table in added.OrderBy(names.RankOf))
             Attempt(() => Declare(table, names));
         UpdateSource();

@@ -65,8 +65,7 @@ internal sealed class SourceDescriber(
     public Task DeclareAsync(List<CapturedTable> stored, CancellationToken cancellation) =>
         source.ChangeAsync(catalog, now =>
         {
-            var tables = new SourceTables(now.Catalog, now.Entry.Name, stored) { AreStored = true }
-                .Follow(declaresDropped: false);
+            var tables = new SourceTables(now.Catalog, now.Entry.Name, stored) { AreStored = true }.Follow();
             tables.Problems.ForEach(problem => context.Log($"{problem.Message.As("reason")}"));
             return tables.Catalog;
         }, cancellation);
