@@ -12,19 +12,22 @@ public static partial class Functions
     private static Expr? TreeCall(string name, Expr[] args)
     {
         // A query of an earlier release has these operators of text.
-        if (!Array.Exists(args, arg => arg.Type.OtherName == "ltree") || Meaning.Current.IsReleased)
+        if (!Array.Exists(args, arg => arg.Type.OtherName is "ltree" or "lquery") || Meaning.Current.IsReleased)
             return null;
         return (name, args) switch
         {
             ("=" or "<>", [_, _]) when !args.Any(IsArray) => Comparison(name, AsText(args)),
             ("<@", [var low, var high]) => TreeCall("@>", [high, low]),
             ("@>", [_, _]) when !args.All(IsArray) => AnyPair(() => IsAncestor),
-            ("~", [{ Type.OtherName: "lquery" } pattern, var path]) => TreeCall(name, [path, pattern]),
+            ("~", [{ Type.OtherName: "lquery" } pattern, { Type.OtherName: "ltree" } path]) =>
+                TreeCall(name, [path, pattern]),
             ("~" or "?", [_, _]) => AnyPair(Matcher),
             ("||", [_, _]) when !args.Any(IsArray) =>
                 Path(AsText(args), a => [.. LabelsOf(a[0]), .. LabelsOf(a[1])]),
             ("nlevel", [{ Type.Kind: TypeKind.Text }]) =>
                 Expr.Call(name, SqlType.Integer, args, Strict(path => Datum.Of(LabelsOf(path).Length))),
+            ("index", [_, _]) when !args.Any(IsArray) => Expr.Call(name, SqlType.Integer, AsText(args), all => Strict(
+                all, a => Datum.Of(a[1].Bytes.IsEmpty ? -1 : LabelsOf(a[0]).AsSpan().IndexOf(LabelsOf(a[1]))))),
             ("subpath", [{ Type.Kind: TypeKind.Text }, _, .. { Length: <= 1 }]) => Path(
                 [args[0], .. args[1..].Select(it => it.Expect(SqlType.Integer, "a position"))],
                 a => Subpath(LabelsOf(a[0]), a[1].Long, a.Length > 2 ? a[2].Long : int.MaxValue)),

@@ -15,7 +15,8 @@ INSERT INTO events VALUES (1);
 INSERT INTO old_events VALUES (2);
 
 CREATE FUNCTION rate() RETURNS numeric LANGUAGE sql RETURN 0.5;
-CREATE FUNCTION report.fee(amount numeric) RETURNS numeric LANGUAGE sql AS 'SELECT amount * rate()';
+CREATE FUNCTION report.fee(amount numeric) RETURNS numeric LANGUAGE sql SET search_path = public
+    AS 'SELECT amount * rate()';
 CREATE FUNCTION as_number(written text) RETURNS int LANGUAGE plpgsql AS $$
 BEGIN RETURN written::int; EXCEPTION WHEN OTHERS THEN RETURN -1; END $$;
 CREATE FUNCTION label(who int) RETURNS text LANGUAGE plpgsql AS $$
