@@ -62,9 +62,28 @@ public sealed partial class Binder
         {
             // A user's function may fit.
         }
-        if (call.IsDistinct || call.Filter is not null || call.Over is not null)
+        if (overloads.Any(IsFold) && Choose(call, args, overloads) is { Function.Fold: { } fold } it)
+            return BindFold(call, it, fold, scope);
+        if (call.IsDistinct || call.Filter is not null || call.Over is not null || call.OrderBy.Count > 0)
             throw SqlException.Unsupported($"{call.Text} as an aggregate or a window function");
         return Inline(Choose(call, args, overloads), call.At);
+    }
+
+    private static bool IsFold(CreateFunction function) => function.Fold is not null;
+
+    /// <summary>As in PostgreSQL, t.f is f(t) if the row has no such column.</summary>
+    private Expr BindMemberOrCall(Term member, Scope scope)
+    {
+        var family = new Name(member.Text + CreateFunction.AnyParameters, member.At);
+        try
+        {
+            return BindMember(member, scope);
+        }
+        catch (SqlException e) when (e.UnknownName == member.Text && _context.FindFunctions(family.Text).Count > 0)
+        {
+            var call = Term.Call(member.Text, member.At, member.Args);
+            return BindCall(call with { Function = family with { IsQualified = true } }, scope);
+        }
     }
 
     private Overload Choose(Term call, Expr[] args, IReadOnlyList<CreateFunction> overloads)

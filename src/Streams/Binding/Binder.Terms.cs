@@ -49,7 +49,7 @@ public sealed partial class Binder
             TermKind.Parameter when _calling.Count > 0 => BindName(null, $"${term.Text}", term.At, scope),
             TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
             TermKind.Name => BindName(null, term.Text, term.At, scope),
-            TermKind.Member => BindMember(term, scope),
+            TermKind.Member => BindMemberOrCall(term, scope),
             TermKind.Cast => BindCast(term, scope),
             TermKind.Subquery => BindSubquery(term, scope),
             TermKind.Call => BindNullTest(term, scope) ?? BindCall(term, scope),
@@ -177,7 +177,7 @@ public sealed partial class Binder
         if (term is { Text: "jsonb_object_agg" or "json_object_agg", Args.Length: 2 })
             return Functions.ObjectOfPairs(BindCall(
                 term with { Text = "array_agg", Args = [Term.Call("row", term.At, term.Args)] }, scope));
-        if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg"))
+        if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg") && !OverloadsOf(term).Any(IsFold))
             throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
         return BindAnyFunction(term, Array.ConvertAll(term.Args, arg => BindTerm(arg, scope)), scope);
     }

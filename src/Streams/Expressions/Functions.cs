@@ -22,6 +22,7 @@ public static partial class Functions
     [
         .. NumberFunctions(), .. TextFunctions(), .. PatternFunctions(SqlType.Text, SqlType.Boolean, SqlType.Integer),
         .. ByteFunctions(), .. TimeFunctions(), .. IntervalFunctions(), .. JsonFunctions(), .. JsonPathFunctions(),
+        .. UuidFunctions(SqlType.Uuid),
 
         // The first of equally good overloads wins, and to_char takes an untyped value for a time.
         .. NumberFormatFunctions(SqlType.Numeric),

@@ -42,6 +42,13 @@ internal sealed class DatabaseObjects(
         ) objects (id, kind, namespace, name) JOIN pg_namespace n ON n.oid = namespace ORDER BY id
         """;
 
+    /// <summary>The statement of the function p, if it is an aggregate.</summary>
+    private const string Aggregate = """
+        SELECT concat('CREATE OR REPLACE AGGREGATE ', p.oid::regprocedure, ' (SFUNC = ', aggtransfn,
+          ', STYPE = ', aggtranstype::regtype, ', FINALFUNC = ' || nullif(aggfinalfn::text, '-'),
+          ', INITCOND = ' || quote_literal(agginitval), ')') FROM pg_aggregate WHERE aggfnoid = p.oid AND aggkind = 'n'
+        """;
+
     private List<DatabaseObject> _all = [];
 
     public async Task ListAsync() => _all = (await QueryAsync(Names))
@@ -74,18 +81,21 @@ internal sealed class DatabaseObjects(
               (SELECT string_agg(refobjid::text, ' ') FROM used WHERE refclassid = 'pg_proc'::regclass),
               coalesce(
                 (SELECT 'operator ' || min(oid)::regoperator FROM pg_operator o
-                  WHERE (tableoid, oid) IN (TABLE used) AND {IsUsers}),
+                  WHERE (tableoid, oid) IN (TABLE used) AND oid >= 16384 AND NOT EXISTS (
+                    SELECT FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
+                    WHERE objid = o.oid AND extname IN ('citext', 'ltree', 'intarray'))),
                 (SELECT 'cast by ' || min(castfunc)::regprocedure FROM pg_cast o
                   WHERE ('pg_proc'::regclass, castfunc) IN (TABLE used) AND {IsUsers}))
             """))[0];
         return row is [var query, var calls, ""] ? new ObjectDefinition(query.TrimEnd(';')) { Calls = calls.Split(' ') }
-            : throw SqlException.Unsupported($"the database's own {row[2]}");
+            : throw SqlException.Unsupported($"the {row[2]}");
     }
 
     public async Task<DatabaseFunction> FunctionAsync(DatabaseObject function) => await QueryAsync($"""
-        SELECT pg_get_function_arguments(p.oid), pg_get_function_result(p.oid), proisstrict, lanname, prosrc,
-          pg_get_functiondef(p.oid), array_to_string(proconfig, chr(10))
-        FROM pg_proc p JOIN pg_language l ON l.oid = prolang WHERE p.oid = {function.Oid} AND prokind = 'f'
+        SELECT pg_get_function_arguments(p.oid), pg_get_function_result(p.oid), proisstrict,
+          CASE prokind WHEN 'a' THEN 'sql' ELSE lanname END, prosrc,
+          coalesce(({Aggregate}), pg_get_functiondef(p.oid)), array_to_string(proconfig, chr(10))
+        FROM pg_proc p JOIN pg_language l ON l.oid = prolang WHERE p.oid = {function.Oid} AND prokind IN ('f', 'a')
         """) is [[var parameters, var result, var isStrict, var language, var body, var sql, var settings]]
         ? new DatabaseFunction($"CREATE OR REPLACE FUNCTION {function.Quoted}({parameters}) RETURNS {result}"
             + (isStrict == "t" ? " STRICT" : ""), language, body, sql.TrimEnd())
@@ -93,7 +103,7 @@ internal sealed class DatabaseObjects(
             Settings = settings.Split('\n', StringSplitOptions.RemoveEmptyEntries),
             UsualPath = path,
         }
-        : throw SqlException.Unsupported("a user's aggregate");
+        : throw SqlException.Unsupported("a procedure or a user's window function");
 
     /// <summary>The statements that create a materialized view's indexes.</summary>
     public async Task<List<string>> IndexesAsync(DatabaseObject view) => (await QueryAsync(

@@ -32,7 +32,7 @@ internal sealed partial class ImportPlan(
 
     private Catalog Catalog => _catalog ?? before;
 
-    /// <param name="at">For errors. One with a place runs again if the source has yet to learn of a new column.</param>
+    /// <param name="at">For errors. One with a place is tried again once the source has its new columns.</param>
     /// <exception cref="SqlException">An object cannot be created.</exception>
     public async Task FindAsync(Position at)
     {
@@ -111,8 +111,27 @@ internal sealed partial class ImportPlan(
     private async Task AddFunctionAsync(DatabaseObject wanted)
     {
         var function = await database.FunctionAsync(wanted);
-        if (!UsesExisting(wanted, $"{function.Outline.Name}"))
-            Add(await ResolveAsync(function.InSql()));
+        if (UsesExisting(wanted, $"{function.Outline.Name}"))
+            return;
+        var statement = await ResolveAsync(function.InSql());
+        while (MissingCallIn(statement) is { } called)
+            await AddAsync(called);
+        Add(statement);
+    }
+
+    /// <summary>Only binding shows that t.f in a body is no column, but a call.</summary>
+    private DatabaseObject? MissingCallIn(CreateStatement function)
+    {
+        try
+        {
+            Catalog.Define(function, EntryOf(function));
+            return null;
+        }
+        catch (SqlException e)
+        {
+            var family = new Name(e.UnknownName + CreateFunction.AnyParameters, default) { IsQualified = true };
+            return database.Find(family, []).Except(_visited).FirstOrDefault();
+        }
     }
 
     /// <summary>An importer's own view or function stands in for one that cannot be imported.</summary>

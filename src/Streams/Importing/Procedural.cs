@@ -28,8 +28,7 @@ internal sealed class Procedural(CreateFunction function, string body)
         var parameters = ImmutableDictionary<string, Variable>.Empty.SetItems(
             function.Parameters.Select(
                 (it, i) => KeyValuePair.Create(it.Name, new Variable($"${i + 1}", $"{it.Type}"))));
-        var result = ParseBlock()(
-            _ => function.ReturnsSet ? "" : throw Unsupported("an end without RETURN"))(parameters);
+        var result = ParseBlock()(_ => function.ReturnsSet ? "" : Failure("has ended without RETURN"))(parameters);
         return function.ReturnsSet ? result : $"SELECT {result}";
     }
 
@@ -130,6 +129,11 @@ internal sealed class Procedural(CreateFunction function, string body)
             Until(";");
             return rest => rest;
         }
+        if (!function.ReturnsSet && Accept("raise"))
+        {
+            Until(";");
+            return _ => _ => Failure("has raised an exception");
+        }
         if (!_text.Is(_at + 1, ":=", "="))
             throw Unsupported(_text.Spelling(_at).ToUpperInvariant());
         var name = _text[_at].Text;
@@ -154,13 +158,16 @@ internal sealed class Procedural(CreateFunction function, string body)
         if (isQuery)
             return rest => variables => rest(variables) is [_, ..] more
                 ? $"({Written(value, variables)}) UNION ALL ({more})" : Written(value, variables);
-        if (function.ReturnsSet)
-            return _ => _ => "";
-
-        // Each branch is converted by itself, and not to a type that all share.
-        var result = new Variable("", function.Results is [{ Type: { Leaf.Name: null } type }] ? $"{type}" : null);
-        return _ => variables => result.With(Value(value, variables)).Value;
+        return _ => variables => function.ReturnsSet ? "" : Result(Value(value, variables));
     }
+
+    /// <summary>Each branch is converted by itself, and not to a type that all share.</summary>
+    private string Result(string value) =>
+        function.Results is [var (_, type)] && !CreateFunction.IsPolymorphic(type) ? $"CAST({value} AS {type})" : value;
+
+    /// <summary>An expression that fails when it is reached, with an error that quotes the reason.</summary>
+    private string Failure(string reason) =>
+        Result($"{SqlText.Quote($"function {function.BareName} {reason}")}::text::boolean::text");
 
     private Step ParseBranches()
     {
@@ -173,7 +180,7 @@ internal sealed class Procedural(CreateFunction function, string body)
             Expect("then");
             branches.Add((condition, ParseStatements()));
         }
-        var otherwise = Accept("else") || kind == "if" ? ParseStatements() : throw Unsupported("a CASE without ELSE");
+        var otherwise = Accept("else") || kind == "if" ? ParseStatements() : _ => _ => Failure("has found no CASE");
         Expect("end");
         Expect(kind);
         return rest => variables => Limited("CASE" + string.Concat(branches.Select(it =>

@@ -17,6 +17,9 @@ public sealed record CreateFunction(
 
     public bool ReturnsSet { get; init; }
 
+    /// <summary>Set for CREATE AGGREGATE.</summary>
+    public Fold? Fold { get; init; }
+
     /// <summary>Whether a NULL argument gives NULL, or no rows.</summary>
     public bool IsStrict { get; init; }
 

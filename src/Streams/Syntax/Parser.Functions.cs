@@ -24,11 +24,17 @@ public sealed partial class Parser
         return Resolved(name with { Text = $"{name.Text}({types})" });
     }
 
-    private CreateFunction ParseCreateFunction()
+    private Name ParseNewFunctionName()
     {
         var name = ParseQualifiedName();
         if ($"{name}".Contains('('))
             throw new SqlException(SqlState.InvalidName, "a function's name must have no parenthesis", name.At);
+        return name;
+    }
+
+    private CreateFunction ParseCreateFunction()
+    {
+        var name = ParseNewFunctionName();
         var results = new List<SqlField>();
         var parameters = ParseParameters(results);
         var signature = WithTypes(name, parameters);

@@ -122,6 +122,8 @@ public sealed partial class Parser
         var orReplace = Accept("or", "replace");
         if (Accept("function"))
             return ParseCreateFunction() with { OrReplace = orReplace };
+        if (Accept("aggregate"))
+            return ParseCreateAggregate() with { OrReplace = orReplace };
         var kind = ParseKind("CREATE");
         var ifNotExists = Accept("if", "not", "exists");
         var name = ParseRelationName();

@@ -132,7 +132,7 @@ internal sealed class SourceQuery(Catalog catalog, IReadOnlyDictionary<string, T
             arguments.Add(Written(caller, at, text.Find(at, ",", ")")));
         at = close + 1;
         if (needsOuterRows || overloads.Count > 1 || arguments.Count != function.Parameters.Count
-            || function is not { ReturnsSet: false, Results: [var result] })
+            || function is not { ReturnsSet: false, Fold: null, Results: [var result] })
             throw SqlException.Unsupported($"this call of {function.Name}, which only this server has,");
         var values = function.Parameters
             .SelectMany((it, i) => new[] { it.Name, $"${i + 1}" }.Where(alias => alias != "")

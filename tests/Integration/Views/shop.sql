@@ -1,5 +1,6 @@
 CREATE EXTENSION citext;
 CREATE EXTENSION ltree;
+CREATE EXTENSION "uuid-ossp";
 CREATE SCHEMA report;
 CREATE TYPE state AS ENUM ('new', 'paid');
 CREATE TABLE customers (id int PRIMARY KEY, name citext, region ltree, secret text);
@@ -31,6 +32,12 @@ BEGIN
 END $$;
 CREATE FUNCTION looping(n int) RETURNS int LANGUAGE plpgsql AS $$
 BEGIN WHILE n > 1 LOOP n := n - 2; END LOOP; RETURN n; END $$;
+CREATE FUNCTION joined(a text, b text) RETURNS text STRICT LANGUAGE plpgsql AS $$
+BEGIN IF a <> b THEN RETURN a || '/' || b; END IF; RAISE 'twice'; END $$;
+CREATE AGGREGATE path_of(text) (SFUNC = joined, STYPE = text, FINALFUNC = upper);
+CREATE AGGREGATE all_of(anycompatiblearray) (SFUNC = array_cat, STYPE = anycompatiblearray, INITCOND = '{}');
+CREATE FUNCTION initial(customers) RETURNS text LANGUAGE sql AS 'SELECT left($1.name, 1)';
+CREATE FUNCTION initials() RETURNS text LANGUAGE sql AS 'SELECT path_of(c.initial ORDER BY id DESC) FROM customers c';
 
 CREATE VIEW paid AS SELECT id, customer, gross, note, at::date AS day FROM orders WHERE state = 'paid';
 CREATE MATERIALIZED VIEW report.spent AS SELECT c.id, name, report.fee(sum(gross)), sum(as_number(note)), max(day)
@@ -38,7 +45,8 @@ CREATE MATERIALIZED VIEW report.spent AS SELECT c.id, name, report.fee(sum(gross
 CREATE UNIQUE INDEX spent_id ON report.spent (id);
 CREATE VIEW "Odd ones" AS SELECT id, label(id), name = 'MIA' AS is_mia, region <@ 'eu.de' AS is_german,
     region ~ '*.de*|x.*{,1}' AS matches, nlevel(region), subpath(region, -1) || 'a'::ltree AS last,
-    (SELECT count(*) FROM events) FROM customers;
+    index(region, 'de'), (SELECT all_of(ARRAY[e.id] ORDER BY e.id) FROM events e), initials(),
+    uuid_generate_v3(uuid_ns_url(), name), uuid_generate_v5(uuid_ns_dns(), name), uuid_ns_oid(), uuid_nil() FROM customers;
 CREATE VIEW secrets AS SELECT id, secret FROM customers;
 CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
 CREATE VIEW parity AS SELECT id, looping(id) FROM paid;
