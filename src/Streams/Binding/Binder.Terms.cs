@@ -133,7 +133,11 @@ public sealed partial class Binder
 
     private Expr BindCast(Term term, Scope scope)
     {
-        var value = BindTerm(term.Args[0], scope);
+        // PostgreSQL before version 10 stored CURRENT_DATE as 'now'::text::date, and its views keep that.
+        var isClock = !_context.HasReleasedMeaning
+            && term.Type is { Kind: TypeKind.Date or TypeKind.Time } or { IsTimestamp: true }
+            && term.Args[0] is { Type.Kind: TypeKind.Text, Args: [{ Kind: TermKind.String, Text: "now" }] };
+        var value = BindTerm(isClock ? Term.Call("now", term.At) : term.Args[0], scope);
         if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
             return value;
         var type = Resolve(term.Type!);

@@ -39,14 +39,16 @@ CREATE AGGREGATE all_of(anycompatiblearray) (SFUNC = array_cat, STYPE = anycompa
 CREATE FUNCTION initial(customers) RETURNS text LANGUAGE sql AS 'SELECT left($1.name, 1)';
 CREATE FUNCTION initials() RETURNS text LANGUAGE sql AS 'SELECT path_of(c.initial ORDER BY id DESC) FROM customers c';
 
-CREATE VIEW paid AS SELECT id, customer, gross, note, at::date AS day FROM orders WHERE state = 'paid';
+CREATE VIEW paid AS SELECT id, customer, gross, note, at::date AS day FROM orders
+    WHERE state = 'paid';
 CREATE MATERIALIZED VIEW report.spent AS SELECT c.id, name, report.fee(sum(gross)), sum(as_number(note)), max(day)
     FROM customers c JOIN paid ON customer = c.id GROUP BY c.id;
 CREATE UNIQUE INDEX spent_id ON report.spent (id);
 CREATE VIEW "Odd ones" AS SELECT id, label(id), name = 'MIA' AS is_mia, region <@ 'eu.de' AS is_german,
     region ~ '*.de*|x.*{,1}' AS matches, nlevel(region), subpath(region, -1) || 'a'::ltree AS last,
     index(region, 'de'), (SELECT all_of(ARRAY[e.id] ORDER BY e.id) FROM events e), initials(),
-    uuid_generate_v3(uuid_ns_url(), name), uuid_generate_v5(uuid_ns_dns(), name), uuid_ns_oid(), uuid_nil() FROM customers;
+    uuid_generate_v3(uuid_ns_url(), name), uuid_generate_v5(uuid_ns_dns(), name), uuid_ns_oid(), uuid_nil(),
+    'now'::text::date > '2020-01-01' AS is_late FROM customers;
 CREATE VIEW secrets AS SELECT id, secret FROM customers;
 CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
 CREATE VIEW parity AS SELECT id, looping(id) FROM paid;
