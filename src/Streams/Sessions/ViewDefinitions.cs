@@ -19,8 +19,7 @@ internal sealed class ViewDefinitions(SessionContext session)
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
-        await session.Permissions.RequireAsync(
-            TopicOperation.Read, read.Where(it => it.Topic is not null), cancellation);
+        await session.Permissions.RequireReadAsync([.. read.Where(it => it.Topic is not null)], cancellation);
         if (ViewKeys.Choose(relation, replacement?.Before, catalog, replacement?.MayReshape == true) is { } key)
         {
             entry = entry with { Key = key };
