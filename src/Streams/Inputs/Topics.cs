@@ -186,6 +186,23 @@ internal static class Topics
         this RequestRouter router, string topic, CancellationToken cancellation) =>
         (await router.DescribeAsync(topic, cancellation)).Partitions.ConvertAll(partition => partition.PartitionIndex);
 
+    /// <summary>Whether a topic of one partition has a committed record. Aborted ones move its end too.</summary>
+    public static async Task<bool> HasRecordsAsync(
+        this RequestRouter router, string topic, CancellationToken cancellation)
+    {
+        var starts = await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation);
+        var end = await router.AwaitEndAsync(topic, cancellation);
+        using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
+        fetches.Add(topic, new() { [0] = new OffsetRange(starts.GetValueOrDefault(0), end) });
+        var hasRecord = false;
+        while (!hasRecord && await fetches.NextAsync(cancellation) is { } fetched)
+        {
+            foreach (var data in fetched)
+                data.Walk(new Visitor((in _) => hasRecord = true));
+        }
+        return hasRecord;
+    }
+
     /// <summary>Reads the committed records in a range of a topic's first partition.</summary>
     public static async Task ReadAsync(this RequestRouter router, string topic, long from, long end,
         RecordHandler handle, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Millrace.Schemas.Tables;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Operators;
@@ -104,8 +105,10 @@ internal sealed class StoredTables
         var key = PlannedView.KeyOf(declared)?.Select(index => declared.Columns[index].Name) ?? [];
         return declared.Columns.All(column => Holds(rows, column.Name, column))
             && key.ToHashSet().SetEquals(rows.Key?.Select(index => rows.Columns[index].Name) ?? [])
-            && (entry.Table?.Columns ?? []).Select(it => (it.Id, it.Name))
-                .SequenceEqual(table.Definition.Columns.Select(it => (it.Id, it.Name)));
+            && (entry.Table?.Columns ?? []).Select(TextOf).SequenceEqual(table.Definition.Columns.Select(TextOf));
+
+        static string TextOf(ColumnFacts column) =>
+            string.Join('\0', [$"{column.Id}", column.Name, column.Type, .. column.Enum?.Labels ?? []]);
     }
 
     private void Write(RowChanged change, RelationWriter rows)

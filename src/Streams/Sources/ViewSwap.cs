@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Client.Consuming;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Moments;
@@ -42,7 +43,7 @@ internal sealed class ViewSwap(SourceServices services, PlannedView view, Cancel
 
         // A restore from a backup can leave the topic empty.
         if (stored != Wanted || view.Predecessor is not null
-            || await services.Server.AwaitEndAsync(view.Topic, cancellation) == 0)
+            || !await services.Server.HasRecordsAsync(view.Topic, cancellation))
             _published = _state.Scratch();
     }
 
@@ -51,9 +52,10 @@ internal sealed class ViewSwap(SourceServices services, PlannedView view, Cancel
     {
         if (_published is not { } published)
             return;
+        var starts = await services.Server.OffsetsAsync(view.Topic, OffsetSpec.Earliest, cancellation);
         var end = await services.Server.AwaitEndAsync(view.Topic, cancellation);
-        await services.Server.ReadAsync(
-            view.Topic, _offset, end, (in record) => published.Set(record.Key, record.Value), cancellation);
+        await services.Server.ReadAsync(view.Topic, Math.Max(_offset, starts.GetValueOrDefault(0)), end,
+            (in record) => published.Set(record.Key, record.Value), cancellation);
         _offset = end;
     }
 
