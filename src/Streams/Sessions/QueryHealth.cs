@@ -88,7 +88,7 @@ internal sealed class QueryHealth(SessionContext session)
                 { State: QueryState.Failed, ErrorState: SqlState.UndefinedColumn or SqlState.InvalidDefinition })
                 throw new SqlException(status.ErrorState, $"view \"{input.Name}\" has failed: {status.Message}");
             var warning = status is not null ? WarningOf(input, status)
-                : isStored?.Invoke(input) == false ? ConnectorWarningOf(input) : TableWarningOf(input);
+                : (isStored?.Invoke(input) == false ? ConnectorWarningOf(input) : null) ?? TableWarningOf(input);
             if (warning is not null)
                 session.Notice(warning);
             else if (mayHaveFailedRows)

@@ -26,6 +26,11 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
         await WarnAsync(plan, isStored, cancellation);
         if (stored is not null)
             return Result(plan, token => stored.RunAsync(snapshot, token), cancellation);
+
+        // FLUSH waits only for the stored tables, whose topics can be behind them.
+        var unflushed = plan.Inputs.Where(
+            it => it.Plan is null && snapshot.Has(it) && !isStored(it) && !session.Health.IsInDoubt(it, catalog));
+        await session.Sources.AwaitTopicsAsync(unflushed, cancellation);
         var log = new StatementLog(session.Notice);
         var reads = session.Reads;
         reads?.RequireRepeatable(plan.Inputs.Where(it => !isStored(it)).Select(it => it.Topic!));

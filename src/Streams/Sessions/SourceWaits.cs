@@ -53,6 +53,25 @@ internal sealed class SourceWaits(SessionContext session)
             session.Notice(WarningOf(delay, source.Name, source.Owner));
     }
 
+    /// <summary>Waits until the topics of some relations have what their databases have committed so far.</summary>
+    public async Task AwaitTopicsAsync(IEnumerable<Relation> relations, CancellationToken cancellation)
+    {
+        if (Captures is not { } captures)
+            return;
+        foreach (var tables in relations.GroupBy(it => it.Connector()?.Name).Where(group => group.Key is not null))
+        {
+            if (await captures.AwaitTopicsAsync(tables.Key!, session.Notice, cancellation) is { } delay)
+            {
+                session.Notice(WarningOf(delay, tables.First().Name, owner: null));
+                continue;
+            }
+
+            // A connector's commit is acknowledged before its markers are written.
+            foreach (var topic in tables.Select(table => table.Topic!).Distinct())
+                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
+        }
+    }
+
     /// <summary>Connects to a source's database for IMPORT or VERIFY, once its tables are up to date.</summary>
     public async Task<ISourceDatabase> OpenDatabaseAsync(
         CatalogEntry source, Statement statement, CancellationToken cancellation)
@@ -130,22 +149,9 @@ internal sealed class SourceWaits(SessionContext session)
     private async Task AwaitAsync(IEnumerable<Relation> relations, IEnumerable<Relation> ofTopics, Catalog catalog,
         bool withDefinitions, CancellationToken cancellation)
     {
-        if (Captures is not { } captures)
-            return;
         foreach (var source in SourcesOf(relations, catalog))
             await AwaitTablesAsync(source, withDefinitions, cancellation);
-        foreach (var tables in ofTopics.GroupBy(it => it.Connector()?.Name).Where(group => group.Key is not null))
-        {
-            if (await captures.AwaitTopicsAsync(tables.Key!, session.Notice, cancellation) is { } delay)
-            {
-                session.Notice(WarningOf(delay, tables.First().Name, owner: null));
-                continue;
-            }
-
-            // A connector's commit is acknowledged before its markers are written.
-            foreach (var topic in tables.Select(table => table.Topic!).Distinct())
-                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
-        }
+        await AwaitTopicsAsync(ofTopics, cancellation);
     }
 
     private string WarningOf(SourceDelay delay, string relation, string? owner)
