@@ -126,7 +126,10 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
             var (connector, position) = (Connector, Position);
             if (StopOf(connector) is { } stop)
                 return stop;
-            var now = $"{position?.At.Source} {connector?.Changes}";
+
+            // A busy capture is no progress while the store cannot be opened.
+            using var moment = engine.Sources.TryMoment(entry);
+            var now = moment is null ? "" : $"{position?.At.Source} {connector?.Changes}";
             if (now != progress || position is { IsCopying: true })
                 standing.Restart();
             progress = now;

@@ -68,11 +68,17 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
         CatalogEntry source, Func<CancellationToken, Task<ISourceSession>> open, CancellationToken cancellation)
     {
         var brake = _brakes[source.Id] = new Brake();
-        await new SourceFeed(connectors, engine(), source, open) { Brake = brake }.RunAsync(cancellation);
-        _brakes.TryRemove(KeyValuePair.Create(source.Id, brake));
+        try
+        {
+            await new SourceFeed(connectors, engine(), source, open) { Brake = brake }.RunAsync(cancellation);
+        }
+        finally
+        {
+            _brakes.TryRemove(KeyValuePair.Create(source.Id, brake));
 
-        // A connection would keep the database of a dropped source from being dropped.
-        _ = EndOf(source.Connector).CloseAsync();
+            // A connection would keep the database of a dropped source from being dropped.
+            _ = EndOf(source.Connector).CloseAsync();
+        }
     }
 
     internal static SourceDelay Unreachable(string connector, Exception error) =>
