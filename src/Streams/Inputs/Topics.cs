@@ -190,10 +190,9 @@ internal static class Topics
     public static async Task<bool> HasRecordsAsync(
         this RequestRouter router, string topic, CancellationToken cancellation)
     {
-        var starts = await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation);
         var end = await router.AwaitEndAsync(topic, cancellation);
         using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
-        fetches.Add(topic, new() { [0] = new OffsetRange(starts.GetValueOrDefault(0), end) });
+        fetches.Add(topic, new() { [0] = new OffsetRange(0, end) });
         var hasRecord = false;
         while (!hasRecord && await fetches.NextAsync(cancellation) is { } fetched)
         {

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Millrace.Client.Consuming;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Moments;
@@ -52,10 +51,9 @@ internal sealed class ViewSwap(SourceServices services, PlannedView view, Cancel
     {
         if (_published is not { } published)
             return;
-        var starts = await services.Server.OffsetsAsync(view.Topic, OffsetSpec.Earliest, cancellation);
         var end = await services.Server.AwaitEndAsync(view.Topic, cancellation);
-        await services.Server.ReadAsync(view.Topic, Math.Max(_offset, starts.GetValueOrDefault(0)), end,
-            (in record) => published.Set(record.Key, record.Value), cancellation);
+        await services.Server.ReadAsync(
+            view.Topic, _offset, end, (in record) => published.Set(record.Key, record.Value), cancellation);
         _offset = end;
     }
 
