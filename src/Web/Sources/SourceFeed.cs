@@ -9,6 +9,7 @@ using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 
@@ -76,7 +77,19 @@ internal sealed class SourceFeed(
         if (scheme.HasDocuments && !context.Capture.All["capture.mode"].Contains("full", StringComparison.Ordinal))
             throw new ConnectorException($"the updates of connector {entry.Connector} lack their documents",
                 $"remove its capture.mode, and run 'millrace pipeline resync {source.Pipeline.Reader}'");
+        await EncryptJournalAsync(context.Capture[JournalProperties.Topic], cancellation);
         return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);
+    }
+
+    /// <summary>The capture does that before its first record, unless it may not read its topics' settings.</summary>
+    private async Task EncryptJournalAsync(string journal, CancellationToken cancellation)
+    {
+        var catalog = engine.Catalog.Current;
+        var topics = catalog.Entries.Values.Where(it => it.Input == entry.Name)
+            .Select(table => catalog.RelationOf(table).Topic).OfType<string>();
+        if (engine.Host.Limits.MasterKeys is not null && await engine.Server.IsAnyEncryptedAsync(topics, cancellation)
+            && await engine.Server.AwaitTopicAsync(journal, cancellation) is not null)
+            await engine.Server.EncryptAsync(journal, cancellation);
     }
 
     /// <summary>Returns when the source has another revision.</summary>

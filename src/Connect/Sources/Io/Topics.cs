@@ -15,6 +15,7 @@ namespace Millrace.Connect.Sources.Io;
 internal sealed class Topics(RequestRouter router, ConnectorConfig config, Action<Notice> log)
 {
     private const string SizeLimit = "max.message.bytes";
+    private const string Encryption = "encryption.enable";
     private const string LargeRecords = "100000000";
     private const int TopicsPerRequest = 200;
     private const sbyte TopicResource = 2;
@@ -67,9 +68,12 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
         Backoff.RetryAsync(router.Settings, async () =>
         {
             var replicas = (short)config[KafkaProperties.DefaultReplicationFactor];
-            var isNew = await CreateMissingAsync([journal.Name], _ => (1, replicas, journal.Settings), cancellation);
+            var settings = journal.Settings;
+            if (await HasEncryptedTableAsync(cancellation))
+                settings[Encryption] = "true";
+            var isNew = await CreateMissingAsync([journal.Name], _ => (1, replicas, new(settings)), cancellation);
             if (!isNew)
-                await AlterAsync(journal.Name, journal.Settings, cancellation);
+                await AlterAsync(journal.Name, settings, cancellation);
             return isNew;
         }, cancellation);
 
@@ -100,6 +104,18 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
         if (CompactedSegmentBytes is { } bytes)
             settings["segment.bytes"] = $"{bytes}";
         return (1, (short)config[KafkaProperties.DefaultReplicationFactor], settings);
+    }
+
+    /// <summary>Only the topics whose settings the connector may read count.</summary>
+    private async Task<bool> HasEncryptedTableAsync(CancellationToken cancellation)
+    {
+        var prefix = $"{config[CaptureProperties.TopicPrefix]}.";
+        var tables = (await router.MetadataAsync(null, cancellation)).Topics.Select(topic => topic.Name!)
+            .Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).ToList();
+        var values = tables.Count == 0 ? [] : await SettingsAsync(tables, [Encryption], cancellation);
+        return values.Select(it => it.GetValueOrDefault(Encryption))
+            .Append(_groups.For(prefix).Settings.GetValueOrDefault(Encryption))
+            .Any(value => bool.TryParse(value, out var isOn) && isOn);
     }
 
     /// <summary>Returns whether any of the topics was missing.</summary>
@@ -189,16 +205,25 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
 
     /// <summary>Without the right DESCRIBE_CONFIGS there are no values, and nothing is checked.</summary>
     private async Task<Dictionary<string, string?>> SettingsAsync(
-        string topic, List<string> names, CancellationToken cancellation)
+        string topic, List<string> names, CancellationToken cancellation) =>
+        (await SettingsAsync([topic], names, cancellation))[0];
+
+    private async Task<List<Dictionary<string, string?>>> SettingsAsync(
+        List<string> topics, List<string> names, CancellationToken cancellation)
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = names }],
+            Resources = topics.ConvertAll(topic => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = TopicResource,
+                ResourceName = topic,
+                ConfigurationKeys = names,
+            }),
         };
         var response = await router.AnyAsync(
             new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
             cancellation);
-        return response.Results[0].Configs.ToDictionary(setting => setting.Name, setting => setting.Value);
+        return response.Results.ConvertAll(result => result.Configs.ToDictionary(it => it.Name, it => it.Value));
     }
 
     private async Task CheckRetentionAsync(string topic, CancellationToken cancellation)
