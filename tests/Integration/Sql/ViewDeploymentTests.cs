@@ -216,7 +216,11 @@ public sealed class ViewDeploymentTests(Servers servers) : IAsyncLifetime
         {
             var expected = await _postgres.RunAsync($"TABLE {view}");
             var actual = await _sql.RunAsync($"TABLE {view}");
-            Assert.True(expected.SequenceEqual(actual) && _sql.Notices == "", Report());
+            Assert.True(expected.SequenceEqual(actual), Report());
+
+            // Readers are warned while the source copies a new table, which FLUSH does not wait for.
+            await Poll.Until(
+                async () => expected.SequenceEqual(await _sql.RunAsync($"TABLE {view}")) && _sql.Notices == "", Report);
             await Poll.Until(async () => expected.SequenceEqual(actual = await ConsumeAsync(view)), Report);
 
             string Report() =>
