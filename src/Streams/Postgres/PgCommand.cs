@@ -34,7 +34,7 @@ public sealed record PgCommand(Statement Statement, int Offset)
         while (true)
         {
             tokens.Add(lexer.Next());
-            if (tokens[^1] is not ({ Kind: TokenKind.End } or { Kind: TokenKind.Symbol, Text: ";" }))
+            if (tokens[^1].Kind != TokenKind.End && !EndsStatement(tokens))
                 continue;
             if (tokens.Count > 1)
                 commands.Add(new Reader(text, tokens).Read());
@@ -44,21 +44,38 @@ public sealed record PgCommand(Statement Statement, int Offset)
         }
     }
 
-    /// <summary>Whether the text ends with a semicolon that is outside any string or comment.</summary>
+    /// <summary>Whether the text ends with a semicolon that is outside any string, comment or function.</summary>
     public static bool IsComplete(string text)
     {
         try
         {
             var lexer = new Lexer(text);
-            var isComplete = true;
+            var tokens = new List<Token>();
             while (lexer.Next() is { Kind: not TokenKind.End } token)
-                isComplete = token is { Kind: TokenKind.Symbol, Text: ";" };
-            return isComplete;
+            {
+                tokens.Add(token);
+                if (EndsStatement(tokens))
+                    tokens.Clear();
+            }
+            return tokens.Count == 0;
         }
         catch (SqlException error)
         {
             return !error.Message.StartsWith("unterminated", StringComparison.Ordinal);
         }
+    }
+
+    /// <summary>The first semicolon after BEGIN ATOMIC ends only the function's body.</summary>
+    private static bool EndsStatement(List<Token> tokens)
+    {
+        if (!IsSemicolon(tokens[^1]))
+            return false;
+        var hasBody = tokens is [{ Text: "create" }, { Text: "function" }, ..]
+                or [{ Text: "create" }, { Text: "or" }, _, { Text: "function" }, ..]
+            && tokens.Zip(tokens.Skip(1)).Any(pair => pair is ({ Text: "begin" }, { Text: "atomic" }));
+        return !hasBody || tokens.Count(IsSemicolon) > 1;
+
+        static bool IsSemicolon(Token token) => token is { Kind: TokenKind.Symbol, Text: ";" };
     }
 
     /// <param name="tokens">The statement's tokens, and the one that ends it.</param>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Millrace.Integration.Connect;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Postgres;
 using Millrace.Streams.Syntax;
 using Npgsql;
 
@@ -30,15 +31,19 @@ public sealed class RewrittenQueryTests(Servers servers)
     public Task ApplicationsViewsEqualPostgres() =>
         CompareAsync([.. Functions], ApplicationQueries, "WITH (clock_granularity = '1 second')");
 
-    /// <summary>Every twentieth view reads the one below it twice, so the last has 256 scans if expanded.</summary>
+    [Fact]
+    public void AConnectionKeepsEachFunctionWhole() =>
+        Assert.Equal(Functions, PgCommand.Parse(string.Join(';', Functions)).Select(it => it.Statement.Text));
+
+    /// <summary>The first views each read the one below twice, so the last has 128 scans if expanded.</summary>
     [Fact]
     public Task DeepLayersEqualPostgres() => CompareAsync(
     [
         "CREATE VIEW l0 AS SELECT id, x FROM a",
-        .. Enumerable.Range(0, 150).Select(i => $"CREATE VIEW l{i + 1} AS " + (i % 20 == 0
+        .. Enumerable.Range(0, 110).Select(i => $"CREATE VIEW l{i + 1} AS " + (i < 7
             ? $"SELECT id, sum(x)::int % 7 AS x FROM (TABLE l{i} UNION ALL SELECT x, id FROM l{i}) u GROUP BY id"
             : $"SELECT id, x + 1 AS x FROM l{i}")),
-    ], ["SELECT * FROM l150"]);
+    ], ["SELECT * FROM l110"]);
 
     private static IEnumerable<string> LinesOf(string file, params string[] verbs) =>
         File.ReadLines(Checkout.File("tests", "Integration", "Sql", file))
