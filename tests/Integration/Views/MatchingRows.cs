@@ -28,6 +28,9 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
     private static IEnumerable<string> Found(string text, string pattern) =>
         Regex.Matches(text, pattern).Select(match => match.Groups["it"].Value);
 
+    /// <summary>Such a column leads to an earlier row, because a recursive view never ends over a cycle.</summary>
+    private static bool IsParent(AppColumn column) => Regex.IsMatch(column.Name, "parent.*id$");
+
     private static List<AppColumn> Writable(AppTable table) => table.Columns.FindAll(column => !column.IsGenerated);
 
     /// <summary>A statement that a constraint refuses is left out.</summary>
@@ -39,7 +42,8 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
     {
         for (var i = 0; i < Updates; i++)
         {
-            var cells = Writable(table).Where(_ => _values.OneIn(3)).DefaultIfEmpty(Writable(table)[^1])
+            var cells = Writable(table).Where(it => it.Name != "id" && !IsParent(it) && _values.OneIn(3))
+                .DefaultIfEmpty(Writable(table)[^1])
                 .Select(it => $"{database.Quote(it.Name)} = {database.Literal(it, Draw(it, Rows - i))}");
             yield return $"UPDATE {table.Sql} SET {string.Join(", ", cells)} WHERE {AnyRow()}";
         }
@@ -61,6 +65,8 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
     private string? Draw(AppColumn column, int row)
     {
         var usage = UsageOf(column.Name);
+        if (IsParent(column))
+            return row == 1 && column.IsNullable ? null : Scalar(column, usage, row / 2);
         var isRegular = row <= RegularRows || column.Name == "id";
         var isNull = usage.IsTestedForNull && row % RegularRows != 0 ? row <= 2 || _values.OneIn(2)
             : !isRegular && _values.OneIn(6);
