@@ -45,7 +45,8 @@ internal static class SourceMeanings
         return column.Type.Split('(', '[')[0].Split('.')[^1].ToLowerInvariant() switch
         {
             "citext" => SqlType.Citext.With(own),
-            "name" or "\"char\"" => text.With(own ?? new(CollationProvider.Libc, "C") { Origin = CollationOrigin.Column }),
+            "name" or "\"char\"" =>
+                text.With(own ?? new(CollationProvider.Libc, "C") { Origin = CollationOrigin.Column }),
             "" or "text" or "character" or "character varying" or "bpchar" or "char" or "varchar" or "tinytext"
                 or "mediumtext" or "longtext" => text.With(own),
             var other => text.With(new(CollationProvider.OtherType, other)),

@@ -48,7 +48,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         await CompareAsync(queries[0], "TABLE daily");
 
         await _sql.RunAsync($"SET TIME ZONE '{Zone}'");
-        await _postgres.RunAsync($"DELETE FROM people WHERE id % 3 = 0; {Insertion(from: 100)}");
+        await _postgres.RunAsync($"DELETE FROM people WHERE id % 3 = 0; {Insertion(database, from: 100)}");
         await _sql.RunAsync("FLUSH");
         foreach (var (number, query) in queries.Index())
         {
@@ -65,7 +65,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         var postgres = await localized.StartedAsync();
         await postgres.CreateDatabaseAsync(database, $"TEMPLATE template0 {locale}");
         await postgres.SqlAsync(
-            database, $"ALTER DATABASE {database} SET timezone = '{Zone}'; {Schema}; {Insertion(from: 1)}");
+            database, $"ALTER DATABASE {database} SET timezone = '{Zone}'; {Schema}; {Insertion(database, from: 1)}");
         _postgres = await SqlOverPort.OpenAsync(postgres.ConnectionString(database));
 
         // The server has the German locale, and lacks the Japanese.
@@ -139,12 +139,13 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         Assert.Equal(["UTC"], await _sql.RunAsync("SHOW TIME ZONE"));
     }
 
-    private string Insertion(int from)
+    private string Insertion(string database, int from)
     {
         return "INSERT INTO people VALUES " + string.Join(", ", Enumerable.Range(from, 60).Select(
             id => $"({id}, {Text()}, {Text()}, {Text()}, left({Text()}, 2), {Time()}, {Time()}, {Time()})"));
 
-        string Text() => RandomExpressions.Text(_random);
+        // After a digit, glibc's strxfrm and strcoll disagree on punctuation. The manual has that difference.
+        string Text() => RandomExpressions.Text(_random).Replace('1', database == "libc" ? 'x' : '1');
 
         string Time() => RandomExpressions.Time(_random);
     }
