@@ -29,7 +29,7 @@ CALL add_customers(1, 40);
 CREATE TABLE a (id int PRIMARY KEY, x int, y int, n numeric, s text);
 CREATE TABLE b (LIKE a INCLUDING ALL);
 CREATE TABLE c (LIKE a INCLUDING ALL);
-INSERT INTO a SELECT i, nullif(i * 7 % 5, 4), nullif(i * 5 % 6, 5), nullif(i % 4, 3) + 0.5, (ARRAY['p', 'q'])[i % 3]
+INSERT INTO a SELECT i, nullif(i * 7 % 5, 4), nullif(i * 5 % 6, 5) % 4, nullif(i % 4, 3) + 0.5, (ARRAY['p', 'q'])[i % 3]
 FROM generate_series(0, 11) i;
 INSERT INTO b SELECT id, y, x, n, s FROM a WHERE id % 5 <> 2;
 INSERT INTO c SELECT 11 - id, x, y, n, s FROM a WHERE id > 3;
