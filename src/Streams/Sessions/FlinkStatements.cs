@@ -82,9 +82,13 @@ internal sealed class FlinkStatements(SessionContext session)
             if (entry.Key is { IsChecked: true })
                 session.Notice($"Flink does not check that the key of \"{name}\" is unique");
         }
+        var readers = ReadersOverTopics(entry, catalog);
         if (options.Flag("allow_partial") != true)
-            await RequireWholeInputsAsync(view, name, cancellation);
-        await ChangeEngineAsync(entry, entry with { Engine = NoEngine }, name, cancellation);
+        {
+            foreach (var each in readers.Prepend(entry))
+                await RequireWholeInputsAsync(catalog.RelationOf(each), new Name(each.Name, name.At), cancellation);
+        }
+        await RemoveEngineAsync(entry, readers, name, cancellation);
         await session.Lifecycle.FenceAsync(entry);
         if (entry.Engine is not null)
             await FenceFlinkAsync(view.Topic!, cancellation);
@@ -98,12 +102,30 @@ internal sealed class FlinkStatements(SessionContext session)
                 await session.Engine.Server.CreateTopicAsync(
                     next.Changelog, isCompacted: true, cancellation, isEncrypted: next.IsEncrypted);
         }
-        catalog = await ChangeEngineAsync(entry with { Engine = NoEngine }, next, name, cancellation);
+        catalog = await session.Engine.ChangeAsync(
+            it => Task.FromResult(WithEngine(it, entry with { Engine = NoEngine }, next, name)), cancellation);
         await session.Engine.Server.DeleteTopicAsync(entry.Changelog, CancellationToken.None);
         session.Notice($"\"{name}\" was emptied; its subscribers and sinks get every row again from {target}");
         await session.Lifecycle.AwaitViewAsync(next, catalog, cancellation);
+        if (readers.Count > 0)
+            session.Notice($"{readers.Count} view(s) over \"{name}\" leave their source, and read topics");
+        foreach (var reader in readers)
+            await session.Lifecycle.AwaitCreatedAsync(reader, cancellation);
         return result;
     }
+
+    /// <summary>
+    /// A source's store lacks the rows that Flink computes, so its views that read them are replaced by views over
+    /// topics. Such a view would not see a migration since its creation.
+    /// </summary>
+    private static List<CatalogEntry> ReadersOverTopics(CatalogEntry view, Catalog catalog) =>
+    [
+        .. from reader in catalog.WithDependents(view).Skip(1)
+           where reader is { IsContinuous: true, Source: not null, Engine: null, Previous: null, IsPaused: false }
+           let relation = catalog.RelationOf(reader)
+           where relation.Problem is null && relation.Uses.All(it => catalog.Entries[it].ChangedIn <= reader.Generation)
+           select reader with { Id = CatalogEntry.NewId(), FirstId = null, Source = null, Previous = reader },
+    ];
 
     private static CatalogEntry RequireMaterialized(Catalog catalog, Name name) =>
         catalog.Require(name) is { Kind: ObjectKind.MaterializedView } entry ? entry
@@ -145,26 +167,45 @@ internal sealed class FlinkStatements(SessionContext session)
         }
     }
 
-    private Task<Catalog> ChangeEngineAsync(
-        CatalogEntry from, CatalogEntry to, Name name, CancellationToken cancellation) =>
-        session.Engine.ChangeAsync(before => Task.FromResult(WithEngine(before, from, to, name)), cancellation);
+    /// <summary>The readers leave in the same change, or their source would take them over again.</summary>
+    private Task<Catalog> RemoveEngineAsync(
+        CatalogEntry view, List<CatalogEntry> readers, Name name, CancellationToken cancellation) =>
+        session.Engine.ChangeAsync(async before =>
+        {
+            if (readers.Exists(it => before.Entries.GetValueOrDefault(it.Name)?.Id != it.Previous!.Id))
+                throw BeingChanged(name);
+            var moved = readers.Aggregate(before, (all, reader) => all.With(reader.Name, reader));
+            var after = WithEngine(moved, view, view with { Engine = NoEngine }, name);
+            var inputs = readers.SelectMany(reader => after.RelationOf(reader).Plan!.Inputs).ToList();
+            inputs.ForEach(input => input.RequireRowsInTopic(name.At));
+            foreach (var reader in readers)
+            {
+                var topics = inputs.Append(after.RelationOf(reader)).Select(it => it.Topic!);
+                await session.Changes.CreateChangelogAsync(reader, topics, undo: [], cancellation);
+            }
+            return after;
+        }, cancellation);
+
+    private static SqlException BeingChanged(Name view) =>
+        new(SqlState.NotInPrerequisiteState, $"another statement is changing \"{view}\"", view.At);
 
     private static Catalog WithEngine(Catalog before, CatalogEntry from, CatalogEntry to, Name name)
     {
         var now = before.Require(name);
         var after = before.With(from.Name, to);
         if (now.Id != from.Id || now.Engine != from.Engine || now.Previous is not null)
-            throw new SqlException(
-                SqlState.NotInPrerequisiteState, $"another statement is changing \"{name}\"", name.At);
+            throw BeingChanged(name);
 
         // Other views would count repeated rows twice, or their plans depend on who computes this one.
         var own = before.With(from.Name, now with { Engine = null });
         var external = before.With(from.Name, now with { Engine = FlinkEngine });
+        var dependents = own.WithDependents(now).Select(it => it.Name).ToHashSet();
         foreach (var other in before.Entries.Values.Where(it => it.Name != from.Name))
         {
+            var isStranded = other.Source is not null && dependents.Contains(other.Name);
             if (own.RelationOf(other).Plan is { } plan
                 && (UndeclaredState.ShapeOf(plan) != UndeclaredState.ShapeOf(external.RelationOf(other).Plan!)
-                    || plan.Inputs.Any(it => it.Name == from.Name && (it.Key is null || other.Source is not null))))
+                    || isStranded || plan.Inputs.Any(it => it.Name == from.Name && it.Key is null)))
                 throw new SqlException(SqlState.DependentObjects,
                     $"cannot change the engine of \"{name}\": the state of \"{other.Name}\" depends on it", name.At)
                 {
