@@ -44,6 +44,9 @@ public sealed record NamedType(string Schema, string Name)
 {
     public IReadOnlyList<string>? Labels { get; init; }
 
+    /// <summary>For a column's enum, the id of each label, which stays when that is renamed.</summary>
+    public IReadOnlyList<string>? LabelIds { get; init; }
+
     /// <summary>As the catalog prints it. It may be another named type, with its schema.</summary>
     public string? BaseType { get; init; }
 

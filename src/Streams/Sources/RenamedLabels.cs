@@ -1,3 +1,4 @@
+using Millrace.Schemas.Tables;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -15,33 +16,39 @@ internal static class RenamedLabels
 
     public static Catalog Follow(Catalog before, Catalog after, string source)
     {
-        var known = before.Entries[source].Capture!.Types ?? [];
-        var renamings = (after.Entries[source].Capture!.Types ?? []).Skip(known.Count)
-            .SelectMany(now => known.LastOrDefault(it => it.Key == now.Key) is { } old ? Between(old, now) : [])
-            .ToList();
+        var renamings = (
+            from table in before.TablesOf(source)
+            join later in after.TablesOf(source) on table.Id equals later.Id
+            where !ReferenceEquals(table.Table, later.Table)
+            from old in EnumsOf(table)
+            from now in EnumsOf(later)
+            from renaming in Between(old, now)
+            select renaming).ToList();
         if (renamings.Count == 0)
             return after;
-        var broken = before.Entries.Values.Where(it => it.HasQuery && before.RelationOf(it).Problem is null
-            && after.RelationOf(after.Entries[it.Name]).Problem is not null).ToList();
-        return broken.Aggregate(after, (all, view) =>
-            all.With(view.Name, all.Entries[view.Name] with { Sql = Rewritten(view, renamings, before) }));
+        var rewritten =
+            from view in before.Entries.Values
+            where view.HasQuery && before.RelationOf(view).Problem is null
+            let sql = Rewritten(view, renamings, before, after)
+            where sql != view.Sql
+            select after.Entries[view.Name] with { Sql = sql };
+        return rewritten.Aggregate(after, (all, view) => all.With(view.Name, view));
     }
 
-    /// <summary>A label cannot be dropped, so one that is gone has become the new one in its place.</summary>
-    private static IEnumerable<Renaming> Between(SourceType old, SourceType now)
+    private static IEnumerable<NamedType> EnumsOf(CatalogEntry table) =>
+        (table.Table?.Columns ?? []).Select(column => column.Enum).OfType<NamedType>();
+
+    /// <summary>A label cannot be dropped, so an enum that lacks one of the ids is another type.</summary>
+    private static IEnumerable<Renaming> Between(NamedType old, NamedType now)
     {
-        var before = Parser.ParseType(old.Type).Labels ?? [];
-        var after = Parser.ParseType(now.Type).Labels ?? [];
-        var kept = before.Intersect(after).ToHashSet();
-        var added = ByPlace(after);
-        return ByPlace(before).Where(gone => gone.Count() == added[gone.Key].Count())
-            .SelectMany(gone => gone.Zip(added[gone.Key], (from, to) => new Renaming(old.Type, from, to)));
-
-        ILookup<int, string> ByPlace(IReadOnlyList<string> labels) => labels.Except(kept)
-            .ToLookup(label => labels.TakeWhile(it => it != label).Count(kept.Contains));
+        var texts = (now.LabelIds ?? []).Zip(now.Labels ?? []).ToDictionary();
+        if (old is not { LabelIds: { } ids, Labels: { } labels } || !ids.All(texts.ContainsKey))
+            return [];
+        var type = $"{SqlType.Enum(labels)}";
+        return ids.Zip(labels, (id, label) => new Renaming(type, label, texts[id])).Where(it => it.From != it.To);
     }
 
-    private static string Rewritten(CatalogEntry view, List<Renaming> renamings, Catalog before)
+    private static string Rewritten(CatalogEntry view, List<Renaming> renamings, Catalog before, Catalog after)
     {
         var constants = new Stack<Token>();
         for (var lexer = new Lexer(view.Sql); lexer.Next() is { Kind: not TokenKind.End } token;)
@@ -52,7 +59,12 @@ internal static class RenamedLabels
         var sql = view.Sql;
         foreach (var constant in constants)
         {
-            var error = ErrorOf(view with { Sql = Replaced(view.Sql, constant, NoLabel) }, before);
+            var probe = Replaced(view.Sql, constant, NoLabel);
+            var error = ErrorOf(view with { Sql = probe }, before);
+
+            // A view over topics keeps its types, and tables get an enum's new labels one by one.
+            if (error == ErrorOf(after.Entries[view.Name] with { Sql = probe }, after))
+                continue;
             if (renamings.Find(it => it.From == constant.Text && error.Contains(it.Type, StringComparison.Ordinal))
                 is { } renaming)
                 sql = Replaced(sql, constant, renaming.To);

@@ -123,12 +123,17 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
             var plainer = column with { Type = of + column.Type[element.Length..] };
             return OfPostgres(plainer with { Collation = column.Collation ?? domain.Collation }, table);
         }
-        var labels = (table.Labels ?? []).Where(label => label.Type == element).Select(label => label.Text).ToList();
+        var labels = (table.Labels ?? []).Where(label => label.Type == element).ToList();
         return new ColumnFacts(column.Id, column.Name, column.Type)
         {
             Collation = CollationOf(column.Collation ?? (element == "name" ? "pg_catalog.\"C\"" : null)),
             Enum = labels.Count > 0 && SqlNames.Split(element) is [var schema, var name]
-                ? new NamedType(schema, name) { Labels = labels } : null,
+                ? new NamedType(schema, name)
+                {
+                    Labels = labels.ConvertAll(label => label.Text),
+                    LabelIds = labels.ConvertAll(label => label.Id),
+                }
+                : null,
         };
     }
 
