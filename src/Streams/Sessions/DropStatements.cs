@@ -45,6 +45,8 @@ internal sealed class DropStatements(SessionContext session)
         dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
         foreach (var query in dropped.Where(entry => entry.IsContinuous || entry.Capture is not null))
             await session.Lifecycle.DeleteTopicsAsync(query, before);
+        if (dropped[0].Capture is not null)
+            await ForgetAsync(dropped[0], session.Permissions.Connectors(statement));
         return result;
     }
 
@@ -53,6 +55,18 @@ internal sealed class DropStatements(SessionContext session)
         var used = catalog.Entries.Values.Where(it => it.Kind != ObjectKind.Schema).Select(it => it.Schema).ToHashSet();
         return catalog.Entries.Values.Where(it => it.IsImplicit && !used.Contains(it.Schema))
             .Aggregate(catalog, (rest, schema) => rest.With(schema.Name, null));
+    }
+
+    private async Task ForgetAsync(CatalogEntry source, ISqlConnectors connectors)
+    {
+        try
+        {
+            await connectors.ForgetAsync(source);
+        }
+        catch (SqlException e)
+        {
+            session.Notice($"connector {source.Connector} may keep its journal for the dropped source: {e.Message}");
+        }
     }
 
     /// <summary>A capture goes with its last user. Tables that were declared by hand on its topics count too.</summary>

@@ -65,4 +65,7 @@ public interface ISqlConnectors
     /// <returns>The kind and name of a sink that reads it, and so keeps it; null if it is gone.</returns>
     /// <exception cref="Values.SqlException">The user may not, or the database cannot be reached.</exception>
     Task<string?> ReleaseCaptureAsync(string connector);
+
+    /// <summary>Tells a capture that stays to keep its journal no longer for a dropped source.</summary>
+    Task ForgetAsync(CatalogEntry source);
 }

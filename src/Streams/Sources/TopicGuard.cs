@@ -49,18 +49,25 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
 
     public void Forget(PlannedView view) => _topicIds.TryRemove(view, out _);
 
-    /// <summary>Returns the name of a topic that the run writes, once that has been deleted.</summary>
-    /// <param name="denied">Receives a view whose owner has lost a permission.</param>
-    public async Task<string> WatchAsync(Action<PlannedView, Exception> denied, CancellationToken cancellation)
+    /// <summary>Returns the name of a deleted topic without which the run cannot commit.</summary>
+    /// <param name="fail">Stops a view whose topic is deleted, or whose owner has lost a permission.</param>
+    public async Task<string> WatchAsync(Action<PlannedView, Exception> fail, CancellationToken cancellation)
     {
+        List<PlannedView> failed = [];
         while (true)
         {
             await Task.Delay(Interval, services.Host.Time, cancellation);
             try
             {
-                if (await FindDeletedAsync(cancellation) is { } topic)
-                    return topic;
-                await CheckRightsAsync(denied, cancellation);
+                if (await FindDeletedAsync(cancellation) is not { } views)
+                    return source.Changelog;
+
+                // A view that has not stopped since the last look may have records in the open transaction.
+                if (views.Find(failed.Contains) is { } stuck)
+                    return stuck.Topic;
+                failed = views;
+                views.ForEach(view => fail(view, Topics.Deleted(view.Topic)));
+                await CheckRightsAsync(fail, cancellation);
                 await EncryptLikeAsync(TableTopicsIn(services.Catalog.Current), cancellation);
             }
             catch (ClusterException)
@@ -79,7 +86,8 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
     private IEnumerable<string> TableTopicsIn(Catalog catalog) =>
         catalog.TablesOf(source.Name).Select(table => catalog.RelationOf(table).Topic!);
 
-    private async Task<string?> FindDeletedAsync(CancellationToken cancellation)
+    /// <summary>The views whose topics are deleted; null if the changelog is.</summary>
+    private async Task<List<PlannedView>?> FindDeletedAsync(CancellationToken cancellation)
     {
         var views = _topicIds.ToArray();
         var metadata = await services.Server.MetadataAsync(
@@ -87,11 +95,11 @@ internal sealed class TopicGuard(SourceServices services, CatalogEntry source) :
         var found = metadata.Topics.Where(it => it.ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicOrPartition)
             .ToLookup(it => it.Name, it => $"{it.TopicId}");
         if (found[source.Changelog].Any(id => id != _changelogId))
-            return source.Changelog;
+            return null;
 
         // A view can have been dropped during the request.
-        return views.Where(it => found[it.Key.Topic].Any(id => id != it.Value) && _topicIds.ContainsKey(it.Key))
-            .Select(it => it.Key.Topic).FirstOrDefault();
+        return [.. views.Where(it => found[it.Key.Topic].Any(id => id != it.Value) && _topicIds.ContainsKey(it.Key))
+            .Select(it => it.Key)];
     }
 
     private async Task CheckRightsAsync(Action<PlannedView, Exception> denied, CancellationToken cancellation)

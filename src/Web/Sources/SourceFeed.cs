@@ -27,6 +27,8 @@ internal sealed class SourceFeed(
     /// <summary>Errors that last longer count as a stop.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(20);
 
+    private static readonly TimeSpan ZoneInterval = TimeSpan.FromSeconds(30);
+
     private IReadOnlyDictionary<string, string> _secrets = new Dictionary<string, string>();
 
     public required Brake Brake { get; init; }
@@ -39,11 +41,23 @@ internal sealed class SourceFeed(
         for (var source = Latest(); source is not null && !cancellation.IsCancellationRequested; source = Latest())
         {
             await RunAsync(source, cancellation);
+
+            // On another node, the pipeline can have written a note after DROP SOURCE.
             if (Latest() is null)
-                await ForgetAsync(source.Pipeline);
+                await ForgetAsync(connectors, entry);
         }
 
         FedSource? Latest() => FedSource.In(engine.Catalog.Current, entry);
+    }
+
+    /// <inheritdoc cref="ISqlConnectors.ForgetAsync"/>
+    public static async Task ForgetAsync(IConnectors connectors, CatalogEntry source)
+    {
+        if (connectors.Properties(source.Connector) is not { } kept || !JournalProperties.HasJournal(kept))
+            return;
+        var capture = await connectors.ConfigAsync(source.Connector, CancellationToken.None);
+        using var notes = new StateTopic(capture, connectors.BootstrapServers);
+        await notes.ForgetAsync(SqlSource.ReaderPrefix + source.Id, CancellationToken.None);
     }
 
     private async Task RunAsync(FedSource source, CancellationToken cancellation)
@@ -65,8 +79,10 @@ internal sealed class SourceFeed(
         };
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var running = run.RunAsync(policy, _ => Task.CompletedTask, ended.Token);
+        var following = FollowZoneAsync(source, ended.Token);
         await WatchAsync(source, run.Progress, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ended.CancelAsync();
+        await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await running;
     }
 
@@ -111,13 +127,25 @@ internal sealed class SourceFeed(
         }
     }
 
-    /// <summary>A capture that stays no longer keeps its journal for this source.</summary>
-    private async Task ForgetAsync(SqlSource pipeline)
+    /// <summary>No log shows a change of the database's time zone. The pipeline reports outages.</summary>
+    private async Task FollowZoneAsync(FedSource source, CancellationToken cancellation)
     {
-        if (connectors.Properties(pipeline.Capture) is not { } kept || !JournalProperties.HasJournal(kept))
+        while (true)
+        {
+            await Task.Delay(ZoneInterval, cancellation);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(ZoneInterval);
+            await ReadZoneAsync(source, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ReadZoneAsync(FedSource source, CancellationToken cancellation)
+    {
+        if (source.Again(engine.Catalog.Current)?.Capture.Facts is not { TimeZone: not null } known)
             return;
-        var capture = await connectors.ConfigAsync(pipeline.Capture, CancellationToken.None);
-        using var notes = new StateTopic(capture, connectors.BootstrapServers);
-        await notes.ForgetAsync(pipeline.Reader, CancellationToken.None);
+        var capture = await connectors.ConfigAsync(entry.Connector, cancellation);
+        var facts = await connectors.Plugins.SourceOf(capture).FactsAsync(capture, cancellation);
+        if (facts.TimeZone != known.TimeZone)
+            await source.ChangeAsync(engine.Catalog, it => it.With(it.Capture with { Facts = facts }), cancellation);
     }
 }

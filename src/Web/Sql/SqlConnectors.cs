@@ -69,6 +69,9 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
         return sink is null ? null : $"{(isPipeline ? "pipeline" : "connector")} {sink}";
     }
 
+    public Task ForgetAsync(CatalogEntry source) =>
+        SqlCaptures.TranslatedAsync(() => SourceFeed.ForgetAsync(all, source));
+
     private SourceControl ControlOf(Name source) => new(permitted, all, source.Text);
 
     private static void Check(ConnectorRefusal? refusal)
