@@ -96,16 +96,6 @@ public sealed partial class Binder
         _ => null,
     };
 
-    /// <summary>The keys of a recursive UNION are also its result, so a citext keeps its case.</summary>
-    private static Expr AsRecursiveKey(Expr value)
-    {
-        if (!value.Type.HasCitext)
-            return value.AsKey();
-        Meaning.Current.Differences.Add(
-            "a recursive UNION keeps rows that differ only in the case of a citext. Cast it to text, or use lower()");
-        return value;
-    }
-
     private static Expr? BindZoneSetting(Term call, Expr[] args) =>
         call.Text == "current_setting" && args is [{ Value.Kind: DatumKind.Bytes } name, .. { Length: <= 1 }]
         && name.Value.Text.Equals("TimeZone", StringComparison.OrdinalIgnoreCase)

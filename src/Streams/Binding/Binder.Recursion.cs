@@ -45,7 +45,7 @@ public sealed partial class Binder
         if (union is not { OrderBy: [], Limit: null, Offset: null })
             throw SqlException.Unsupported("ORDER BY, LIMIT or OFFSET in a recursive query");
         var types = CommonTypes(seed, step, "UNION");
-        if (!union.IsAll && types.Contains(SqlType.Citext))
+        if (!union.IsAll && types.Exists(type => type.HasCitext))
             throw SqlException.Unsupported("citext in a recursive UNION", hint: "Cast it to text, or use UNION ALL.");
         if (types.Zip(working.Columns, Differs).Contains(true))
         {
@@ -62,7 +62,7 @@ public sealed partial class Binder
         {
             var values = ValuesOf(rows).Zip(
                 working.Columns, (value, column) => value.Expect(column.Type, $"column \"{column.Name}\""));
-            return _rewriter.Project(rows, union.IsAll ? values : values.Select(AsRecursiveKey), seed.Names);
+            return _rewriter.Project(rows, union.IsAll ? values : values.Select(Coercions.AsKey), seed.Names);
         }
     }
 

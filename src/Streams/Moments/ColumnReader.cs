@@ -56,7 +56,7 @@ internal sealed class ColumnReader
         {
             for (; slot < field.Slot && !reader.Rest.IsEmpty; slot++)
                 Skip(ref reader);
-            row[place] = reader.Rest.IsEmpty ? new RowReader(field.Missing).Value() : reader.Value();
+            row[place] = reader.Rest.IsEmpty ? default : reader.Value();
             slot++;
         }
         return copies;

@@ -8,19 +8,14 @@ namespace Millrace.Streams.Moments;
 /// <summary>
 /// Feeds a query's operators from moments, and holds the indexes of its joins. One thread at a time uses it.
 /// </summary>
-/// <param name="nameOf">Returns a relation's name in the store; null if the caller pushes it into its Source.</param>
-internal sealed class MomentInputs(Func<Relation, string?> nameOf, CancellationToken cancellation)
-    : IStoredInputs, IDisposable
+internal sealed class MomentInputs(CancellationToken cancellation) : IStoredInputs, IDisposable
 {
     private readonly List<StoredScan> _scans = [];
 
-    public IStoredScan? Scan(ScanNode scan, int[] needed, Push next)
+    public IStoredScan Scan(ScanNode scan, int[] needed, Push next)
     {
-        if (nameOf(scan.Relation) is not { } name)
-            return null;
-
         // Right sides go first, so that a fill's left joins emit no unmatched rows only to retract them.
-        _scans.Insert(0, new StoredScan(name, new RowShape(scan.Columns, needed), next, cancellation));
+        _scans.Insert(0, new StoredScan(scan.Relation.StoreId, new RowShape(scan.Columns, needed), next, cancellation));
         return _scans[0];
     }
 

@@ -41,9 +41,6 @@ internal sealed record StoredRelation(IReadOnlyList<StoredField> Columns, IReadO
 /// <param name="Slot">Its place in a stored row, which it keeps when columns are added, dropped or renamed.</param>
 internal sealed record StoredField(string Name, string Form, int Slot)
 {
-    /// <summary>For an added column, its encoded value in the rows that were written before.</summary>
-    public byte[]? Missing { get; init; }
-
     public static StoredField Of(Column column, int slot) => new(column.Name, FormOf(column.Type), slot);
 
     public static string FormOf(SqlType type) => type switch
@@ -57,5 +54,4 @@ internal sealed record StoredField(string Name, string Form, int Slot)
 
 /// <summary>A column after <see cref="SourceStore.Alter"/>.</summary>
 /// <param name="Was">The name of the column whose values it keeps; null for a new column.</param>
-/// <param name="Value">A new column's value in the existing rows.</param>
-internal sealed record AlteredColumn(Column Column, string? Was, Datum Value = default);
+internal sealed record AlteredColumn(Column Column, string? Was);

@@ -15,11 +15,9 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
     /// <summary>The entries that one round of cleaning removes, in addition to twice those written.</summary>
     private const int MinCleaned = 4096, CleanedWhenIdle = 32_768;
 
-    private const string SnapshotTooOld = "72000";
-
     private readonly Dictionary<int, VersionedTable> _tables = [];
     private readonly List<Commit> _commits = [];
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ChangeSignal _changes = new();
     private long _horizon;
     private long _historyBytes;
     private long _written;
@@ -31,7 +29,7 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
 
     public Manifest Published { get; private set; } = new();
 
-    public Task Changed => Volatile.Read(ref _changed).Task;
+    public Task Changed => _changes.Next;
 
     public bool IsClosed { get; private set; }
 
@@ -92,7 +90,7 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
             }
             _commits.Add(new Commit(Published = Newest, _historyBytes));
         }
-        Notify();
+        _changes.Notify();
     }
 
     /// <summary>Frees some of what no moment needs, and memory that other stores of the node need.</summary>
@@ -134,7 +132,7 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
         if (!IsClosed && epoch >= _horizon)
             return scope;
         scope.Dispose();
-        throw IsClosed ? Closed() : new SqlException(SnapshotTooOld,
+        throw IsClosed ? Closed() : new SqlException(SqlState.SnapshotTooOld,
             $"snapshot too old: more than {maxHistoryBytes} bytes of the source's rows have changed since it was taken")
         {
             Hint = "Run the transaction again, or raise sql.query.state.max.bytes, of which this limit is an eighth.",
@@ -160,11 +158,8 @@ internal sealed class Versions(LoggedState state, long maxHistoryBytes) : IDispo
     {
         lock (Gate)
             IsClosed = true;
-        Notify();
+        _changes.Notify();
     }
-
-    private void Notify() =>
-        Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
     private bool SetRow(VersionedTable table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -11,8 +11,7 @@ internal delegate void Lookup(Datum[] values);
 internal interface IStoredInputs
 {
     /// <summary>Has a relation's changes pushed. Each scan gets all its changes before the next gets any.</summary>
-    /// <returns>Null if the relation is not among them.</returns>
-    IStoredScan? Scan(ScanNode scan, int[] needed, Push next);
+    IStoredScan Scan(ScanNode scan, int[] needed, Push next);
 }
 
 internal interface IStoredScan

@@ -22,8 +22,6 @@ internal sealed record ViewFailure(QueryState State, string ErrorState, string M
 /// </summary>
 internal sealed class ViewFailures(SqlHost host)
 {
-    private const string SnapshotTooOld = "72000";
-
     private static readonly ExponentialBackoff Retries = new(FirstMs: 200, MaxMs: 10_000);
 
     private readonly Dictionary<string, ViewFailure> _failures = [];
@@ -32,8 +30,8 @@ internal sealed class ViewFailures(SqlHost host)
 
     public void Add(PlannedView view, Exception error)
     {
-        var isRetriable = error
-            is ClusterException or IOException or InvalidDataException or SqlException { State: SnapshotTooOld };
+        var isRetriable = error is ClusterException or IOException or InvalidDataException
+            or SqlException { State: SqlState.SnapshotTooOld };
         var message = ViewRunner.MessageOf(error);
         var last = Of(view);
         var attempts = last?.Attempts ?? 0;

@@ -33,8 +33,8 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         View = view;
         _peerIds = peers;
         _state = StateStore.Temporary(services.Host.Directory, services.Host.Limits);
-        _stored = new MomentInputs(input => input.StoreId, cancellation);
-        _peers = new MomentInputs(input => input.StoreId, cancellation);
+        _stored = new MomentInputs(cancellation);
+        _peers = new MomentInputs(cancellation);
         Outbox = new Outbox(services, view, _state, cancellation);
         _context = new OperatorContext(_state, Outbox.Drop, cancellation) { Stored = this };
         _output = new Output(view.Plan, _context);
@@ -47,7 +47,7 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
 
     public string? Warning { get; private set; }
 
-    public IStoredScan? Scan(ScanNode scan, int[] needed, Push next) =>
+    public IStoredScan Scan(ScanNode scan, int[] needed, Push next) =>
         (_peerIds.Contains(scan.Relation.StoreId) ? _peers : _stored).Scan(scan, needed, (row, count) =>
         {
             _recordsIn++;

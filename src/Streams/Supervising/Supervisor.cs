@@ -3,6 +3,7 @@ using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Moments;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sources;
 using Millrace.Streams.State;

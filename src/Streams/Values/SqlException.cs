@@ -117,6 +117,7 @@ public static class SqlState
     public const string NotInPrerequisiteState = "55000";
     public const string QueryCanceled = "57014";
     public const string IoError = "58030";
+    public const string SnapshotTooOld = "72000";
     public const string AssertFailure = "P0004";
     public const string InternalError = "XX000";
     public const string DataCorrupted = "XX001";

@@ -139,8 +139,8 @@ public sealed class IndexedJoinTests : IDisposable
         public View(QueryPlan plan, bool isShared)
         {
             var cancellation = TestContext.Current.CancellationToken;
-            _inputs = new MomentInputs(relation => isShared ? relation.Name : null, cancellation);
-            _context = new OperatorContext(State, _ => { }, cancellation) { Stored = _inputs };
+            _inputs = new MomentInputs(cancellation);
+            _context = new OperatorContext(State, _ => { }, cancellation) { Stored = isShared ? _inputs : null };
             _dataflow = new Dataflow(plan.Root, _context, (row, count) =>
             {
                 var text = string.Join('|', plan.Columns.Select((column, i) => SqlText.Format(row[i], column.Type)));

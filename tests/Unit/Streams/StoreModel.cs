@@ -137,15 +137,14 @@ internal sealed class StoreModel(Random random)
     {
         var (columns, rows) = _open[name];
         var kept = Enumerable.Range(2, columns.Count - 2).Where(_ => random.Next(2) == 0).ToList();
-        var value = Datum.Of(random.Next(2) == 0 ? null : "default");
         List<AlteredColumn> altered =
         [
-            .. FirstColumns.Select(it => new AlteredColumn(it, it.Name)), new(NewColumn(), null, value),
+            .. FirstColumns.Select(it => new AlteredColumn(it, it.Name)), new(NewColumn(), null),
             .. kept.Select(it => new AlteredColumn(NewColumn(), columns[it].Name)),
         ];
         store.Alter(name, altered);
         return new Content(altered.ConvertAll(it => it.Column),
-            rows.ConvertAll(row => (Datum[])[.. row[..2], value, .. kept.Select(it => row[it])]));
+            rows.ConvertAll(row => (Datum[])[.. row[..2], default, .. kept.Select(it => row[it])]));
     }
 
     private Content Replace(SourceStore store, string name, Action commit)

@@ -1,6 +1,6 @@
-namespace Millrace.Streams.Queries;
+namespace Millrace.Streams.Moments;
 
-/// <summary>Wakes those who wait for a status. They take <see cref="Next"/> before they look. Thread-safe.</summary>
+/// <summary>Wakes those who wait for a change. They take <see cref="Next"/> before they look. Thread-safe.</summary>
 internal sealed class ChangeSignal
 {
     private TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
