@@ -20,6 +20,19 @@ namespace Millrace.Connect.Postgres.Verification;
 /// <summary>Scans the published rows of PostgreSQL's tables.</summary>
 internal sealed class PostgresScanner : ITableScanner
 {
+    /// <summary>DDL gives each catalog row that it writes a new xmin. Users' objects have OIDs from 16384 on.</summary>
+    private const string CatalogStamp = """
+        WITH relations AS (
+          SELECT oid, xmin AS writer FROM pg_class
+          WHERE oid >= 16384 AND relpersistence <> 't' AND relkind IN ('r', 'p', 'i', 'c'))
+        SELECT concat(count(*), ' ', sum(writer::text::bigint)) FROM (
+          SELECT writer FROM relations
+          UNION ALL SELECT xmin FROM pg_attribute
+            WHERE attrelid >= 16384 AND attnum > 0 AND attrelid IN (SELECT oid FROM relations)
+          UNION ALL SELECT xmin FROM pg_enum
+          UNION ALL SELECT xmin FROM pg_namespace WHERE NOT starts_with(nspname, 'pg_')) writers
+        """;
+
     private readonly ConnectorConfig _config;
 
     /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
@@ -84,6 +97,12 @@ internal sealed class PostgresScanner : ITableScanner
             "SELECT pg_current_xact_id() WHERE pg_current_wal_flush_lsn() < pg_current_wal_insert_lsn()", Session.Sql);
         await nudge.ExecuteNonQueryAsync(cancellation);
         return end;
+    }
+
+    public async Task<string> CatalogStampAsync(CancellationToken cancellation)
+    {
+        await using var query = new Npgsql.NpgsqlCommand(CatalogStamp, Session.Sql);
+        return $"{await query.ExecuteScalarAsync(cancellation)}";
     }
 
     public Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation) =>

@@ -67,6 +67,10 @@ public sealed record ConnectorReport(string Name, string State, string? Trace)
     /// </summary>
     public string? Reached { get; init; }
 
+    /// <summary>Ends when <see cref="Reached"/> may have moved. Only the node that writes a journal's topics has it.
+    /// </summary>
+    internal Task? Moved { get; init; }
+
     /// <summary>The lag behind the source database; null until it is first measured.</summary>
     public SourceReport? Source { get; init; }
 

@@ -17,6 +17,7 @@ public static class ConnectorReports
             Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,
             Detail = status.Detail,
             Reached = status.Reached,
+            Moved = status.Moved,
             Source = status.LagBytes is null && status.LagSeconds is null ? null : new SourceReport(
                 status.Position, status.LagBytes ?? 0, status.LagSeconds ?? 0)
             {

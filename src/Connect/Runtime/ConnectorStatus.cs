@@ -32,6 +32,9 @@ public sealed record ConnectorStatus(
     /// <inheritdoc cref="ConnectorReport.Reached"/>
     public string? Reached { get; init; }
 
+    /// <inheritdoc cref="ConnectorReport.Moved"/>
+    internal Task? Moved { get; init; }
+
     /// <summary>The snapshot's progress as text; empty if no snapshot is running.</summary>
     public string Snapshot { get; init; } = "";
 

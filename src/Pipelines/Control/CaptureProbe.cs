@@ -11,7 +11,7 @@ using Millrace.Pipelines.Status;
 namespace Millrace.Pipelines.Control;
 
 /// <summary>Waits for a CDC connector, on behalf of SQL.</summary>
-internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
+internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source, LogEnd log)
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5), StallTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(15), Tick = TimeSpan.FromMilliseconds(50);
@@ -28,14 +28,16 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
     /// <summary>
     /// Waits until a capture that has to search for migrations and new tables has found those that exist now.
     /// </summary>
-    /// <returns>The journal's end by then; null if that takes too long, as when a table is locked.</returns>
-    public async Task<JournalPosition?> AwaitDefinitionsAsync(CancellationToken cancellation)
+    /// <returns>False if the capture stops, or if that takes too long, as when a table is locked.</returns>
+    public async Task<bool> AwaitDefinitionsAsync(CancellationToken cancellation)
     {
         var database = ((ICapturePlugin)connectors.Plugins.Of(source.Given)).CopySourceOf(source, _ => { });
         using var journal = new CaptureJournal(source, connectors.BootstrapServers);
         (string? State, int Unfollowed)? compared = null;
         for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < SearchTimeout; await Task.Delay(Tick, cancellation))
         {
+            if (!connectors.States.Any(it => it.Name == source.Name && ContinuesByItself(it.State)))
+                return false;
             if (await journal.EndAsync(cancellation) is not { } end)
                 continue;
             var state = await journal.StateAtAsync(end, cancellation);
@@ -48,27 +50,29 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
             var expected = view.Tables.Select(table => table.Names.FullName).Except(unfollowed).ToHashSet();
             if (await view.AgreesAsync(state, tables: null, cancellation)
                 && expected.IsSubsetOf(view.Tables.Select(table => table.Names.FullName)))
-                return end;
+                return true;
         }
-        return null;
+        return false;
     }
 
     /// <summary>Waits until the connector has written all that the database has committed, and ended its snapshots.
     /// </summary>
-    /// <param name="end">Of the connector's database.</param>
     /// <param name="report">Receives what it is waiting for, once, if that takes long.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Why it has stopped waiting before that; null if it has not.</returns>
-    public async Task<string?> AwaitAsync(LogEnd end, Action<string> report, CancellationToken cancellation)
+    public async Task<string?> AwaitAsync(Action<string> report, CancellationToken cancellation) => await AwaitAsync(
+        (await log.ReadAsync(cancellation)).Covers, await JournalEndAsync(cancellation), report, cancellation);
+
+    /// <summary>The same for known places in the log and in the journal.</summary>
+    public async Task<string?> AwaitAsync(
+        Func<string, bool> covers, JournalPosition? journaled, Action<string> report, CancellationToken cancellation)
     {
         if (JournalProperties.HasJournal(source.Given) && !source[JournalProperties.WritesTopics])
             return $"connector {source.Name} writes no topics";
-        var covers = await end.ReadAsync(cancellation);
-        var journaled = await JournalEndAsync(cancellation);
         var waiting = Stopwatch.StartNew();
         var (progress, progressAt) = ("", TimeSpan.Zero);
         var (hasReported, hasRows) = (false, false);
-        for (var attempt = 0; ; await Task.Delay(Pauses.Delay(attempt++), cancellation))
+        for (var attempt = 0; ; attempt++)
         {
             var state = connectors.States.FirstOrDefault(it => it.Name == source.Name);
             if (state is null || !ContinuesByItself(state.State))
@@ -95,7 +99,17 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
                 report($"waiting for connector {source.Name} to "
                     + (state.Snapshot is null ? "reach the end of the log" : $"end its snapshot ({state.Snapshot})"));
             hasReported = waiting.Elapsed > ReportAfter;
+            await AwaitMoveAsync(state, Pauses.Delay(attempt), cancellation);
         }
+    }
+
+    /// <summary>After a copy, the topics have a position only with the journal's next mark.</summary>
+    private async Task AwaitMoveAsync(ConnectorReport state, TimeSpan limit, CancellationToken cancellation)
+    {
+        var pause = Task.Delay(limit, cancellation);
+        await await Task.WhenAny(state.Moved ?? pause, pause);
+        if (state.Moved is { IsCompleted: false })
+            log.RequestMark();
     }
 
     /// <summary>The position that the topics have, with its snapshots; null if that is not known yet.</summary>
@@ -111,7 +125,8 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
         return isBehind ? null : JsonNode.Parse(at.Source) as JsonObject;
     }
 
-    private async Task<JournalPosition?> JournalEndAsync(CancellationToken cancellation)
+    /// <summary>Returns null while the connector has no journal.</summary>
+    public async Task<JournalPosition?> JournalEndAsync(CancellationToken cancellation)
     {
         if (!JournalProperties.HasJournal(source.Given))
             return null;

@@ -6,6 +6,10 @@ using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Control;
 
+/// <param name="Covers">Whether a position, as JSON, has all that the database had committed before.</param>
+/// <param name="CatalogStamp">See <see cref="ITableScanner.CatalogStampAsync"/>.</param>
+internal sealed record LogReading(Func<string, bool> Covers, string CatalogStamp);
+
 /// <summary>Asks a capture's database for the end of its log, on a connection that it keeps. Thread-safe.</summary>
 internal sealed class LogEnd(IConnectors connectors, string capture)
 {
@@ -18,8 +22,7 @@ internal sealed class LogEnd(IConnectors connectors, string capture)
     /// <summary>It holds no handle.</summary>
     private SemaphoreSlim Turn { get; } = new(1);
 
-    /// <summary>Returns whether a position, as JSON, has all that the database had committed before the call.</summary>
-    public async Task<Func<string, bool>> ReadAsync(CancellationToken cancellation)
+    public async Task<LogReading> ReadAsync(CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
@@ -48,7 +51,7 @@ internal sealed class LogEnd(IConnectors connectors, string capture)
         Turn.Release();
     }
 
-    private async Task<Func<string, bool>> ReadInTurnAsync(CancellationToken cancellation)
+    private async Task<LogReading> ReadInTurnAsync(CancellationToken cancellation)
     {
         await Turn.WaitAsync(cancellation);
         try
@@ -78,10 +81,11 @@ internal sealed class LogEnd(IConnectors connectors, string capture)
         }
     }
 
-    private static async Task<Func<string, bool>> AskAsync(ITableScanner scanner, CancellationToken cancellation)
+    private static async Task<LogReading> AskAsync(ITableScanner scanner, CancellationToken cancellation)
     {
         var end = await scanner.EndAsync(cancellation);
-        return position => scanner.Access.Parse(Encoding.UTF8.GetBytes(position)).Covers(end);
+        return new LogReading(position => scanner.Access.Parse(Encoding.UTF8.GetBytes(position)).Covers(end),
+            await scanner.CatalogStampAsync(cancellation));
     }
 
     private async Task CloseWhenIdleAsync(Connection connection)

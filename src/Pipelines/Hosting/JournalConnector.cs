@@ -35,6 +35,7 @@ internal sealed class JournalConnector(
         {
             var status = capture.Status;
             var target = _topics?.Target as TopicsTarget;
+            var moved = target?.Moved;
             var reached = target?.Reached; // Read first, so that a copy that is due there is in the report.
             var topics = _topics is null ? null
                 : _topics.Progress.Summary with { Tables = [], History = [], Position = reached };
@@ -49,6 +50,7 @@ internal sealed class JournalConnector(
             return status with
             {
                 Reached = isCurrent ? reached?.Source : null,
+                Moved = moved,
                 Snapshot = copied is [] ? status.Snapshot : $"{NameList.Of(copied.Select(it => it.Name))}: {rows} rows",
                 SnapshotTables = status.SnapshotTables + copied.Count,
                 SnapshotRows = status.SnapshotRows + rows,

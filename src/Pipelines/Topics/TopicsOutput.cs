@@ -21,6 +21,7 @@ internal sealed class TopicsOutput : IDisposable
     private readonly BlankKeys _blankKeys;
     private readonly SourceWriter _output;
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private JsonOutput _joined = new();
     private volatile TopicsOffset? _queued;
     private volatile TopicsOffset? _durable;
@@ -30,8 +31,11 @@ internal sealed class TopicsOutput : IDisposable
         _context = context;
         _large = new LargeEvents(router, context);
         _blankKeys = new BlankKeys(router, context.Capture);
-        _output = kind.NewTopicsWriter(
-            context.Capture, context.BootstrapServers, offset => _durable = offset as TopicsOffset, context.Log);
+        _output = kind.NewTopicsWriter(context.Capture, context.BootstrapServers, offset =>
+        {
+            _durable = offset as TopicsOffset;
+            NoteMove();
+        }, context.Log);
     }
 
     /// <summary>The last checkpoint, which may not be committed yet.</summary>
@@ -46,6 +50,12 @@ internal sealed class TopicsOutput : IDisposable
     public string? Activity { get; set; }
 
     public TransactionWriter Writer => _output.Writer;
+
+    /// <summary>Ends with the next commit or <see cref="NoteMove"/>. Thread-safe.</summary>
+    public Task Moved => Volatile.Read(ref _moved).Task;
+
+    public void NoteMove() =>
+        Interlocked.Exchange(ref _moved, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
     /// <summary>Fences the previous producer, and returns what it has stored.</summary>
     public async Task<StoredOffsets> OpenAsync(CancellationToken cancellation)

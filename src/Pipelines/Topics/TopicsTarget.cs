@@ -64,6 +64,9 @@ internal sealed class TopicsTarget : ITarget
         }
     }
 
+    /// <summary>Ends when <see cref="Reached"/> may have moved, so take it before that. Thread-safe.</summary>
+    public Task Moved => _output.Moved;
+
     public static Task<ITarget> OpenAsync(
         ConnectorPlugins plugins, TargetContext context, CancellationToken cancellation)
     {
@@ -123,6 +126,7 @@ internal sealed class TopicsTarget : ITarget
                 await _output.CompleteAsync(offset, waits: state is not null, stop);
             }
             _lastMark = position;
+            _output.NoteMove();
         }, cancellation);
 
     /// <summary>Events with a key and events without one do not replace each other.</summary>

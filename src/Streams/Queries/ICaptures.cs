@@ -10,18 +10,33 @@ public interface ICaptures
     SourceDelay? DelayOf(CatalogEntry source, string? table);
 
     /// <summary>Waits until a source's stored tables have all that its database has committed so far.</summary>
-    /// <param name="withDefinitions">Also waits for the migrations that the log does not show, which is slow.</param>
     /// <param name="report">Receives what it is waiting for, if that takes long.</param>
     /// <returns>Why it has stopped waiting before that; null if it has not.</returns>
     Task<SourceDelay?> AwaitTablesAsync(
-        CatalogEntry source, bool withDefinitions, Action<string> report, CancellationToken cancellation);
+        CatalogEntry source, SourceGoal goal, Action<string> report, CancellationToken cancellation);
 
     /// <summary>The same for the topics of a source connector. It returns at once if that reads no database's log.
     /// </summary>
     Task<SourceDelay?> AwaitTopicsAsync(string connector, Action<string> report, CancellationToken cancellation);
 
+    /// <summary>Requests a repair of a table, given by its full name, which also gives its topic whole rows.</summary>
+    Task ResyncAsync(CatalogEntry source, string table);
+
     /// <exception cref="Values.SqlException">The database cannot be reached.</exception>
     internal Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation);
+}
+
+/// <summary>What a statement needs of a source.</summary>
+public enum SourceGoal
+{
+    /// <summary>What the database's log shows.</summary>
+    Rows,
+
+    /// <summary>Also the migrations that the log does not show, which is slow.</summary>
+    Definitions,
+
+    /// <summary>Those migrations only if the database's catalog has changed, and also the tables' topics.</summary>
+    Flush,
 }
 
 /// <param name="Cause">A clause that every reader may see.</param>

@@ -271,11 +271,11 @@ internal sealed class ViewRun : IDisposable
         if (_entry.Previous is not null && start.Rebuilds is null)
         {
             using (_entry.Previous.Source is null ? startPrevious() : null)
-                start = CatchUp(start, new Positions());
+                start = CatchUpWithWholeRows(start);
             RequireWholeRows();
             FencePrevious();
         }
-        start = CatchUp(start, new Positions());
+        start = CatchUpWithWholeRows(start);
         using var store = _host.TemporaryStore();
         var published = store.Scratch();
         var result = _state.Store.Table(OperatorContext.ResultTable);
@@ -295,6 +295,16 @@ internal sealed class ViewRun : IDisposable
         _writer.IsLive = true;
         Commit(start, force: true);
         return _execution.Feed.Positions();
+    }
+
+    private Positions CatchUpWithWholeRows(Positions start)
+    {
+        start = CatchUp(start, new Positions());
+        if (_view.AllowsPartial || _execution.StaleRows.IsEmpty)
+            return start;
+        var lacking = _execution.Feed.Inputs.Where(it => it.UnknownColumn is not null).Select(it => it.Relation);
+        var isReadAgain = Wait(LostValues.ReadAgainAsync(new(_host, _server, _catalog), lacking, _cancellation));
+        return isReadAgain ? CatchUp(start, new Positions()) : start;
     }
 
     /// <summary>Compaction removes the record that had a value which later updates did not send.</summary>

@@ -1,6 +1,7 @@
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -25,7 +26,7 @@ internal sealed class AlterStatements(SessionContext session)
             return statement.Actions.Aggregate(catalog, (before, action) => Apply(before, entry.Name, action));
         }, cancellation);
         if (changed.Require(statement.Name).Source is { } source)
-            await session.Sources.AwaitTablesAsync(changed.Entries[source], withDefinitions: false, cancellation);
+            await session.Sources.AwaitTablesAsync(changed.Entries[source], SourceGoal.Rows, cancellation);
         return new SqlResult($"ALTER {changed.Require(statement.Name).Kind.Keywords()}");
     }
 

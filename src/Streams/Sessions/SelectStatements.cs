@@ -27,10 +27,10 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
         if (stored is not null)
             return Result(plan, token => stored.RunAsync(snapshot, token), cancellation);
 
-        // FLUSH waits only for the stored tables, whose topics can be behind them.
-        var unflushed = plan.Inputs.Where(
+        // A topic can be behind the stored table that the session has already read.
+        var ofTopics = plan.Inputs.Where(
             it => it.Plan is null && snapshot.Has(it) && !isStored(it) && !session.Health.IsInDoubt(it, catalog));
-        await session.Sources.AwaitTopicsAsync(unflushed, cancellation);
+        await session.Sources.AwaitTopicsAsync(ofTopics, cancellation);
         var log = new StatementLog(session.Notice);
         var reads = session.Reads;
         reads?.RequireRepeatable(plan.Inputs.Where(it => !isStored(it)).Select(it => it.Topic!));

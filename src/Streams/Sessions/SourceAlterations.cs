@@ -1,5 +1,6 @@
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
+using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -28,7 +29,7 @@ internal sealed class SourceAlterations(SessionContext session)
         foreach (var line in renames.Concat(plan))
             session.Notice(line);
         if (statement.Verb == SourceVerb.Refresh || (names.Count > 0 && !isDryRun))
-            await session.Sources.AwaitTablesAsync(source, withDefinitions: true, cancellation);
+            await session.Sources.AwaitTablesAsync(source, SourceGoal.Definitions, cancellation);
         return new SqlResult("ALTER SOURCE");
 
         async Task StoreAsync(string? definition)

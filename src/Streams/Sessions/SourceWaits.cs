@@ -22,8 +22,16 @@ internal sealed class SourceWaits(SessionContext session)
     public async Task AwaitAsync(IEnumerable<CatalogEntry> objects, Catalog catalog, CancellationToken cancellation)
     {
         var read = WithAllInputs(objects, catalog);
+        foreach (var source in SourcesOf(read, catalog))
+        {
+            if (!await AwaitTablesAsync(source, SourceGoal.Flush, cancellation))
+                continue;
+            var latest = session.Engine.Catalog.Current;
+            var tables = latest.Entries.Values.Where(it => it.CapturedTable is not null && it.Input == source.Name);
+            await AwaitMarkersAsync(tables.Select(it => latest.RelationOf(it)), cancellation);
+        }
         var ofTopics = read.Where(it => it.Source is null).SelectMany(it => it.Plan?.Inputs ?? [it]);
-        await AwaitAsync(read, ofTopics, catalog, withDefinitions: false, cancellation);
+        await AwaitTopicsAsync(ofTopics, cancellation);
     }
 
     /// <summary>A new view gets the columns that its tables have now, and begins when they have their rows.</summary>
@@ -42,15 +50,19 @@ internal sealed class SourceWaits(SessionContext session)
         var inputs = (await session.Hidden.PlanAsync(view.Query, view.Emit, catalog, context, cancellation)).Inputs;
         await session.Permissions.RequireAsync(TopicOperation.Read, inputs, cancellation);
         var tables = inputs.Where(it => catalog.Entries[it.Name].CapturedTable is not null).ToList();
-        await AwaitAsync(inputs, isStored ? [] : tables, catalog, withDefinitions: tables.Count > 0, cancellation);
+        foreach (var source in SourcesOf(inputs, catalog))
+            await AwaitTablesAsync(source, tables.Count > 0 ? SourceGoal.Definitions : SourceGoal.Rows, cancellation);
+        await AwaitTopicsAsync(isStored ? [] : tables, cancellation);
     }
 
-    /// <inheritdoc cref="ICaptures.AwaitTablesAsync"/>
-    public async Task AwaitTablesAsync(CatalogEntry source, bool withDefinitions, CancellationToken cancellation)
+    /// <summary>Waits for what a source's database has committed so far. Returns false after a warning.</summary>
+    public async Task<bool> AwaitTablesAsync(CatalogEntry source, SourceGoal goal, CancellationToken cancellation)
     {
-        if (Captures is not null
-            && await Captures.AwaitTablesAsync(source, withDefinitions, session.Notice, cancellation) is { } delay)
-            session.Notice(WarningOf(delay, source.Name, source.Owner));
+        if (Captures is null
+            || await Captures.AwaitTablesAsync(source, goal, session.Notice, cancellation) is not { } delay)
+            return true;
+        session.Notice(WarningOf(delay, source.Name, source.Owner));
+        return false;
     }
 
     /// <summary>Waits until the topics of some relations have what their databases have committed so far.</summary>
@@ -61,14 +73,9 @@ internal sealed class SourceWaits(SessionContext session)
         foreach (var tables in relations.GroupBy(it => it.Connector()?.Name).Where(group => group.Key is not null))
         {
             if (await captures.AwaitTopicsAsync(tables.Key!, session.Notice, cancellation) is { } delay)
-            {
                 session.Notice(WarningOf(delay, tables.First().Name, owner: null));
-                continue;
-            }
-
-            // A connector's commit is acknowledged before its markers are written.
-            foreach (var topic in tables.Select(table => table.Topic!).Distinct())
-                await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
+            else
+                await AwaitMarkersAsync(tables, cancellation);
         }
     }
 
@@ -85,7 +92,8 @@ internal sealed class SourceWaits(SessionContext session)
             throw SqlException.Unsupported(
                 $"{AuditedStatement.Of(statement).Action} with another database than PostgreSQL",
                 statement.At, "Views here are written in PostgreSQL's dialect, which that database does not have.");
-        await AwaitTablesAsync(source, withDefinitions: statement is VerifyView, cancellation);
+        var goal = statement is VerifyView ? SourceGoal.Definitions : SourceGoal.Rows;
+        await AwaitTablesAsync(source, goal, cancellation);
         return await Captures.OpenDatabaseAsync(source, cancellation);
     }
 
@@ -115,7 +123,7 @@ internal sealed class SourceWaits(SessionContext session)
             timeout.CancelAfter(RetryTimeout);
             var visible = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Relation);
             await Task.WhenAll(SourcesOf(visible, before).Select(
-                    Task (source) => captures.AwaitTablesAsync(source, withDefinitions: true, _ => { }, timeout.Token)))
+                    Task (it) => captures.AwaitTablesAsync(it, SourceGoal.Definitions, _ => { }, timeout.Token)))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (session.Engine.Catalog.Current == before)
                 throw;
@@ -145,14 +153,10 @@ internal sealed class SourceWaits(SessionContext session)
         .Select(name => catalog.Entries.GetValueOrDefault(name)).OfType<CatalogEntry>()
         .Where(entry => entry.Capture is not null);
 
-    /// <param name="ofTopics">The relations whose topics something reads.</param>
-    private async Task AwaitAsync(IEnumerable<Relation> relations, IEnumerable<Relation> ofTopics, Catalog catalog,
-        bool withDefinitions, CancellationToken cancellation)
-    {
-        foreach (var source in SourcesOf(relations, catalog))
-            await AwaitTablesAsync(source, withDefinitions, cancellation);
-        await AwaitTopicsAsync(ofTopics, cancellation);
-    }
+    /// <summary>A connector's commit is acknowledged before its markers are written.</summary>
+    private Task AwaitMarkersAsync(IEnumerable<Relation> tables, CancellationToken cancellation) => Task.WhenAll(
+        tables.Select(table => table.Topic).OfType<string>().Distinct()
+            .Select(Task (topic) => session.Engine.Server.AwaitMarkersAsync(topic, cancellation)));
 
     private string WarningOf(SourceDelay delay, string relation, string? owner)
     {

@@ -88,5 +88,5 @@ public sealed class SqlEngine : IAsyncDisposable
     }
 
     private async Task<string?> AwaitDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
-        (await Host.Captures!.AwaitTablesAsync(source, withDefinitions: false, _ => { }, cancellation))?.Cause;
+        (await Host.Captures!.AwaitTablesAsync(source, SourceGoal.Rows, _ => { }, cancellation))?.Cause;
 }

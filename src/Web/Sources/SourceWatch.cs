@@ -4,11 +4,11 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
-using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
+using Millrace.Streams.Values;
 
 namespace Millrace.Web.Sources;
 
@@ -29,6 +29,9 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
 
     private volatile Look? _look;
     private long _flushedAtMs;
+
+    /// <summary>The stamp of a catalog whose migrations the stored tables have.</summary>
+    private volatile string? _followedStamp;
 
     public string Id => entry.Id;
 
@@ -53,36 +56,50 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
     }
 
     /// <inheritdoc cref="ICaptures.AwaitTablesAsync"/>
-    public async Task<SourceDelay?> AwaitAsync(
-        bool withDefinitions, Action<string> report, CancellationToken cancellation)
+    public async Task<SourceDelay?> AwaitAsync(SourceGoal goal, Action<string> report, CancellationToken cancellation)
     {
         _look = null;
-        if (StopOf(Connector) is { } stop)
-            return stop;
-        var beganAtMs = NowMs;
-        Func<FedPosition, bool> isReached;
         try
         {
-            isReached = await GoalAsync(withDefinitions, report, cancellation);
+            return StopOf(Connector) ?? await ReachAsync(goal, report, cancellation);
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        catch (Exception e) when (e is not SqlException && !cancellation.IsCancellationRequested)
         {
-            return SqlCaptures.Unreachable(entry.Connector, e);
+            return SqlCaptures.Unreachable(entry.Connector, e); // Each driver has its own exceptions.
         }
-        var obstacle = await AwaitAsync(isReached, report, cancellation);
-        if (obstacle is null)
-            _flushedAtMs = beganAtMs;
-        return obstacle;
     }
 
-    private async Task<Func<FedPosition, bool>> GoalAsync(
-        bool withDefinitions, Action<string> report, CancellationToken cancellation)
+    private async Task<SourceDelay?> ReachAsync(SourceGoal goal, Action<string> report, CancellationToken cancellation)
     {
-        var defined = withDefinitions ? await AwaitDefinitionsAsync(report, cancellation) : null;
-        var covers = await end.ReadAsync(cancellation);
+        var beganAtMs = NowMs;
+        var (covers, stamp) = await end.ReadAsync(cancellation);
+        if (await AwaitAsync(Passes(covers, journaled: null), report, cancellation) is { } obstacle)
+            return obstacle;
+        _flushedAtMs = beganAtMs;
+        if (goal == SourceGoal.Rows)
+            return null;
+        var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(entry.Connector, cancellation), end);
+        if (stamp != "" && (goal == SourceGoal.Definitions || stamp != _followedStamp))
+        {
+            var hasFoundAll = await probe.AwaitDefinitionsAsync(cancellation);
+            var isMigrated = Passes(covers, await probe.JournalEndAsync(cancellation));
+            if ((StopOf(Connector) ?? await AwaitAsync(isMigrated, report, cancellation)) is { } stop)
+                return stop;
+            if (hasFoundAll)
+                _followedStamp = stamp;
+            else
+                report($"{Subject} has yet to see the latest migration of its database");
+        }
+        return goal == SourceGoal.Flush
+            && await probe.AwaitAsync(covers, Position?.At, report, cancellation) is { } cause ? new(cause) : null;
+    }
+
+    /// <param name="journaled">The migrations that a capture searches for come after the log's end.</param>
+    private Func<FedPosition, bool> Passes(Func<string, bool> covers, JournalPosition? journaled)
+    {
         var requests = RepairRequest.AllOf(connectors.Properties(entry.Connector) ?? new Dictionary<string, string>());
         return position => !position.IsCopying && requests.TrueForAll(request => request.Id <= position.RepairId)
-            && (position.At.Journal != defined?.Journal || position.At.Offset >= defined.Offset)
+            && (position.At.Journal != journaled?.Journal || position.At.Offset >= journaled.Offset)
             && covers(position.At.Source) && HasAlterations(position);
     }
 
@@ -90,18 +107,6 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
     /// </summary>
     private bool HasAlterations(FedPosition position) => FedSource.In(engine.Catalog.Current, entry) is not { } source
         || (position.Revision == source.Revision && position.At.CurrentAtMs >= source.Capture.AlteredAtMs);
-
-    private async Task<JournalPosition?> AwaitDefinitionsAsync(Action<string> report, CancellationToken cancellation)
-    {
-        var capture = await connectors.ConfigAsync(entry.Connector, cancellation);
-        var lacksDdl = connectors.Plugins.SourceOf(capture).HasEventTriggers;
-        if (!lacksDdl || !JournalProperties.HasJournal(capture.Given) || Position is null)
-            return null;
-        var defined = await new CaptureProbe(connectors, capture).AwaitDefinitionsAsync(cancellation);
-        if (defined is null)
-            report($"{Subject} has yet to see the latest migration of its database");
-        return defined;
-    }
 
     private async Task<SourceDelay?> AwaitAsync(
         Func<FedPosition, bool> isReached, Action<string> report, CancellationToken cancellation)

@@ -6,6 +6,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Running;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Moments;
@@ -29,8 +30,8 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
     public SourceDelay? DelayOf(CatalogEntry source, string? table) => WatchOf(source).DelayOf(table);
 
     public Task<SourceDelay?> AwaitTablesAsync(
-        CatalogEntry source, bool withDefinitions, Action<string> report, CancellationToken cancellation) =>
-        WatchOf(source).AwaitAsync(withDefinitions, report, cancellation);
+        CatalogEntry source, SourceGoal goal, Action<string> report, CancellationToken cancellation) =>
+        WatchOf(source).AwaitAsync(goal, report, cancellation);
 
     public async Task<SourceDelay?> AwaitTopicsAsync(
         string connector, Action<string> report, CancellationToken cancellation)
@@ -40,8 +41,9 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             return new SourceDelay($"connector {connector} is {state}");
         try
         {
-            var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(connector, cancellation));
-            return probe.ReadsLog && await probe.AwaitAsync(EndOf(connector), report, cancellation) is { } cause
+            var capture = await connectors.ConfigAsync(connector, cancellation);
+            var probe = new CaptureProbe(connectors, capture, EndOf(connector));
+            return probe.ReadsLog && await probe.AwaitAsync(report, cancellation) is { } cause
                 ? new SourceDelay(cause) : null;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
@@ -49,6 +51,16 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             return Unreachable(connector, e);
         }
     }
+
+    public Task ResyncAsync(CatalogEntry source, string table) => TranslatedAsync(() =>
+    {
+        // The request would restart a capture that has failed, which is for its owner to decide.
+        var runs = connectors.States.Any(it => it.Name == source.Connector && CaptureProbe.ContinuesByItself(it.State));
+        if (!runs || FedSource.In(engine().Catalog.Current, source) is not { Capture.Problem: null } fed)
+            throw new SqlException(SqlState.NotInPrerequisiteState, $"source \"{source.Name}\" does not run");
+        return PipelineRepairs.RequestOfCaptureAsync(
+            connectors, source.Connector, fed.Pipeline.Reader, [table], overwritesTarget: false);
+    }, source.Name);
 
     public Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation) =>
         TranslatedAsync<ISourceDatabase>(async () =>

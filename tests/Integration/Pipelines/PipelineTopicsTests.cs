@@ -102,9 +102,7 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         Assert.Single(await _postgres.RunAsync(
             $"SELECT 1 FROM pg_replication_slots WHERE database = '{_name}' AND NOT temporary"));
         await ChangeAndCompareAsync("DELETE FROM orders WHERE id = 1");
-        await _postgres.RunAsync("ALTER TABLE customers ADD score int DEFAULT (random() * 1e9)::int");
-        await _sql.RunAsync($"ALTER SOURCE {_name} REFRESH");
-        await CompareAsync();
+        await ChangeAndCompareAsync("ALTER TABLE customers ADD score int DEFAULT (random() * 1e9)::int");
         await ChangeAndCompareAsync("CREATE TABLE gifts (id int PRIMARY KEY); INSERT INTO gifts VALUES (1), (2)");
         Assert.Equal(["1", "2"], await _sql.RunAsync("TABLE gifts"));
         await _pipeline.UntilEqualAsync();
@@ -113,7 +111,6 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         await LoseAsync("DELETE FROM orders WHERE id = 2; UPDATE orders SET price = 7 WHERE id = 3");
         await _pipeline.CommandAsync(0, "resync");
         await CompareAsync();
-        await _pipeline.UntilEqualAsync();
         Assert.Equal(before + 2, Events(_name, "public.orders").Count);
 
         await _pipeline.CommandAsync(0, "delete");

@@ -86,7 +86,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         Assert.Empty(await LeftInTheDatabaseAsync());
     }
 
-    /// <summary>The connector finds these migrations in the catalog, which FLUSH does not wait for.</summary>
+    /// <summary>The connector finds these migrations in the catalog.</summary>
     [Fact]
     public async Task RowsThatMigrationsChangeWithoutEventsAreReadAgain()
     {

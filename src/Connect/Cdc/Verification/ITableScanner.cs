@@ -30,6 +30,9 @@ internal interface ITableScanner : IAsyncDisposable
     /// <summary>A position after every transaction that a scan has seen so far.</summary>
     Task<LogPosition> EndAsync(CancellationToken cancellation);
 
+    /// <summary>A text that changes with the DDL that the log lacks; empty if the capture searches for none.</summary>
+    Task<string> CatalogStampAsync(CancellationToken cancellation) => Task.FromResult("");
+
     /// <summary>Returns a table's schema; null if there is no such table.</summary>
     Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation);
 
