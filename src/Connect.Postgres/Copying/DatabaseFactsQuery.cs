@@ -37,6 +37,16 @@ internal static class DatabaseFactsQuery
         WHERE typtype IN ('e', 'd') AND t.oid >= 16384 AND nspname !~ '^pg_temp' ORDER BY t.oid
         """;
 
+    private const string Heirs = """
+        WITH RECURSIVE tree (root, id) AS (
+          SELECT inhparent, inhrelid FROM pg_inherits JOIN pg_class ON oid = inhparent AND relkind = 'r'
+          UNION SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = id),
+        names (id, name) AS (SELECT c.oid, nspname || '.' || relname
+          FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relpersistence <> 't')
+        SELECT jsonb_object_agg(name, heirs) FROM (SELECT p.name, array_agg(h.name ORDER BY h.name) AS heirs
+          FROM tree JOIN names p ON p.id = root JOIN names h ON h.id = tree.id GROUP BY p.name) families
+        """;
+
     /// <summary>Needs a session with its first settings, and changes none beyond its transaction.</summary>
     public const string Sql = $"""
         BEGIN;
@@ -44,7 +54,7 @@ internal static class DatabaseFactsQuery
         SET LOCAL search_path = pg_catalog;
         SELECT json_build_object('product', 'postgresql', 'timeZone', current_setting('TimeZone'),
           'searchPath', current_setting('millrace.path')::text[], 'collation', ({Collation}),
-          'collations', ARRAY({Collations}), 'types', ARRAY({Types}))::text;
+          'collations', ARRAY({Collations}), 'types', ARRAY({Types}), 'heirs', ({Heirs}))::text;
         COMMIT
         """;
 }

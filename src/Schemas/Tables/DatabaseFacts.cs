@@ -18,6 +18,9 @@ public sealed record DatabaseFacts(string Product)
 
     /// <summary>The enums and domains that users have created.</summary>
     public IReadOnlyList<NamedType> Types { get; init; } = [];
+
+    /// <summary>The tables that inherit from each table and are no partitions, all as SCHEMA.TABLE.</summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<string>>? Heirs { get; init; }
 }
 
 /// <param name="Schema">Without quotation marks, like the name.</param>

@@ -163,7 +163,7 @@ public sealed partial class Binder
         var with = _with;
         var generation = _generation;
         _with = null;
-        _generation = int.MaxValue;
+        _generation = function.Generation;
         var result = Within(null, bind);
         _with = with;
         _generation = generation;

@@ -182,6 +182,7 @@ public sealed record CatalogEntry(
     /// <summary>Returns the statement with the names that the object and its inputs have now.</summary>
     internal Statement Parse() => Parser.Parse(Sql, name => Bindings?.GetValueOrDefault(name.Written)) switch
     {
+        CreateFunction { IsQuoted: false } function => Named(function with { Generation = Generation }),
         CreateStatement create => Named(create),
         var other => other,
     };

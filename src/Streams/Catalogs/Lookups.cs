@@ -82,6 +82,11 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
         if (statement is InsertStatement insert)
             return Definitions.OfInsert(insert, entry, Context);
         var relation = Definitions.Of((CreateStatement)statement, entry, Context);
+        if (relation.Meaning is { Database.Facts: var facts } meaning)
+        {
+            var used = relation.Uses.Select(Entry).OfType<CatalogEntry>();
+            meaning.Differences.UnionWith(CompletedTables.Differences([entry, .. used], facts));
+        }
         if (statement is not CreateRelation)
             return relation;
         var capture = entry.Input is { } source ? Entry(source)?.Capture : null;

@@ -117,6 +117,9 @@ internal sealed class DatabaseObjects(
         WHERE attrelid = {table.Oid} AND attgenerated <> '' ORDER BY attnum
         """)).ToDictionary(row => row[0], row => row[1]);
 
+    public async Task<bool> IsPartitionedAsync(DatabaseObject table) =>
+        await QueryAsync($"SELECT relkind::text FROM pg_class WHERE oid = {table.Oid}") is [["p"]];
+
     /// <summary>The tables that inherit from one, and are no partitions.</summary>
     public async Task<List<DatabaseObject>> HeirsAsync(DatabaseObject table)
     {

@@ -8,21 +8,25 @@ namespace Millrace.Streams.Importing;
 // A table here lacks its generated columns and the rows of its heirs. A view that completes it stands in for it.
 internal sealed partial class ImportPlan
 {
-    /// <summary>Ends the name of such a view.</summary>
-    public const string CompleteSuffix = "$complete";
-
     /// <summary>The name here of a table that a statement reads.</summary>
-    private async Task<string> NameOfAsync(DatabaseObject table, string statement)
+    private async Task<string> NameOfAsync(DatabaseObject table, string statement, List<Name> uses)
     {
         var entry = EntryOf(table);
         var stored = Catalog.RelationOf(entry).Columns.Select(it => it.Name).ToList();
         var generated = (await database.GeneratedColumnsAsync(table)).ExceptBy(stored, it => it.Key).ToList();
         var heirs = await database.HeirsAsync(table);
-        var mayRead = generated.Exists(
-            it => Regex.IsMatch(statement, $@"\.\*|\b{Regex.Escape(it.Key)}\b", RegexOptions.IgnoreCase));
-        if (heirs.Count == 0 && !mayRead)
+        var mayRead = generated.Exists(it => MayRead(it.Key));
+        var money = (entry.Table?.Columns ?? []).Where(it => it.Type is "money" or "money[]" && MayRead(it.Name));
+        foreach (var column in money)
+            Notices.Add($"{table.Quoted}.{column.Name} is numeric here, without money's rounding and currency symbol");
+        var hasOnly = uses.Exists(it => it.IsOnly);
+        if (hasOnly && await database.IsPartitionedAsync(table))
+            throw SqlException.Unsupported($"ONLY before the partitioned {table}");
+        if (!mayRead && (heirs.Count == 0 || uses.TrueForAll(it => it.IsOnly)))
             return entry.Name;
-        var name = table.Name + CompleteSuffix;
+        if (hasOnly && heirs.Count > 0)
+            throw SqlException.Unsupported($"ONLY {table.Quoted} beside its inherited rows or generated columns");
+        var name = table.Name + CompletedTables.Suffix;
         var view = table with { Name = name, Quoted = $"{SqlType.Quote(table.Schema)}.{SqlType.Quote(name)}" };
         if (!_visited.Add(view))
             return view.Key;
@@ -38,6 +42,9 @@ internal sealed partial class ImportPlan
         }
         Add(await ResolveAsync(Selecting(columns)));
         return view.Key;
+
+        bool MayRead(string column) =>
+            Regex.IsMatch(statement, $@"\.\*|\b{Regex.Escape(column)}\b", RegexOptions.IgnoreCase);
 
         ObjectDefinition Selecting(List<string> items) => new(StatementOf(view, isMaterialized: false,
             string.Join(" UNION ALL ", parts.Select(part => $"SELECT {string.Join(", ", items)} FROM {part}"))));

@@ -169,7 +169,8 @@ internal sealed partial class ImportPlan(
             {
                 if (needed.Kind == ObjectKind.Table)
                 {
-                    bindings[name.Written] = await NameOfAsync(needed, definition.Text);
+                    var uses = names.FindAll(it => it.Written == name.Written);
+                    bindings[name.Written] = await NameOfAsync(needed, definition.Text, uses);
                 }
                 else if (needed.Kind != ObjectKind.Function || definition.Calls?.Contains(needed.Oid) != false)
                 {

@@ -11,6 +11,7 @@ namespace Millrace.Streams.Importing;
 internal sealed class Procedural(CreateFunction function, string body)
 {
     private const int MaxStatements = 300, MaxLength = 100_000;
+    private const string Found = "found";
 
     private readonly SourceText _text = new(body);
     private int _at;
@@ -28,6 +29,8 @@ internal sealed class Procedural(CreateFunction function, string body)
         var parameters = ImmutableDictionary<string, Variable>.Empty.SetItems(
             function.Parameters.Select(
                 (it, i) => KeyValuePair.Create(it.Name, new Variable($"${i + 1}", $"{it.Type}"))));
+        if (!function.ReturnsSet)
+            parameters = parameters.SetItem(Found, new Variable("false", null));
         var result = ParseBlock()(_ => function.ReturnsSet ? "" : Failure("has ended without RETURN"))(parameters);
         return function.ReturnsSet ? result : $"SELECT {result}";
     }
@@ -205,6 +208,9 @@ internal sealed class Procedural(CreateFunction function, string body)
             var rows = $"FROM ({Written(query, variables)}{(hasLimit ? "" : " LIMIT 1")}) AS selected";
             var isRecord = variables.GetValueOrDefault(targets[0])?.Type?.Trim().ToUpperInvariant() == "RECORD";
             var names = isRecord ? "" : $" ({string.Join(", ", targets.Select(SqlType.Quote))})";
+            // A declared variable of that name has a type.
+            if (variables.GetValueOrDefault(Found) is { Type: null } found)
+                variables = variables.SetItem(Found, found.With($"EXISTS (SELECT 1 {rows})"));
             return rest(targets.Aggregate(variables, (all, target) =>
                 Assigned(all, target, $"(SELECT {(isRecord ? "selected" : SqlType.Quote(target))} {rows}{names})")));
         };

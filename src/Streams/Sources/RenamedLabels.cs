@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Schemas.Tables;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Syntax;
@@ -9,7 +10,7 @@ namespace Millrace.Streams.Sources;
 /// A view in PostgreSQL keeps its meaning when a label of an enum is renamed. Here a view is text, so its constants of
 /// that enum are rewritten. Text with the same spelling stays.
 /// </summary>
-internal static class RenamedLabels
+internal static partial class RenamedLabels
 {
     /// <summary>No database has this label, so a query fails with it exactly where a label is needed.</summary>
     private const string NoLabel = "\0";
@@ -53,24 +54,40 @@ internal static class RenamedLabels
         var constants = new Stack<Token>();
         for (var lexer = new Lexer(view.Sql); lexer.Next() is { Kind: not TokenKind.End } token;)
         {
-            if (token.Kind == TokenKind.String && renamings.Exists(it => it.From == token.Text))
+            if (token.Kind == TokenKind.String && Renamed(token.Text, renamings) != token.Text)
                 constants.Push(token);
         }
         var sql = view.Sql;
         foreach (var constant in constants)
         {
-            var probe = Replaced(view.Sql, constant, NoLabel);
+            var invalid = Renamed(constant.Text, renamings.ConvertAll(it => it with { To = NoLabel }));
+            var probe = Replaced(view.Sql, constant, invalid);
             var error = ErrorOf(view with { Sql = probe }, before);
 
             // A view over topics keeps its types, and tables get an enum's new labels one by one.
             if (error == ErrorOf(after.Entries[view.Name] with { Sql = probe }, after))
                 continue;
-            if (renamings.Find(it => it.From == constant.Text && error.Contains(it.Type, StringComparison.Ordinal))
-                is { } renaming)
-                sql = Replaced(sql, constant, renaming.To);
+            if (renamings.FindAll(it => error.Contains(it.Type, StringComparison.Ordinal)) is [_, ..] own)
+                sql = Replaced(sql, constant, Renamed(constant.Text, own));
         }
         return sql;
     }
+
+    /// <param name="constant">A label or an array of labels.</param>
+    private static string Renamed(string constant, List<Renaming> renamings)
+    {
+        return renamings.Find(it => it.From == constant)?.To
+            ?? (constant is ['{', .., '}'] ? Element().Replace(constant, it => OfElement(it.Value)) : constant);
+
+        string OfElement(string text) =>
+            renamings.Find(it => it.From == text.Trim() || Quoted(it.From) == text) is { } renaming
+                ? Quoted(renaming.To) : text;
+
+        static string Quoted(string label) => '"' + label.Replace(@"\", @"\\").Replace("\"", "\\\"") + '"';
+    }
+
+    [GeneratedRegex("""[^{},"]+|"(?:[^"\\]|\\.)*["]""")]
+    private static partial Regex Element();
 
     private static string ErrorOf(CatalogEntry view, Catalog catalog)
     {

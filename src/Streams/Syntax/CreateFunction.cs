@@ -17,6 +17,12 @@ public sealed record CreateFunction(
 
     public bool ReturnsSet { get; init; }
 
+    /// <summary>Whether the body is a string, whose names PostgreSQL looks up at each call.</summary>
+    internal bool IsQuoted { get; init; }
+
+    /// <summary>The generation of the catalog whose columns the body names.</summary>
+    internal int Generation { get; init; } = int.MaxValue;
+
     /// <summary>Set for CREATE AGGREGATE.</summary>
     public Fold? Fold { get; init; }
 

@@ -49,6 +49,7 @@ public sealed partial class Parser
             BareName = name.Text,
             ReturnsSet = returnsSet,
             IsStrict = clauses.IsStrict,
+            IsQuoted = clauses.Body is not null,
             Ignored = clauses.Ignored,
         };
     }

@@ -216,6 +216,8 @@ public sealed partial class Parser
             item = InParentheses(ParseWindowFunction);
         else if (Is("(", 1))
             item = ParseWindowFunction();
+        else if (Is(".", 2) && Accept("only")) // Before a name without a schema, it is a table's name.
+            item = new FromRelation(Resolved(ParseQualifiedName() with { IsOnly = true }), null);
         else
             item = new FromRelation(ParseRelationName(), Accept("for", "system_time", "as", "of") ? ParseTerm() : null);
         Refuse("tablesample", "TABLESAMPLE");

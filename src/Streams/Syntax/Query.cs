@@ -11,6 +11,9 @@ public sealed record Name(string Text, Position At)
     /// <summary>Whether it is written with a schema, which may be "public".</summary>
     public bool IsQualified { get; init; }
 
+    /// <summary>Whether it follows ONLY. A table here never has the rows of its heirs.</summary>
+    internal bool IsOnly { get; init; }
+
     /// <summary>The catalog's name of the relation, if the search path or a RENAME makes it another.</summary>
     public string? Target { get; init; }
 

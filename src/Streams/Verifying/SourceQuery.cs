@@ -1,6 +1,5 @@
 using System.Text;
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Importing;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
@@ -74,8 +73,12 @@ internal sealed class SourceQuery(Catalog catalog, IReadOnlyDictionary<string, T
         for (var at = start; at < end && sql.Length <= Limits.TextLength;)
         {
             sql.Append(text.Gap(at));
+            var isOnly = text.Is(at, "only") && of.Used[text[at + 1].At.Offset].Any(it => it.Kind == ObjectKind.Table);
+            at += isOnly ? 1 : 0;
             var targets = of.Used[text[at].At.Offset].ToList();
-            if (targets is not [var target, ..] || IsCompletedTable(target) || text.Is(at - 1, "::", "as"))
+
+            // The text names the database's table, which is what a completed one stands for.
+            if (targets is not [var target, ..] || CompletedTables.IsOne(target) || text.Is(at - 1, "::", "as"))
             {
                 sql.Append(text[at].Kind == TokenKind.Parameter ? SqlType.Quote(text.Spelling(at)) : text.Spelling(at));
                 at++;
@@ -88,22 +91,19 @@ internal sealed class SourceQuery(Catalog catalog, IReadOnlyDictionary<string, T
             var hasAlias = text.Is(at, "as") || text[at].Kind == TokenKind.QuotedName
                 || (text.IsName(at) && !Parser.IsReserved(text[at].Text));
             sql.Append(target.Kind == ObjectKind.Function ? CallOf(targets, of, ref at)
-                : RelationOf(target, of, isAlone) + (hasAlias || isAlone ? "" : $" AS {alias}"));
+                : RelationOf(target, of, isAlone, isOnly) + (hasAlias || isAlone ? "" : $" AS {alias}"));
         }
         return sql.Length <= Limits.TextLength ? sql.ToString() : throw SqlException.Unsupported("so long a query");
     }
 
-    /// <summary>The text names the database's table, which is what such a view stands for.</summary>
-    private static bool IsCompletedTable(CatalogEntry view) =>
-        view.ImportedFrom is not null && view.Name.EndsWith(ImportPlan.CompleteSuffix, StringComparison.Ordinal);
-
     /// <summary>A subquery gives a relation the columns that the text knows, but hides its key from GROUP BY.</summary>
-    private string RelationOf(CatalogEntry entry, Definition reader, bool isAlone)
+    private string RelationOf(CatalogEntry entry, Definition reader, bool isAlone, bool isOnly)
     {
         var origin = tables.GetValueOrDefault(entry.Name);
-        var name = origin?.Name ?? NameOf(entry);
+        var name = (isOnly ? "ONLY " : "") + (origin?.Name ?? NameOf(entry));
         var relation = catalog.RelationOf(entry);
-        var generation = reader.Entry.Kind == ObjectKind.Function ? int.MaxValue : reader.Entry.Generation;
+        var generation = reader.Entry.Kind == ObjectKind.Function
+            ? Catalog.FunctionOf(reader.Entry).Generation : reader.Entry.Generation;
         var seen = relation.ColumnsIn?.Invoke(generation)?.Columns
             ?? [.. relation.Columns.Select((it, i) => new SeenColumn(i, it.Name))];
         var isUnchanged = origin?.Filter is null && seen.All(it => it.Name == relation.Columns[it.Index].Name);

@@ -48,6 +48,7 @@ CREATE VIEW "Odd ones" AS SELECT id, label(id), name = 'MIA' AS is_mia, region <
     region ~ '*.de*|x.*{,1}' AS matches, nlevel(region), subpath(region, -1) || 'a'::ltree AS last,
     index(region, 'de'), (SELECT all_of(ARRAY[e.id] ORDER BY e.id) FROM events e), initials(),
     uuid_generate_v3(uuid_ns_url(), name), uuid_generate_v5(uuid_ns_dns(), name), uuid_ns_oid(), uuid_nil(),
+    (SELECT count(*) FROM ONLY old_events) AS old_events,
     'now'::text::date > '2020-01-01' AS is_late FROM customers;
 CREATE VIEW secrets AS SELECT id, secret FROM customers;
 CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
