@@ -47,7 +47,9 @@ public sealed partial class Parser
             Fold = new Fold(call, final is null ? null : CallOf(final, [state]), initial),
         };
 
-        Term CallOf(Name function, Term[] args) =>
-            Term.Call(function.Text, function.At, args) with { Function = FamilyOf(function) };
+        Term CallOf(Name function, Term[] args) => Term.Call(function.Text, function.At, args) with
+        {
+            Function = function.Schema == SchemaNames.Catalog ? null : FamilyOf(function),
+        };
     }
 }

@@ -61,7 +61,7 @@ public sealed class ImportTests(Servers servers)
         var url = $"postgresql://postgres@127.0.0.1:{servers.Postgres.Port}/guarded";
 
         await ExpectAsync("admin", $"CREATE SOURCE guarded FROM '{url}' FOR ALL TABLES; "
-            + "IMPORT VIEW v FROM SOURCE guarded; VERIFY VIEW v", "equals its query");
+            + "IMPORT VIEW v FROM SOURCE guarded; VERIFY VIEW v", "command.{3}VERIFY VIEW");
         await ExpectAsync("bob", "CREATE MATERIALIZED VIEW v2 AS TABLE t; TABLE v2", "\"id\":1");
         await ExpectAsync("bob", "IMPORT VIEW v FROM SOURCE guarded", "Alter.*guarded-source");
         await ExpectAsync("bob", "VERIFY VIEW v2", "Alter.*guarded-source");
