@@ -36,8 +36,8 @@ CREATE FUNCTION joined(a text, b text) RETURNS text STRICT LANGUAGE plpgsql AS $
 BEGIN IF a <> b THEN RETURN a || '/' || b; END IF; RAISE 'twice'; END $$;
 CREATE AGGREGATE path_of(text) (SFUNC = joined, STYPE = text, FINALFUNC = upper);
 CREATE AGGREGATE all_of(anycompatiblearray) (SFUNC = array_cat, STYPE = anycompatiblearray, INITCOND = '{}');
-CREATE FUNCTION initial(customers) RETURNS text LANGUAGE sql AS 'SELECT left($1.name, 1)';
-CREATE FUNCTION initials() RETURNS text LANGUAGE sql AS 'SELECT path_of(c.initial ORDER BY id DESC) FROM customers c';
+CREATE FUNCTION initial(events) RETURNS text LANGUAGE sql AS 'SELECT chr(96 + $1.id)';
+CREATE FUNCTION initials() RETURNS text LANGUAGE sql AS 'SELECT path_of(e.initial ORDER BY id DESC) FROM events e';
 
 CREATE VIEW paid AS SELECT id, customer, gross, note, at::date AS day FROM orders
     WHERE state = 'paid';
