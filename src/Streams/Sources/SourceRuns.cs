@@ -17,6 +17,9 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
 
     private readonly ConcurrentDictionary<string, SourceRunner> _runners = [];
 
+    /// <summary>The unread offsets in the journals of the sources that this node writes, by the sources' ids.</summary>
+    public ConcurrentDictionary<string, long> Lags { get; } = [];
+
     /// <summary>For the heartbeat: the sources that this node writes, and their views.</summary>
     public IEnumerable<QueryStatus> Statuses =>
         from runner in _runners.Values
@@ -28,7 +31,7 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
             Epochs = report?.Epoch ?? 0,
         }
         from status in (report?.Views.Values ?? []).Append(own)
-        select status;
+        select status with { Lag = Lags.GetValueOrDefault(runner.Source.Id) };
 
     /// <summary>Opens and closes stores to match the catalog and the placement. Its calls are not concurrent.</summary>
     public async Task ReconcileAsync(IEnumerable<CatalogEntry> sources)
@@ -41,6 +44,7 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
                 continue;
             await runner.DisposeAsync();
             _runners.TryRemove(id, out _);
+            Lags.TryRemove(id, out _);
         }
         foreach (var (id, source) in wanted.Where(it => !_runners.ContainsKey(it.Key)))
             _runners[id] = new SourceRunner(services, source, Owns(source), changes);
@@ -111,7 +115,8 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
         if (reported?.Fingerprint != fingerprint || reported.State == QueryState.Paused
             || (reported.State == QueryState.Running && !isCurrent))
             return stored;
-        return reported with { Name = view.Name, Warning = stored.Warning };
+        var lag = runner is { Writes: true } ? Lags.GetValueOrDefault(runner.Source.Id) : reported.Lag;
+        return reported with { Name = view.Name, Warning = stored.Warning, Lag = lag };
     }
 
     /// <summary>Waits until the run has stopped a view that the catalog no longer wants to run.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -30,6 +31,7 @@ internal sealed class SourceFeed(
     private static readonly TimeSpan ZoneInterval = TimeSpan.FromSeconds(30);
 
     private IReadOnlyDictionary<string, string> _secrets = new Dictionary<string, string>();
+    private volatile string? _journal;
 
     public required Brake Brake { get; init; }
 
@@ -93,7 +95,8 @@ internal sealed class SourceFeed(
         if (scheme.HasDocuments && !context.Capture.All["capture.mode"].Contains("full", StringComparison.Ordinal))
             throw new ConnectorException($"the updates of connector {entry.Connector} lack their documents",
                 $"remove its capture.mode, and run 'millrace pipeline resync {source.Pipeline.Reader}'");
-        await EncryptJournalAsync(context.Capture[JournalProperties.Topic], cancellation);
+        _journal = context.Capture[JournalProperties.Topic];
+        await EncryptJournalAsync(_journal, cancellation);
         return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);
     }
 
@@ -123,8 +126,22 @@ internal sealed class SourceFeed(
                 await source.ChangeAsync(
                     engine.Catalog, it => it.With(it.Capture with { Problem = problem }), cancellation)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await NoteLagAsync(report, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Delay(Tick, cancellation);
         }
+    }
+
+    /// <summary>Asks the broker only while the tables are behind.</summary>
+    private async Task NoteLagAsync(RunReport report, CancellationToken cancellation)
+    {
+        var lag = 0L;
+        if (report.Position is { } position && report.LagSecondsAt(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) > 0
+            && _journal is { } journal)
+        {
+            var ends = await engine.Server.OffsetsAsync(journal, OffsetSpec.LastStable, cancellation);
+            lag = Math.Max(0, ends.Values.Sum() - position.Offset);
+        }
+        engine.Sources.Lags[entry.Id] = lag;
     }
 
     /// <summary>No log shows a change of the database's time zone. The pipeline reports outages.</summary>
