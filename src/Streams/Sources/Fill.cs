@@ -143,7 +143,7 @@ internal sealed class Fill : IDisposable
             new ViewSwap(Services, view, _stop.Token));
         _members.Add(member);
         using var moment = _run.Store.Read();
-        Wait(member.Swap.BeginAsync(moment));
+        member.Swap.BeginAsync(moment).GetAwaiter().GetResult();
         var continues = moment.Relations.GetValueOrDefault(view.Id) is { Error: null } stored
             && stored.Entry?.Fingerprint == view.Fingerprint;
         member.Flow.Outbox.OmitsDropped = continues || view.Predecessor?.Sql == view.Entry.Sql;
