@@ -240,5 +240,5 @@ internal sealed class ChangeDecoder
     }
 
     private bool Fits(Schema row) => _table.Columns.Count > 0 ? _table.Columns.All(it => row.IndexOf(it.Name) >= 0)
-        : InferredColumns.Of(row, []).ToHashSet().SetEquals(InferredColumns.Of(_table.Row, []));
+        : CapturedColumns.Of(row, []).ToHashSet().SetEquals(CapturedColumns.Of(_table.Row, []));
 }

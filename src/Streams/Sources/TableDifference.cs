@@ -11,7 +11,7 @@ internal static class TableDifference
     /// <summary>The events' schema lacks the labels of an array's elements, and is ambiguous about commas.</summary>
     public static List<StoredColumn> ColumnsOf(CapturedTable table, int rules) =>
     [
-        .. InferredColumns.Of(table.Row, table.Key).Select((column, i) =>
+        .. CapturedColumns.Of(table.Row, table.Key).Select((column, i) =>
             rules >= CatalogEntry.SourceRules && table.Columns.ElementAtOrDefault(i)?.Enum?.Labels is [_, ..] labels
                 ? column with { Type = SqlType.Enum(labels) + (column.Type.EndsWith(']') ? "[]" : "") } : column),
     ];

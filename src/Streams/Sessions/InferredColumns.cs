@@ -1,14 +1,14 @@
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Types;
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Catalogs;
+namespace Millrace.Streams.Sessions;
 
 /// <summary>Takes the columns of a declaration that lists none from the registry, or from the schema in JSON records.
 /// </summary>
@@ -16,8 +16,6 @@ internal static class InferredColumns
 {
     /// <summary>How many offsets at the end of a partition are read. Some are tombstones and markers.</summary>
     private const int Offsets = 16;
-
-    private const int MaxDigits = 1000, MaxPadding = 10_485_760;
 
     /// <exception cref="SqlException">There is no schema.</exception>
     public static async Task<List<StoredColumn>> OfAsync(
@@ -42,33 +40,9 @@ internal static class InferredColumns
         [
             .. from column in LogicalMapping.FieldsOf(row).UnionBy(key, it => it.Name)
                let isKey = key.Exists(it => it.Name == column.Name)
-               select new StoredColumn(column.Name, $"{(isKey ? KeyTypeOf(column, row) : column.Type)}", isKey),
+               let type = isKey ? CapturedColumns.KeyTypeOf(column, row) : column.Type
+               select new StoredColumn(column.Name, $"{type}", isKey),
         ];
-    }
-
-    /// <summary>The columns of a captured table. They have the database's padding and scale, which show in results.
-    /// </summary>
-    public static List<StoredColumn> Of(Schema row, IReadOnlyList<string> key) =>
-    [
-        .. from field in row.Fields!
-           let column = new SqlField(field.Name, LogicalMapping.TypeOf(field.Schema))
-           let isKey = key.Contains(field.Name)
-           let type = DataType.Of(field.Schema) switch
-           {
-               { Kind: LogicalKind.Decimal, Precision: > 0 and <= MaxDigits, Scale: >= 0 } it
-                   when it.Scale <= it.Precision => SqlType.Numeric with { Precision = it.Precision, Scale = it.Scale },
-               var it when isKey || it is { SourceType: "BPCHAR", Length: <= MaxPadding } => KeyTypeOf(column, row),
-               _ => column.Type,
-           }
-           select new StoredColumn(field.Name, $"{type}", isKey),
-    ];
-
-    /// <summary>A key keeps its padding, so its type must be the one that ignores that in comparisons.</summary>
-    private static SqlType KeyTypeOf(SqlField column, Schema row)
-    {
-        var type = DataType.Of(row.IndexOf(column.Name) is >= 0 and var at ? row.Fields![at].Schema : null);
-        return column.Type.Kind == TypeKind.Text && LogicalMapping.IsPadded(type)
-            ? SqlType.Text with { IsPadded = true, Precision = type.Length } : column.Type;
     }
 
     private static string Reason(Relation relation, RecordSchemas schemas) => relation.Encoding switch
