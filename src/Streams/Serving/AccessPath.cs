@@ -30,7 +30,8 @@ internal sealed class AccessPath
         (SortedKeys, var isBackward) = Follow(demand.Order, constant);
         IsBackward = isBackward == true;
         IsPaged = demand.IsLimited && isBackward is not null;
-        Reach = equalities > 0 ? Reach.Few : IsPaged ? Reach.Page : Depth > 0 ? Reach.Range : Reach.All;
+        var scanned = Depth > 0 ? Reach.Range : Reach.All;
+        Reach = equalities > 0 ? Reach.Few : IsPaged ? Reach.Page : scanned;
         HasWholeKeys = order.IsUnique && equalities == order.Parts.Count;
     }
 

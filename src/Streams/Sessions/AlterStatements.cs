@@ -74,10 +74,12 @@ internal sealed class AlterStatements(SessionContext session)
         {
             var (_, name, type, _) = alteration;
             var column = SqlType.Quote(name);
-            var clause = alteration.NewName is { } newName && declared.Add(newName)
-                ? $"RENAME COLUMN {column} TO {SqlType.Quote(newName)}"
-                : type is null ? $"DROP COLUMN {column}"
-                : declared.Add(name) ? $"ADD COLUMN {column} {type}" : $"ALTER COLUMN {column} TYPE {type}";
+            var clause = alteration.NewName switch
+            {
+                { } newName when declared.Add(newName) => $"RENAME COLUMN {column} TO {SqlType.Quote(newName)}",
+                _ when type is null => $"DROP COLUMN {column}",
+                _ => declared.Add(name) ? $"ADD COLUMN {column} {type}" : $"ALTER COLUMN {column} TYPE {type}",
+            };
             if (type is null)
                 declared.Remove(name);
             statements.Add($"ALTER {entry.Kind.Keywords()} {SqlType.Quote(entry.Name)} {clause}");

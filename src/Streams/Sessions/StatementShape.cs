@@ -19,7 +19,8 @@ internal readonly record struct StatementShape(string Text, IReadOnlyList<SqlPar
         var shape = new StringBuilder(text.Length);
         var parameters = new List<SqlParameter>();
         var lexer = new Lexer(text);
-        var (copied, isInList) = (0, false);
+        var copied = 0;
+        var isInList = false;
         for (Token before = default, token = lexer.Next(); token.Kind != TokenKind.End;)
         {
             var after = lexer.Next();
@@ -33,7 +34,8 @@ internal readonly record struct StatementShape(string Text, IReadOnlyList<SqlPar
                 shape.Append(text, copied, token.At.Offset - copied).Append('$').Append(parameters.Count).Append(' ');
                 copied = token.EndOffset;
             }
-            (before, token) = (token, after);
+            before = token;
+            token = after;
         }
         return new StatementShape(shape.Append(text, copied, text.Length - copied).ToString(), parameters);
     }

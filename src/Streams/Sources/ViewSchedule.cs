@@ -131,10 +131,12 @@ internal sealed class ViewSchedule(RunContext run, LiveViews live) : IDisposable
         return WaitOf(view) is { } wait ? status with { IsWaiting = true, Message = wait } : status;
     }
 
-    private Obstacle ObstacleOf(PlannedView view) =>
-        view.Entry.IsPaused ? Obstacle.Paused
-        : run.Failures.Of(view) is { IsRetried: false } ? Obstacle.Failed
-        : MissingTableOf(view) is null ? Obstacle.None : Obstacle.Table;
+    private Obstacle ObstacleOf(PlannedView view) => view switch
+    {
+        { Entry.IsPaused: true } => Obstacle.Paused,
+        _ when run.Failures.Of(view) is { IsRetried: false } => Obstacle.Failed,
+        _ => MissingTableOf(view) is null ? Obstacle.None : Obstacle.Table,
+    };
 
     private Relation? MissingTableOf(PlannedView view) => view.Inputs.FirstOrDefault(input =>
         input.Plan is null && run.Store.Find(input.StoreId)?.Entry?.ChangedIn != Catalog.Entries[input.Name].ChangedIn);

@@ -36,7 +36,8 @@ internal sealed class SourceText
         for (var depth = 0; index < End && (depth > 0 || !Is(index, texts)); index++)
         {
             var isLabel = IsName(index) && Is(index - 1, ".", "as");
-            depth += isLabel ? 0 : Is(index, "(", "[", "case") ? 1 : Is(index, ")", "]", "end") ? -1 : 0;
+            if (!isLabel)
+                depth += Is(index, "(", "[", "case") ? 1 : Is(index, ")", "]", "end") ? -1 : 0;
         }
         return Math.Min(index, End);
     }
