@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Importing;
