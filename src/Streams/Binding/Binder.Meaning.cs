@@ -80,11 +80,33 @@ public sealed partial class Binder
     /// <summary>A cast makes real text of a value that only arrives as text. That of inet would add its mask.</summary>
     private static Expr OperandOfCast(Expr value, SqlType to)
     {
+        if (to.Leaf.Kind != TypeKind.Numeric)
+            NoteMoney(value);
+        if (value.Type == to)
+            value = value.As(to.Leaf.Variant);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
             return value;
         if (!to.IsCollatable || other.Locale == "inet")
             Collations.NoteOtherType(value.Type);
         return Collations.Labeled(value, Meaning.Current.DefaultCollation());
+    }
+
+    /// <summary>Notes a computation with money. The functions that PostgreSQL lacks for varchar take text.</summary>
+    private static Expr[] OperandsOfCall(string name, Expr[] args)
+    {
+        var onlyTests = name is "=" or "<>" or "<" or "<=" or ">" or ">=" or "in" or "is null" or "is distinct from"
+            or "count";
+        if (!onlyTests)
+            Array.ForEach(args, NoteMoney);
+        return name is "min" or "max" or "string_agg" or "nullif" && !Array.Exists(args, arg => arg.Type.IsPadded)
+            ? Array.ConvertAll(args, arg => arg.As(TypeVariant.None)) : args;
+    }
+
+    private static void NoteMoney(Expr operand)
+    {
+        if (operand.Type.HasMoney)
+            Meaning.Current.Differences.Add("values of its type money are numeric here, without money's rounding and "
+                + "currency symbol. Cast the column to numeric to accept that");
     }
 
     /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>

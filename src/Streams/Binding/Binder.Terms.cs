@@ -188,6 +188,7 @@ public sealed partial class Binder
 
     private Expr BindBuiltIn(Term term, Expr[] args, Scope scope)
     {
+        args = OperandsOfCall(term.Text, args);
         if (term.Over is not null || AggregateCall.Names.Contains(term.Text)
             || term.Text is AggregateCall.LastingCount or AggregateCall.FirstValues)
             return BindAggregate(term, args, scope);

@@ -6,13 +6,17 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Catalogs;
 
-/// <summary>Gives the text columns of a source's tables and views the meaning that they have in its database.</summary>
+/// <summary>Gives the columns of a source's tables and views the meaning that they have in its database.</summary>
 internal static class SourceMeanings
 {
     public static Relation OfTable(Relation table, DatabaseFacts database, IReadOnlyList<ColumnFacts> columns)
     {
         var facts = columns.ToLookup(column => column.Name);
-        return WithTexts(table, new(table.Source, database), (name, text) =>
+        var marked = table.Columns.Select(column => column with
+        {
+            Type = column.Type.Map(it => it with { Variant = VariantOf(it, facts[column.Name].FirstOrDefault()) }),
+        });
+        return WithTexts(table with { Columns = [.. marked] }, new(table.Source, database), (name, text) =>
             facts[name].FirstOrDefault() is { } column ? TypeOf(text, column) : text);
     }
 
@@ -38,6 +42,13 @@ internal static class SourceMeanings
         });
         return relation with { Database = database, Columns = [.. columns] };
     }
+
+    private static TypeVariant VariantOf(SqlType type, ColumnFacts? column) => column?.Type.Split('(', '[')[0] switch
+    {
+        "character varying" when type.Kind == TypeKind.Text => TypeVariant.Varchar,
+        "money" when type.Kind == TypeKind.Numeric => TypeVariant.Money,
+        _ => TypeVariant.None,
+    };
 
     private static SqlType TypeOf(SqlType text, ColumnFacts column)
     {

@@ -134,14 +134,12 @@ public sealed class Expr
     }
 
     /// <summary>Replaces each outermost part for which the function returns a replacement.</summary>
-    public Expr Rewrite(Func<Expr, Expr?> replacement) => replacement(this) ?? (Args.Length == 0 ? this
-        : new Expr(Kind, Type, Name, Array.ConvertAll(Args, arg => arg.Rewrite(replacement)))
-        {
-            Index = Index,
-            At = At,
-            Detail = Detail,
-            Compiler = Compiler,
-        });
+    public Expr Rewrite(Func<Expr, Expr?> replacement)
+    {
+        if (replacement(this) is { } other)
+            return other.Type == Type ? other.As(Type.Leaf.Variant) : other;
+        return Args.Length == 0 ? this : With(Type, Array.ConvertAll(Args, arg => arg.Rewrite(replacement)));
+    }
 
     /// <summary>The same expression over a row whose columns are shifted.</summary>
     public Expr Shift(int by) =>
@@ -168,6 +166,10 @@ public sealed class Expr
     internal Expr WithOuter(IReadOnlyList<Expr> values) =>
         Rewrite(it => it.Kind == ExprKind.Outer ? values[it.Index] : null);
 
+    /// <summary>The same expression as another variant of its type. A column stays one, for keys and indexes.</summary>
+    internal Expr As(TypeVariant variant) =>
+        Type.Leaf.Variant == variant ? this : With(Type.Map(it => it with { Variant = variant }), Args);
+
     internal bool Has(ExprKind kind) => Descendants.Any(it => it.Kind == kind);
 
     public override string ToString() => Kind switch
@@ -188,4 +190,7 @@ public sealed class Expr
             $"({string.Join<Expr>($" {Name} ", Args)})",
         _ => $"{Name}({string.Join<Expr>(", ", Args)})",
     };
+
+    private Expr With(SqlType type, Expr[] args) =>
+        new(Kind, type, Name, args) { Index = Index, Value = Value, At = At, Detail = Detail, Compiler = Compiler };
 }

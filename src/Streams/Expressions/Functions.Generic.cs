@@ -143,8 +143,18 @@ public static partial class Functions
     {
         if (args[0].Type.Precision is not null && args.All(arg => arg.Type == args[0].Type))
             return args;
-        var padded = SqlType.Text with { IsPadded = true };
-        return Array.ConvertAll(args, arg => arg.Type == SqlType.Text ? arg : arg.Widen(padded).Cast(SqlType.Text));
+        return Array.ConvertAll(args, BesidePadded);
+    }
+
+    private static Expr BesidePadded(Expr arg)
+    {
+        if (arg.Type == SqlType.Text)
+        {
+            if (arg.Type.Variant != TypeVariant.Varchar || Meaning.Current.IsReleased)
+                return arg;
+            Meaning.Current.Uses.Add("the comparison of varchar with char(n) without trailing spaces");
+        }
+        return arg.Widen(SqlType.Text with { IsPadded = true }).Cast(SqlType.Text);
     }
 
     private static Expr Comparison(string name, Expr[] args) => Expr.Call(name, SqlType.Boolean, args, all =>
@@ -187,6 +197,8 @@ public static partial class Functions
         if (array.Type.Kind is not (TypeKind.Array or TypeKind.Unknown))
             throw new SqlException(SqlState.WrongObjectType, "ANY requires an array or a subquery");
         array = IsArray(value) ? array : Flattened(array);
+        if (array.Type.Element is { IsPadded: true } && value.Type == SqlType.Text)
+            value = BesidePadded(value);
         var type = Coercions.CommonType([value.Type, array.Type.Element ?? SqlType.Unknown], "ANY").Plain;
         if (type.IsPadded)
             return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));

@@ -4,6 +4,9 @@ namespace Millrace.Streams.Syntax;
 
 public sealed partial class Parser
 {
+    /// <summary>The first token of the query of the latest EXISTS, which needs no columns.</summary>
+    private int? _startOfExists;
+
     internal static readonly string[] WindowFunctions = ["tumble", "hop", "session", "absent"];
 
     private bool IsQuery() => BeginsQuery(0) || AfterQueryInParentheses(0) is "union" or "intersect" or "except";
@@ -107,11 +110,13 @@ public sealed partial class Parser
             return new ValuesQuery(at, Separated(() => InParentheses(() => Separated(ParseTerm))));
         if (Accept("table"))
             return SelectAll(new FromRelation(ParseRelationName()));
+        var omitsColumns = _index == _startOfExists && (Is("from", 1) || Is("where", 1));
         Expect("select");
         var isDistinct = !Accept("all") && Accept("distinct");
         var on = isDistinct && Accept("on") ? InParentheses(() => Separated(ParseTerm)) : [];
-        var items = Separated(() => Current.At is var star && Accept("*")
-            ? new SelectItem(new Term(TermKind.Star, "", star), null) : new SelectItem(ParseTerm(), ParseAlias()));
+        var items = omitsColumns ? [new SelectItem(new Term(TermKind.Number, "1", at), null)]
+            : Separated(() => Current.At is var star && Accept("*")
+                ? new SelectItem(new Term(TermKind.Star, "", star), null) : new SelectItem(ParseTerm(), ParseAlias()));
         Refuse("into", "SELECT INTO", "Use CREATE MATERIALIZED VIEW.");
         return new SelectQuery(at, items, Accept("from") ? ParseFrom() : null)
         {

@@ -236,8 +236,13 @@ public sealed partial class Parser
 
     /// <summary>LIMIT 1 does not change whether there is a row, and would keep the query from being correlated.
     /// </summary>
-    private Query ParseExists() => ParseQuery() is var query
-        && query is { Limit: { Kind: TermKind.Number, Text: "1" }, Offset: null } ? query with { Limit = null } : query;
+    private Query ParseExists()
+    {
+        _startOfExists = _index;
+        var query = ParseQuery();
+        return query is { Limit: { Kind: TermKind.Number, Text: "1" }, Offset: null }
+            ? query with { Limit = null } : query;
+    }
 
     private Term ParseTypedLiteral(Position at)
     {

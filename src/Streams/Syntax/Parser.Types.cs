@@ -71,6 +71,8 @@ public sealed partial class Parser
         }
         if (name.Text == "float" && Is("("))
             return InParentheses(() => ParseInteger(1, 53)) <= 24 ? SqlType.Real : SqlType.Double;
+        if (name.Text is "varchar" or "character")
+            type = type with { Variant = TypeVariant.Varchar };
         if (name.Text == "double")
             Accept("precision");
         if ((type.Kind is TypeKind.Numeric or TypeKind.Text or TypeKind.Time or TypeKind.Interval || type.IsTimestamp)

@@ -26,6 +26,14 @@ public enum TypeKind
     Struct,
 }
 
+/// <summary>A type of PostgreSQL that is text or numeric here, but has other operators.</summary>
+internal enum TypeVariant
+{
+    None,
+    Varchar,
+    Money,
+}
+
 /// <summary>A field of a struct.</summary>
 public sealed record SqlField(string Name, SqlType Type);
 
@@ -76,6 +84,9 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>That of text; null for the query's default. As in PostgreSQL, it does not make another type.</summary>
     internal Collation? Collation { get; private init; }
 
+    /// <summary>Only the binding depends on it, so it does not make another type.</summary>
+    internal TypeVariant Variant { get; init; }
+
     /// <summary>The zone in which a timestamptz is converted; null for UTC. No expression's type has one.</summary>
     internal SqlTimeZone? Zone { get; private init; }
 
@@ -91,6 +102,8 @@ public sealed record SqlType(TypeKind Kind)
 
     internal bool HasCitext => Has(static type => type == Citext);
 
+    internal bool HasMoney => Has(static type => type.Variant == TypeVariant.Money);
+
     public bool HasJson => Has(static type => type.Kind == TypeKind.Json);
 
     public bool IsInteger => Kind is >= TypeKind.SmallInt and <= TypeKind.BigInt;
@@ -102,7 +115,8 @@ public sealed record SqlType(TypeKind Kind)
     public bool IsTimestamp => Kind is TypeKind.Timestamp or TypeKind.TimestampTz;
 
     /// <summary>The type without precision and scale.</summary>
-    public SqlType Plain => Precision is null ? this : new SqlType(Kind) { IsPadded = IsPadded, Collation = Collation };
+    public SqlType Plain => Precision is null ? this
+        : new SqlType(Kind) { IsPadded = IsPadded, Collation = Collation, Variant = Variant };
 
     public static SqlType Enum(IEnumerable<string> labels) => Text with { Labels = [.. labels] };
 

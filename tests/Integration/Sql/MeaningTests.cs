@@ -16,7 +16,8 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         CREATE COLLATION japanese (locale = 'ja_JP.UTF-8');
         CREATE TABLE people (id int PRIMARY KEY, name text, swedish varchar(9) COLLATE "sv-x-icu",
           code text COLLATE "C", mail citext, at timestamptz, until timestamp, day date,
-          loose text COLLATE caseless DEFAULT 'A', kana text COLLATE japanese, address inet DEFAULT '10.0.0.1');
+          loose text COLLATE caseless DEFAULT 'A', kana text COLLATE japanese, address inet DEFAULT '10.0.0.1',
+          spaced varchar(3) DEFAULT 'a ', price money);
         INSERT INTO people (id, at, until, day)
           VALUES (-1, 'infinity', '-infinity', 'infinity'), (-2, '-infinity', 'infinity', '-infinity')
         """;
@@ -85,6 +86,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         {
             ("SELECT DISTINCT loose FROM people", "can ignore case"),
             ("SELECT max(kana) FROM people", "lacks its collation ja_JP"),
+            ("SELECT id, price / 3 AS third FROM people", "type money are numeric"),
             ("SELECT max(address) FROM people", "type inet are text"),
             ("SELECT id FROM people WHERE address = '10.0.0.1/32'", "type inet are text"),
             ("SELECT at::date FROM people JOIN notes USING (id)", $"ignores the time zone {Zone}"),

@@ -24,4 +24,6 @@ SELECT id, mail IN ('A', 'z') AS a, mail LIKE 'A%' AS b, mail ~ 'Z' AS c, mail <
   strpos(mail, 'A'), replace(mail, 'A', '.'), split_part(mail, 'z', 1), translate(mail, 'a', 'x'), nullif(mail, 'A'),
   regexp_replace(mail, 'A', '', 'g'), array_position(ARRAY[mail], 'A'), rank() OVER (PARTITION BY mail ORDER BY id),
   (SELECT count(*) FROM people b WHERE b.mail = a.mail) FROM people a;
+SELECT id, spaced = 'a'::char(3) AS padded, spaced::text = 'a'::char(3) AS plain FROM people a
+  WHERE EXISTS (SELECT FROM people b WHERE b.id = a.id + 1);
 SELECT address, count(*) FROM people WHERE loose COLLATE "C" <> 'a' GROUP BY 1
