@@ -143,7 +143,9 @@ internal sealed class Fill : IDisposable
             new ViewSwap(Services, view, _stop.Token));
         _members.Add(member);
         using var moment = _run.Store.Read();
-        member.Swap.BeginAsync(moment).GetAwaiter().GetResult();
+#pragma warning disable CA2025 // Wait blocks until the task has ended.
+        Wait(member.Swap.BeginAsync(moment));
+#pragma warning restore CA2025
         var continues = moment.Relations.GetValueOrDefault(view.Id) is { Error: null } stored
             && stored.Entry?.Fingerprint == view.Fingerprint;
         member.Flow.Outbox.OmitsDropped = continues || view.Predecessor?.Sql == view.Entry.Sql;
