@@ -24,7 +24,7 @@ internal static partial class Collations
     /// <summary>Binds COLLATE.</summary>
     public static Expr Collate(Expr value, string name)
     {
-        // Releases before 0.4.0 ignored these, and the plans of their views must stay.
+        // Releases up to 0.4.0 ignored these, and the plans of their views must stay.
         var isByBytes = name is "C" or "POSIX" or "default" or "ucs_basic" or "C.UTF-8" or "C.utf8";
         if (isByBytes && value.Type.Leaf.Collation is null && Meaning.Current.DefaultCollation() is null)
             return value;

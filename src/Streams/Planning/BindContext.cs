@@ -33,7 +33,7 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether functions have the results of release 0.2.0, which a view's state from then holds.</summary>
     public bool HasReleasedFunctions { get; init; }
 
-    /// <summary>Whether a source's zone and collations have no effect, as in releases before 0.4.0.</summary>
+    /// <summary>Whether a source's zone and collations have no effect, as in releases up to 0.4.0.</summary>
     public bool HasReleasedMeaning { get; init; }
 
     /// <summary>The name under which the catalog has the query; null for a statement.</summary>
