@@ -103,6 +103,14 @@ groups:
           summary: "Records of {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for their upload"
           description: "They stay on the disks, which fill up. Check the store, the upload quota and open transactions; 'millrace topic describe' shows the backlog."
 
+      - alert: MillraceRestorePointOld
+        expr: millrace_restore_point_age_seconds > millrace_remote_upload_interval_seconds + 600
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The last complete restore point that {{ $labels.instance }} knows is {{ $value | humanizeDuration }} old"
+          description: "A restore would lose the later transactions and group offsets. 'millrace backup now' takes a point, or names the cause."
+
       - alert: MillraceRemoteStoreErrors
         expr: rate(millrace_remote_request_errors_total[5m]) / rate(millrace_remote_requests_total[5m]) > 0.1
         for: 10m

@@ -9,6 +9,14 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
 {
     private const string Postgres = "postgresql", SqlServer = "sqlserver", Redshift = "redshift";
 
+    internal override TargetLimits Limits => Name switch
+    {
+        Postgres => JdbcLimits.Postgres,
+        SqlServer => JdbcLimits.SqlServer,
+        Redshift => JdbcLimits.Redshift,
+        _ => JdbcLimits.MySql,
+    };
+
     internal override UrlForm Form => Name switch
     {
         Postgres => new(UrlForm.LoginToAny, 5432) { Files = TlsFiles.NamesWithKey },
@@ -22,10 +30,6 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
     internal override bool HasDefinitions => Name == Postgres || IsMySql;
 
     internal override bool KeepsSchemas => Name == Postgres;
-
-    internal override int? MaxDigits => Name switch { Postgres => null, SqlServer or Redshift => 38, _ => 65 };
-
-    internal override bool HasOnlyMicroseconds => Name != SqlServer;
 
     private bool IsMySql => Name is "mysql" or "mariadb";
 
@@ -100,10 +104,11 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
     {
         var server = url[ParameterNames.Instance] is { Length: > 0 } instance
             ? $"{url.Server.Host};instanceName={Braced(instance)}" : $"{url.Server}";
+        var trusted = Braced(url.Files.Authority);
         return $"jdbc:sqlserver://{server};databaseName={Braced(url.Database)}"
             + $";encrypt={(url.TlsMode == "disable" ? "false" : "true")}"
             + $";trustServerCertificate={(url.VerifiesServer ? "false" : "true")}"
-            + (url.Files.Authority.Length == 0 ? "" : $";serverCertificate={Braced(url.Files.Authority)}");
+            + (url.Files.Authority.Length == 0 ? "" : $";serverCertificate={trusted};trustStore={trusted}");
 
         static string Braced(string text) => "{" + text.Replace("}", "}}", StringComparison.Ordinal) + "}";
     }

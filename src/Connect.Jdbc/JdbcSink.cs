@@ -27,7 +27,7 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget,
+public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory, ISchemaPlanner, IChecksumTarget,
     ICastTarget, ICutoverTarget
 {
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);

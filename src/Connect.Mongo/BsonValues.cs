@@ -10,7 +10,7 @@ namespace Millrace.Connect.Mongo;
 /// <summary>Converts values to BSON. What does not fit is refused, unless its loss is allowed.</summary>
 internal static class BsonValues
 {
-    private const int DecimalDigits = 34;
+    public const int DecimalDigits = 34;
     private static readonly DataType Decimal = new(LogicalKind.Decimal) { Label = "decimal128" };
     private static readonly DataType Date = new(LogicalKind.Timestamp) { Label = "date" };
     private static readonly DataType Count = new(LogicalKind.Integer) { Label = "long" };

@@ -85,7 +85,7 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
     private async Task CompareAsync(IClientSessionHandle session, CancellationToken cancellation)
     {
         var isEmpty = !await _mongo.Collection(Collection).Find(new BsonDocument()).AnyAsync(cancellation);
-        var copied = isEmpty ? null : new CopiedKeys(() => Report(0));
+        using var copied = isEmpty ? null : new CopiedKeys();
         await foreach (var rows in setup.Order.View.ReadAsync(source, null, cancellation))
         {
             var documents = _documents.RecordsOf(Table, rows).Select(record => _documents.Encode(Table, record))
@@ -141,6 +141,7 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
         using var cursor = await _mongo.Collection(Collection).FindAsync(filter, options, cancellation);
         while (await cursor.MoveNextAsync(cancellation))
         {
+            Report(0);
             foreach (var document in cursor.Current)
             {
                 using (document)

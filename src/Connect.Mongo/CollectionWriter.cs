@@ -65,24 +65,22 @@ internal sealed class CollectionWriter(
     private async Task ReplaceAsync(List<SinkRecord> records, CancellationToken cancellation)
     {
         await CheckOverriddenIdsAsync(records, cancellation);
-        var latest = new Dictionary<BsonValue, SinkRecord>();
+        var rows = new BatchRows<BsonValue>();
         foreach (var (record, id) in records.Zip(await mongo.IdsOfAsync(_collection, session, records, cancellation)))
-            latest[id] = latest.TryGetValue(id, out var previous) ? record.After(previous) : record;
-        var upserts = latest.Where(change => !_settings.IsKeyed || change.Value.Kind == ChangeKind.Upsert).ToList();
-        var deletes = latest.Where(change => _settings.IsKeyed && change.Value.Kind == ChangeKind.Delete);
+            rows.Add(id, record);
+        var upserts = rows.Latest.Where(it => !_settings.IsKeyed || it.Value.Kind == ChangeKind.Upsert).ToList();
+        var deletes = rows.Latest.Where(it => _settings.IsKeyed && it.Value.Kind == ChangeKind.Delete);
+        var stored = await ReadUnchangedAsync(rows, cancellation);
         await DeleteAsync(deletes.Select(change => change.Key), cancellation);
 
         // An insert is several times faster than an upsert, and the transaction keeps what was read true.
         var existing = await MongoConnection.FindAsync(_collection, session,
             session.IsInTransaction ? upserts.Select(it => it.Key) : [], onlyIds: true, cancellation);
-        var stored = await MongoConnection.FindAsync(_collection, session,
-            upserts.Where(change => Documents.IsPartial(change.Value)).Select(c => c.Key), onlyIds: false,
-            cancellation);
         var allowed = context.Config.AllowedLosses;
         var writes = upserts.ConvertAll<WriteModel<BsonDocument>>(change =>
         {
             var (id, record) = change;
-            if (_settings.IsKeyed && !stored.ContainsKey(id))
+            if (_settings.IsKeyed && stored.GetValueOrDefault(id) is null)
                 Documents.RefuseIfPartial(record);
             var document = BsonValues.Document(record, id, !_settings.IsKeyed, stored.GetValueOrDefault(id), allowed);
             if (_settings.HandlesRows && record.Operation is null)
@@ -91,6 +89,22 @@ internal sealed class CollectionWriter(
                 : new ReplaceOneModel<BsonDocument>(new BsonDocument("_id", id), document) { IsUpsert = true };
         });
         await BulkWriteAsync(writes, cancellation);
+    }
+
+    /// <summary>Returns the document that has the unchanged values of each partial row, or null.</summary>
+    private async Task<Dictionary<BsonValue, BsonDocument?>> ReadUnchangedAsync(
+        BatchRows<BsonValue> rows, CancellationToken cancellation)
+    {
+        var ids = rows.Latest.Where(row => Documents.IsPartial(row.Value)).Select(row => row.Key).ToList();
+        var found = await MongoConnection.FindAsync(
+            _collection, session, ids.Concat(rows.Origins), onlyIds: false, cancellation);
+        return ids.ToDictionary(id => id, id => rows.MoveOf(id) switch
+        {
+            // Without a transaction records are sent again, when a former key may have a later row.
+            { Origin.Id: var former } when session.IsInTransaction && found.TryGetValue(former, out var moved) => moved,
+            { ReplacesRow: true } => null,
+            _ => found.GetValueOrDefault(id),
+        });
     }
 
     private async Task CopyAsync(IEnumerable<SinkRecord> records, CancellationToken cancellation)

@@ -47,18 +47,31 @@ public sealed class MongoTargetScheme(string name) : TargetScheme(name)
 {
     public override bool HasDocuments => true;
 
+    internal static TargetLimits Declared { get; } = new("MongoDB")
+    {
+        Visibility = "whole transactions",
+        Swap = "one transaction; over 8 MiB of differences in several",
+        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+        MaxDigits = BsonValues.DecimalDigits,
+        MaxRowBytes = 16 << 20,
+    };
+
+    internal override TargetLimits Limits => Declared;
+
     internal override UrlForm Form => MongoUrls.FormOf(Name);
 
     internal override IReadOnlyList<string> PasswordProperties => ["connection.uri"];
 
-    internal override int? MaxDigits => 34;
-
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
     {
         ["connection.uri"] = MongoUrls.TextOf(
-            url, url.User.Length == 0 ? "" : $"{Uri.EscapeDataString(url.User)}:{Uri.EscapeDataString(url.Password)}@"),
+            url, url.User.Length == 0 ? "" : $"{Uri.EscapeDataString(url.User)}:{Escaped(url.Password)}@"),
         ["database"] = url.Database,
     };
+
+    /// <summary>The server resolves a reference within the URL, so its value must be escaped instead.</summary>
+    private static string Escaped(string password) =>
+        ConfigReferences.In(password).Any(it => it.Text == password) ? password : Uri.EscapeDataString(password);
 
     internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()
     {

@@ -14,7 +14,7 @@ using MongoDB.Driver;
 namespace Millrace.Connect.Mongo;
 
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
-public sealed class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITargetFactory, ICutoverTarget
+public sealed partial class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanner, ITargetFactory, ICutoverTarget
 {
     public IEnumerable<ConfigDefinition> Properties => MongoProperties.Of(flavor);
 

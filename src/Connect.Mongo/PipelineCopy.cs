@@ -23,7 +23,7 @@ internal sealed record CopySetup(
 
 /// <summary>Copies tables to collections. Those from MongoDB also get their collation and their indexes.</summary>
 /// <param name="session">The pipeline's session, which has the transaction of the switch.</param>
-internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session) : ITableCopy
+internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session, MigrationRules rules) : ITableCopy
 {
     private readonly IMongoDatabase _database = setup.Mongo.Database;
     private readonly List<CollectionRepair> _repairs =
@@ -51,6 +51,7 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
 
     public async Task SwitchAsync(CancellationToken cancellation)
     {
+        rules.Switched();
         setup.Mongo.Begin(session);
         foreach (var repair in _repairs)
         {

@@ -24,8 +24,6 @@ internal readonly record struct StoredDocument(Value Key, byte[] Bytes)
 /// <summary>Turns a pipeline's rows into documents, and MongoDB's errors into refusals. Owned by one task.</summary>
 internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, TargetContext context)
 {
-    private const int MaxDocumentBytes = 16 << 20;
-
     private readonly TableRecords _records = new(sink, context.Config, context);
     private readonly Dictionary<string, string> _collections = [];
     private readonly Loss _allowed = context.Config.AllowedLosses;
@@ -76,8 +74,9 @@ internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, Targ
             if (bytes is null)
                 return null;
             using var storable = RawDocuments.Storable(bytes);
-            return bytes.Length <= MaxDocumentBytes ? bytes
-                : throw new FormatException($"its document has {bytes.Length} bytes, and the limit is 16 MiB");
+            var limit = MongoTargetScheme.Declared.MaxRowBytes;
+            return bytes.Length <= limit ? bytes
+                : throw new FormatException($"its document has {bytes.Length} bytes; the limit is {limit >> 20} MiB");
         }
         catch (Exception error) when (IsRefusal(error))
         {

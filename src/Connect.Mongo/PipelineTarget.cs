@@ -38,6 +38,8 @@ internal sealed class PipelineTarget(
 
     public JournalPosition? Durable { get; private set; }
 
+    private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared);
+
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
         await _owners.ReadAsync(cancellation);
@@ -49,7 +51,15 @@ internal sealed class PipelineTarget(
 
     public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
-        foreach (var ofTable in changes.GroupBy(change => change.Table))
+        var rows = new List<ChangeEntry>(changes.Count);
+        foreach (var change in changes)
+        {
+            if (change.Migration is { } migration)
+                await Rules.TakeAsync(migration, cancellation);
+            else if (change.Table is { } table && TakesRowsOf(table))
+                rows.Add(change);
+        }
+        foreach (var ofTable in rows.GroupBy(change => change.Table))
         {
             if (ofTable.Key is not { } table)
                 continue;
@@ -78,14 +88,16 @@ internal sealed class PipelineTarget(
         Durable = position;
         _writeTime = TimeSpan.Zero;
         await DropEmptiedAsync(cancellation);
+        await DropRetiredAsync(Rules.TakeRetired(), cancellation);
     }
 
-    public bool NeedsRows(Migration migration) => TableRecords.AreOutdatedBy(migration);
+    public bool NeedsRows(Migration migration) => Rules.NeedsRows(migration);
 
     /// <summary>A write creates a dropped collection again, so only its UUID shows the loss.</summary>
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
+        await DropRetiredAsync(await _owners.FollowAsync(tables, Owned, cancellation), cancellation);
         var uuids = await CollectionCopier.UuidsAsync(mongo.Database, cancellation);
         var lost = new List<string>();
         foreach (var table in tables)
@@ -102,18 +114,22 @@ internal sealed class PipelineTarget(
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        if (!Rules.KeepsDropped)
+            await Rules.RequireKeysAsync(order, cancellation);
+        if (mongo.Settings.Events == MongoEvents.None)
+            await Rules.TakeAsync(order, cancellation);
         foreach (var table in order.Tables.Select(described => described.Table.Names))
         {
             var name = _documents.CollectionOf(table);
-            var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(name);
+            var isNew = Rules.IsForeign(Owned(table), order);
             if (isNew && await HasDocumentsAsync(name, cancellation))
                 throw TableRecords.NotEmpty(table, $"collection {name}");
             await RefuseCappedAsync(table, name, cancellation);
-            _owners.Claim(table, name, order);
+            _owners.Claim(Owned(table), order);
             order.Progress.Advance(table.FullName, 0);
         }
         await _owners.StoreAsync(cancellation);
-        return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order), session);
+        return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order), session, Rules);
     }
 
     public async Task<string?> ActivityAsync(CancellationToken cancellation)
@@ -137,13 +153,25 @@ internal sealed class PipelineTarget(
             session.Dispose();
     }));
 
+    /// <summary>Readers rely on an outdated collection, so the whole transaction waits for its copy.</summary>
+    private bool TakesRowsOf(JournalTable table)
+    {
+        var isOutdated = Rules.IsOutdated(table.FullName);
+        if (isOutdated && _store.Uuids.ContainsKey(table.FullName))
+            throw new TableRefusedException(table.FullName, $"table {table.FullName} is copied again after a migration")
+            {
+                IsOfMigration = true,
+            };
+        return !isOutdated;
+    }
+
     private async Task WriteAsync(JournalTable table, List<SinkRecord> records, CancellationToken cancellation)
     {
         var name = _documents.CollectionOf(table);
         if (!_isUnique.TryGetValue(name, out var isUnique))
         {
             await RefuseCappedAsync(table, name, cancellation);
-            _owners.Claim(table, name);
+            _owners.Claim(Owned(table));
             await _owners.StoreAsync(cancellation);
             await CreateAsync(table, name, cancellation);
             _isUnique[name] = isUnique = await HasUniqueIndexAsync(name, cancellation);
@@ -153,7 +181,8 @@ internal sealed class PipelineTarget(
             var truncate = records.FindLastIndex(record => record.Kind == ChangeKind.Truncate);
             if (truncate >= 0)
             {
-                await AcceptDropAsync(table, name, cancellation);
+                if (mongo.Settings.Events != MongoEvents.None)
+                    await AcceptDropAsync(table, name, cancellation);
                 await TruncateAsync(mongo.Collection(name), mayCommit: truncate == 0, cancellation);
             }
             records.RemoveRange(0, truncate + 1);
@@ -209,7 +238,7 @@ internal sealed class PipelineTarget(
     /// <summary>From MongoDB, a truncate stands for a collection that is dropped or renamed.</summary>
     private async Task AcceptDropAsync(JournalTable table, string name, CancellationToken cancellation)
     {
-        var drops = new PipelineSettings(context.Config.Given).DropsCollections;
+        var drops = new PipelineSettings(context.Config.Given).AllowsDrops;
         if (drops == true)
             _dropped.Add(table);
         else if (drops == false && await HasDocumentsAsync(name, cancellation))
@@ -227,15 +256,30 @@ internal sealed class PipelineTarget(
         foreach (var table in _dropped)
         {
             var name = _documents.CollectionOf(table);
-            if (await HasDocumentsAsync(name, cancellation))
-                continue;
-            await _store.ForgetUuidAsync(session, table.FullName, cancellation);
-            await mongo.Database.DropCollectionAsync(name, cancellation);
-            _isUnique.Remove(name);
-            context.Altered(new BsonDocument("drop", name).ToJson());
+            if (!await HasDocumentsAsync(name, cancellation))
+                await DropAsync(table, name, cancellation);
         }
         _dropped.Clear();
     }
+
+    private async Task DropRetiredAsync(List<OwnedTable> tables, CancellationToken cancellation)
+    {
+        foreach (var table in tables)
+        {
+            await DropAsync(table.Names, table.Place, cancellation);
+            await _owners.ReleaseAsync(table, cancellation);
+        }
+    }
+
+    private async Task DropAsync(JournalTable table, string name, CancellationToken cancellation)
+    {
+        await _store.ForgetUuidAsync(session, table.FullName, cancellation);
+        await mongo.Database.DropCollectionAsync(name, cancellation);
+        _isUnique.Remove(name);
+        context.Altered(new BsonDocument("drop", name).ToJson());
+    }
+
+    private OwnedTable Owned(JournalTable table) => new(table, _documents.CollectionOf(table), table.Topic);
 
     private Task<bool> HasDocumentsAsync(string name, CancellationToken cancellation) =>
         mongo.Collection(name).Find(new BsonDocument()).AnyAsync(cancellation);

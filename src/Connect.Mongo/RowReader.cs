@@ -1,14 +1,18 @@
+using System.Text;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 using MongoDB.Bson;
+using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo;
 
 /// <summary>Reads the documents of rows back, for verify.</summary>
-internal sealed class RowReader(MongoConnection mongo) : ISinkReader
+internal sealed class RowReader(MongoConnection mongo) : IRowRemover
 {
+    private const int IdsAtOnce = 10_000;
+
     private static readonly DataType Date = new(LogicalKind.Timestamp) { NanosPerUnit = 1_000_000 };
     private readonly MongoSettings _settings = mongo.Settings;
 
@@ -29,14 +33,32 @@ internal sealed class RowReader(MongoConnection mongo) : ISinkReader
         var collection = mongo.Collection(_settings.CollectionOf(records[0].Topic));
         var ids = await mongo.IdsOfAsync(collection, session, records, cancellation);
         var found = await MongoConnection.FindAsync(collection, session, ids, onlyIds: false, cancellation);
-        return ids.ConvertAll(id => found.GetValueOrDefault(id)?.ToDictionary(
-            member => member.Name, member => StoredValue.Of(ValueOf(member.Value))));
+        return ids.ConvertAll(id => !found.TryGetValue(id, out var document) ? null
+            : document.Select(member => (member.Name, member.Value))
+                .Append((Name: ISinkReader.RowKey, Value: document["_id"].ToJson()))
+                .ToDictionary(member => member.Name, member => StoredValue.Of(ValueOf(member.Value))));
     }
 
     public Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
         mongo.CountAsync(topic, cancellation);
 
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
+        !_settings.OwnsCollection(topic) ? null : mongo.Collection(_settings.CollectionOf(topic))
+            .Find(new BsonDocument(), new FindOptions { BatchSize = IdsAtOnce }).Project(new BsonDocument("_id", 1))
+            .ToAsyncEnumerable().Select(document => document["_id"].ToJson());
+
+    public Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        mongo.Collection(_settings.CollectionOf(topic)).DeleteManyAsync(WithIds(keys), cancellation);
+
+    public async Task<List<byte[]>> ReadWholeAsync(
+        string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        (await mongo.Collection(_settings.CollectionOf(topic)).Find(WithIds(keys)).ToListAsync(cancellation))
+            .ConvertAll(document => Encoding.UTF8.GetBytes(document.ToJson()));
+
     public ValueTask DisposeAsync() => new(Task.Run(mongo.Dispose));
+
+    private static BsonDocument WithIds(IReadOnlyList<string> keys) =>
+        BsonDocument.Parse("{_id: {$in: [" + string.Join(", ", keys) + "]}}");
 
     private static Value ValueOf(BsonValue value) => value switch
     {

@@ -17,7 +17,7 @@ using Npgsql;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>PostgreSQL as a pipeline's source.</summary>
-public sealed class PostgresScheme() : SourceScheme("postgresql")
+public sealed partial class PostgresScheme() : SourceScheme("postgresql")
 {
     private const string Publication = "publication.name";
 
@@ -81,6 +81,9 @@ public sealed class PostgresScheme() : SourceScheme("postgresql")
         var json = (await session.QueryAsync(DatabaseFactsQuery.Sql, cancellation)).Rows[0][0] ?? "";
         return JsonSerializer.Deserialize<DatabaseFacts>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
     }
+
+    internal override async Task<string?> TimeZoneAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        (string?)await QueryAsync(capture, "SHOW TimeZone", cancellation);
 
     internal override string? SpecialValuesOf(DataType type) => type.Kind switch
     {

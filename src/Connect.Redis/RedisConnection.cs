@@ -13,6 +13,11 @@ internal sealed class RedisConnection(ConnectionMultiplexer client, RedisSetting
     /// <summary>A hash tag for each slot of a cluster.</summary>
     private static int[]? _tags;
 
+    private volatile bool _wasInterrupted;
+
+    /// <summary>Whether a connection has broken. The driver connects again by itself.</summary>
+    public bool WasInterrupted => _wasInterrupted;
+
     public RedisSettings Settings => settings;
 
     public IDatabase Database { get; } = client.GetDatabase();
@@ -45,7 +50,10 @@ internal sealed class RedisConnection(ConnectionMultiplexer client, RedisSetting
                     $"set redis.cluster={(settings.IsCluster ? "false" : "true")}");
             if (options.User is not (null or "default") && await IsDefaultUserAsync(client).WaitAsync(cancellation))
                 throw LoginFailed(null);
-            return new RedisConnection(client, settings);
+            var connection = new RedisConnection(client, settings);
+            client.ConnectionFailed += (_, failure) =>
+                connection._wasInterrupted |= failure.FailureType != ConnectionFailureType.UnableToConnect;
+            return connection;
         }
         catch
         {

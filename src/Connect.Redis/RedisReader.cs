@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
@@ -7,7 +8,7 @@ using StackExchange.Redis;
 namespace Millrace.Connect.Redis;
 
 /// <summary>Reads keys back. With a TTL, an absent key is no difference.</summary>
-internal sealed class RedisReader(RedisConnection redis) : ISinkReader
+internal sealed class RedisReader(RedisConnection redis) : IRowRemover
 {
     private readonly RedisSettings _settings = redis.Settings;
 
@@ -55,8 +56,7 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
     public Value KeyOf(SinkRecord record)
     {
         RowsExpire |= _settings.TtlOf(record) > 0;
-        var key = _settings.Keys.KeyOf(record);
-        return System.Text.Unicode.Utf8.IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
+        return ValueOf(_settings.Keys.KeyOf(record));
     }
 
     public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
@@ -66,9 +66,23 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
                 ?.ToDictionary(field => field.Key, field => StoredValue.Of(field.Value))))
             .WaitAsync(cancellation);
 
-    public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
         !RowsExpire && _settings.Keys.PatternOf(topic) is { } pattern
-            ? await KeysAsync(redis, pattern, cancellation).Distinct().LongCountAsync(cancellation) : null;
+            ? KeysAsync(redis, pattern, cancellation).Select(key => ValueOf((byte[]?)key ?? []).Text ?? "") : null;
+
+    public Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        Task.WhenAll(keys.Select(key => redis.Database.KeyDeleteAsync(key))).WaitAsync(cancellation);
+
+    /// <summary>A key may have any type, so its value is in the form that RESTORE takes.</summary>
+    public async Task<List<byte[]>> ReadWholeAsync(
+        string topic, IReadOnlyList<string> keys, CancellationToken cancellation)
+    {
+        var dumps = await Task.WhenAll(keys.Select(key => redis.Database.KeyDumpAsync(key))).WaitAsync(cancellation);
+        return [.. keys.Zip(dumps, (key, dump) => JsonSerializer.SerializeToUtf8Bytes(new { key, dump }))];
+    }
 
     public ValueTask DisposeAsync() => redis.DisposeAsync();
+
+    private static Value ValueOf(byte[] key) =>
+        System.Text.Unicode.Utf8.IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
 }

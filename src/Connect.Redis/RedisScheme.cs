@@ -5,6 +5,15 @@ namespace Millrace.Connect.Redis;
 /// <summary>Redis as a pipeline's target.</summary>
 public sealed class RedisScheme(string name) : TargetScheme(name)
 {
+    internal static TargetLimits Declared { get; } = new("Redis")
+    {
+        Visibility = "each row, at once",
+        Swap = "keys are overwritten, then the stale ones deleted",
+        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+    };
+
+    internal override TargetLimits Limits => Declared;
+
     internal override UrlForm Form => new("[[USER]:PASSWORD@]HOST[:PORT][/NUMBER]", 6379)
     {
         Path = "[0-9]{0,5}",

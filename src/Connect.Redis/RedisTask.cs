@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using StackExchange.Redis;
 
@@ -13,10 +15,8 @@ namespace Millrace.Connect.Redis;
 /// 2. A record before the position is never applied again, which fences an earlier task.
 /// 3. A single server's positions are the task's offsets, so what Redis loses in a crash is written again.
 /// </summary>
-internal sealed class RedisTask(RedisConnection redis, SinkContext context) : ISinkTask
+internal sealed class RedisTask(RedisConnection redis, SinkContext context) : ITableSinkTask
 {
-    /// <summary>A script blocks the server, so each is kept to a few milliseconds.</summary>
-    private const int KeysPerScript = 1000;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private readonly RedisSettings _settings = redis.Settings;
     private readonly Dictionary<TopicPartition, long> _written = [];
@@ -25,7 +25,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
 
     public IOriginStore Origins => new RedisOrigins(redis);
 
-    public bool SweepsKeys => _settings.Keys.PatternOf("topic") is not null;
+    public ISinkTables? Tables => _settings.Keys.PatternOf("topic") is null ? null : new RedisTables(redis);
 
     public async Task<bool> HasOffsetsAsync(CancellationToken cancellation)
     {
@@ -45,7 +45,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     {
         var highest = new Dictionary<TopicPartition, long>();
         var fields = partitions.Select(partition => (RedisValue)$"{partition}").ToArray();
-        foreach (var keys in (_settings.IsCluster ? redis.AllOffsetKeys : []).Chunk(KeysPerScript))
+        foreach (var keys in (_settings.IsCluster ? redis.AllOffsetKeys : []).Chunk(WriteScript.MaxKeys))
         {
             var slots = await Task.WhenAll(keys.Select(key => redis.Database.HashGetAsync(key, fields)))
                 .WaitAsync(cancellation);
@@ -71,11 +71,6 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
             .Where(record => appends ? !record.IsTombstone : record.Kind is ChangeKind.Upsert or ChangeKind.Delete)
             .Select(record => new Change(record, _settings.Keys.KeyOf(record)))
             .ToLookup(change => (change.Record.Partition, Slot: redis.SlotOf(change.Key)));
-        if (batch.Copied is { } copied)
-        {
-            foreach (var change in changes.SelectMany(run => run))
-                copied.Add((byte[]?)change.Key);
-        }
         var writes = _settings.IsCluster || batch.IsReplay
             ? changes.Select(run => WriteAsync(batch.IsReplay ? "" : $"{run.Key.Partition}", run.Key.Slot, run, null))
             : batch.Ranges.Select(range => WriteAsync($"{range.Partition}", 0, changes[(range.Partition, 0)], range));
@@ -145,7 +140,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         var (rest, lowest) = (new ArraySegment<Change>([.. changes]), range?.From ?? 0);
         do
         {
-            var chunk = rest[..Math.Min(rest.Count, KeysPerScript)];
+            var chunk = rest[..Math.Min(rest.Count, WriteScript.MaxKeys)];
             var next = chunk.Count == rest.Count && range is { } whole ? whole.To : PositionOf(chunk[^1].Record) + 1;
             var script = await PrepareAsync(slot, chunk);
             var stored = await script.RunAsync(
@@ -179,7 +174,10 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
             var isIncomplete = stored?[i] is not null && kept is null;
             var isNewKey = isIncomplete && (record.Operation == "c"
                 || record.Headers.Any(header => header.Name == "__debezium.oldkey"));
-            if (isNewKey && _settings.TtlOf(record) < 0)
+
+            // A pipeline copies the table after this refusal, and so gets the row back.
+            var canRepair = isIncomplete && context.Config.Given.ContainsKey(PipelineSettings.CaptureProperty);
+            if ((isNewKey || canRepair) && _settings.TtlOf(record) < 0)
                 Documents.RefuseIfPartial(record);
             if (!keeps || record.Kind == ChangeKind.Delete || isIncomplete)
                 script.Delete(key);
@@ -198,24 +196,26 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     /// <summary>Fills in unchanged fields from earlier changes of the chunk, and starts to read the others.</summary>
     private Task<Dictionary<string, Value>?>?[] Complete(ArraySegment<Change> chunk)
     {
-        var last = new Dictionary<RedisKey, SinkRecord>();
+        var rows = new BatchRows<RedisKey>();
         var reads = new Task<Dictionary<string, Value>?>?[chunk.Count];
         for (var i = 0; i < chunk.Count; i++)
         {
             var (record, key) = chunk[i];
-            if (last.TryGetValue(key, out var previous))
-                record = record.After(previous);
-            (chunk[i], last[key]) = (new Change(record, key), record);
+            record = rows.Add(key, record);
+            chunk[i] = new Change(record, key);
             if (Documents.IsPartial(record))
-                reads[i] = ReadUnchangedAsync(record, key);
+                reads[i] = ReadUnchangedAsync(record, key, rows.MoveOf(key));
         }
         return reads;
     }
 
     /// <summary>Returns null if Redis lacks one of the values. A row is then not cached rather than wrong.</summary>
-    private async Task<Dictionary<string, Value>?> ReadUnchangedAsync(SinkRecord record, RedisKey key)
+    private async Task<Dictionary<string, Value>?> ReadUnchangedAsync(
+        SinkRecord record, RedisKey key, RowMove<RedisKey>? move)
     {
-        var stored = await RedisReader.ReadAsync(redis, key, isRow: true);
+        var stored = move?.Origin is { } origin ? await RedisReader.ReadAsync(redis, origin.Id, isRow: true) : null;
+        if (move is not { ReplacesRow: true })
+            stored ??= await RedisReader.ReadAsync(redis, key, isRow: true);
         return stored is not null && record.Row!.Schema.Fields!.Zip(record.Row.Values)
             .All(field => !field.Second.IsUnchanged || stored.ContainsKey(field.First.Name)) ? stored : null;
     }
@@ -227,9 +227,8 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         var (position, keys) = (PositionOf(record), new List<RedisKey>());
         await foreach (var key in RedisReader.KeysAsync(redis, pattern, cancellation))
         {
-            if (batch.Copied?.IsExtra((byte[]?)key) != false)
-                keys.Add(key);
-            if (keys.Count == KeysPerScript)
+            keys.Add(key);
+            if (keys.Count == WriteScript.MaxKeys)
                 await DeleteAsync();
         }
         await DeleteAsync();

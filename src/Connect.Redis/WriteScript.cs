@@ -2,6 +2,7 @@ using System.Globalization;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 using StackExchange.Redis;
 
 namespace Millrace.Connect.Redis;
@@ -9,6 +10,9 @@ namespace Millrace.Connect.Redis;
 /// <summary>One call of the script that changes keys of one slot and a partition's position atomically.</summary>
 internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
 {
+    /// <summary>A script blocks the server, so each is kept to a few milliseconds.</summary>
+    public const int MaxKeys = 1000;
+
     /// <summary>
     /// KEYS: the hash of positions, then the keys. ARGV: the partition (empty for no check), the lowest and the highest
     /// position that may be stored, the new position, the TTL, then for each key 0 (delete), s and a string, j and a
@@ -17,6 +21,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     /// The first write needs memory, because Redis checks maxmemory only before that one. A failed script is not
     /// undone, so the keys of streams, which cannot be written twice, are checked first. It returns a position that is
     /// out of range, an empty text if it has written without finding one, and otherwise nil.
+    /// A new hash with the names of the previous one is r and its values.
     /// </summary>
     private const string Lua = """
         local call, KEYS, ARGV, ttl, i, result = redis.call, KEYS, ARGV, ARGV[5], 6, false
@@ -29,6 +34,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         if ARGV[ARGV[i] == 't' and i + 2 or i] == 'x' then
           for k = 2, #KEYS do if KEYS[k] ~= KEYS[k - 1] then call('XLEN', KEYS[k]) end end
         end
+        local from, to
         for k = 2, #KEYS do
           if ARGV[i] == 't' then ttl, i = ARGV[i + 1], i + 2 end
           local key, n, last = KEYS[k], ARGV[i], i + 1
@@ -40,9 +46,14 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
           elseif n == 'x' then
             last = last + ARGV[last]
             call('XADD', key, '*', unpack(ARGV, i + 2, last))
+          elseif n == 'r' then
+            last = i
+            for j = from + 1, to, 2 do last = last + 1; ARGV[j] = ARGV[last] end
+            call('HSET', key, unpack(ARGV, from, to))
           else
             call('DEL', key)
             last = i + n
+            from, to = i + 1, last
             for j = i + 1, last, 1000 do call('HSET', key, unpack(ARGV, j, math.min(j + 999, last))) end
           end
           if n ~= 's' and ttl ~= '-1' then call('EXPIRE', key, ttl) end
@@ -59,9 +70,13 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     private readonly List<RedisValue> _arguments = ["", "", "", "", settings.Ttl];
     private int _ttl = settings.Ttl;
     private JsonOutput? _json;
+    private Struct? _previous;
 
     /// <summary>Whether the script has run, and Redis had no position of the partition before.</summary>
     public bool LackedPosition { get; private set; }
+
+    /// <summary>Whether it only sets whole rows whose keys do not exist, so that no old field must go.</summary>
+    public bool HasNewKeys { get; init; }
 
     public static string Text(long position) => position.ToString("D19", CultureInfo.InvariantCulture);
 
@@ -77,7 +92,9 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     public void Set(RedisKey key, SinkRecord record, Dictionary<string, Value>? stored)
     {
         Begin(key, record);
-        if (settings.Mode == RedisMode.Hash)
+        if (settings.Mode == RedisMode.Hash && HasNewKeys && record.Row is { } row && RepeatsNames(row))
+            AddValues(row);
+        else if (settings.Mode == RedisMode.Hash)
             AddFields(record, record.Row, stored);
         else if (settings.Mode == RedisMode.Json)
             _arguments.AddRange("j", RedisJson.Checked(TextOf(record, stored), record, settings.AllowedLosses));
@@ -123,6 +140,37 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         return _json.ToArray();
     }
 
+    /// <summary>Whether a row has the fields and the nulls of the previous one, whose place it takes.</summary>
+    private bool RepeatsNames(Struct row)
+    {
+        (var previous, _previous) = (_previous, row);
+        if (previous is null || !ReferenceEquals(previous.Schema, row.Schema) || row.Values.Count > MaxEntryFields)
+            return false;
+        var hasValue = false;
+        for (var i = 0; i < row.Values.Count; i++)
+        {
+            if (row.Values[i].IsNull != previous.Values[i].IsNull)
+                return false;
+            hasValue |= !row.Values[i].IsNull;
+        }
+        return hasValue;
+    }
+
+    private void AddValues(Struct row)
+    {
+        _arguments.Add("r");
+        for (var i = 0; i < row.Values.Count; i++)
+        {
+            if (!row.Values[i].IsNull)
+                _arguments.Add(ArgumentOf(row.Schema.Fields![i].Schema, row.Values[i]));
+        }
+    }
+
+    /// <summary>The driver formats an integer without an allocation.</summary>
+    private static RedisValue ArgumentOf(Schema? schema, Value value) =>
+        value.Kind == DataKind.Integer && schema?.Logical.Kind == LogicalKind.Integer ? value.AsInt64
+            : KeyTemplate.Bytes(schema, value);
+
     /// <summary>Adds the count of the names and values, and those. Returns the number of fields.</summary>
     private int AddFields(SinkRecord record, Struct? row, Dictionary<string, Value>? stored)
     {
@@ -138,7 +186,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
             if (value.IsNull || value.IsUnchanged)
                 continue;
             _arguments.Add(field.Name);
-            _arguments.Add(KeyTemplate.Bytes(isKept ? null : field.Schema, value));
+            _arguments.Add(ArgumentOf(isKept ? null : field.Schema, value));
         }
         if (stored is null && record.UnchangedFields() is { IsNull: false } unchanged)
             _arguments.AddRange(SinkRecord.UnchangedColumn, unchanged.Utf8);

@@ -6,9 +6,11 @@ using Millrace.Connect.Cdc.Standard;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Connect.SqlServer.Reading;
+using Millrace.Pipelines.Selftests;
 
 namespace Millrace.Connect.SqlServer;
 
@@ -19,10 +21,10 @@ public static class SqlServerPlugin
 }
 
 /// <param name="newDriver">Creates a connection that is not open yet.</param>
-internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : StandardKind
+internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : StandardKind, ISelftestSource
 {
-    /// <inheritdoc cref="SqlServerSource.CaptureDelay"/>
-    public TimeSpan CaptureDelay { get; init; } = TimeSpan.FromSeconds(8);
+    /// <summary>How long the capture job may take for a commit; null for the server's usual time.</summary>
+    public TimeSpan? CaptureDelay { get; init; }
 
     public override string Product => "SQL Server";
 
@@ -49,16 +51,19 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
 
     public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation)
     {
-        var truststore = SqlServerProperties.TruststoreOf(context.Config);
-        return new SqlServerSource(context, await ConnectAsync(cancellation), ConnectAsync)
+        var session = await OpenSessionAsync(context.Config, cancellation);
+        return new SqlServerSource(context, session, token => OpenSessionAsync(context.Config, token))
         {
-            CaptureDelay = CaptureDelay,
+            LogDelay = CaptureDelay ?? CaptureJob.DelayAt(context.Config[SqlServerProperties.Hostname]),
         };
-
-        Task<Session> ConnectAsync(CancellationToken token) =>
-            Session.OpenAsync(
-            newDriver(), SqlServerProperties.ConnectionString(context.Config.Fresh()), truststore, token);
     }
+
+    public Task<Session> OpenSessionAsync(ConnectorConfig config, CancellationToken cancellation) => Session.OpenAsync(
+        newDriver(), SqlServerProperties.ConnectionString(config.Fresh()), SqlServerProperties.TruststoreOf(config),
+        cancellation);
+
+    public ISelftestPart NewSelftest(ConnectorConfig capture, string scratch) =>
+        new SourceSelftest(this, capture, scratch);
 
     /// <summary>A database that cannot be opened (4060, 911) may be starting or not yet created, so it is retried.
     /// </summary>

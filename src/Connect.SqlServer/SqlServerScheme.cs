@@ -1,6 +1,9 @@
 using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.SqlServer;
 
@@ -13,6 +16,14 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
 
     internal override bool NamesDatabase => true;
 
+    internal override string TimeDigitsProperty => SqlServerProperties.TimeDigits.Name;
+
+    internal override bool HasSeventhDigit(Schema field) =>
+        field.Logical.IsTemporal && field.Parameters?.Contains(("__debezium.source.column.scale", "7")) == true;
+
+    internal override Dictionary<string, string> PipelinePropertiesFor(TargetScheme? target) =>
+        new() { [SqlServerProperties.Datetime2HandlingMode.Name] = "isostring" };
+
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))
     {
         [Databases] = url.Database,
@@ -21,6 +32,7 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
         ["database.encrypt"] = url.TlsMode == "disable" ? "false" : "true",
         ["database.trustServerCertificate"] = url.VerifiesServer ? "false" : "true",
         ["database.serverCertificate"] = url.Files.Authority,
+        ["database.ssl.truststore"] = url.VerifiesServer ? url.Files.Authority : "",
     };
 
     internal override string DatabaseOf(ConnectorConfig capture) => capture.Given.GetValueOrDefault(Databases, "");

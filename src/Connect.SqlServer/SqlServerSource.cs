@@ -24,10 +24,7 @@ internal sealed class SqlServerSource(
     private readonly List<DatabaseCatalog> _catalogs =
         [.. context.Config[SqlServerProperties.Databases].Select(name => new DatabaseCatalog(session, name))];
 
-    /// <summary>
-    /// How long the capture job may take for a commit. By default it scans the log every five seconds.
-    /// </summary>
-    public TimeSpan CaptureDelay { get; init; }
+    public TimeSpan LogDelay { get; init; }
 
     public Task<string> IdentityAsync(CancellationToken cancellation) => Task.FromResult(
         $"{context.Config[SqlServerProperties.Hostname]}:{context.Config[SqlServerProperties.Port]}/"
@@ -62,7 +59,8 @@ internal sealed class SqlServerSource(
         return end;
     }
 
-    public Task AwaitLogAsync(CancellationToken cancellation) => Task.Delay(CaptureDelay, cancellation);
+    public Task AwaitLogAsync(CancellationToken cancellation) =>
+        Task.WhenAll(Task.Delay(LogDelay, cancellation), CaptureJob.AwaitScanAsync(_catalogs, cancellation));
 
     public Task<IReadOnlyList<LogGap>> GapsAsync(
         StreamStart start, IReadOnlyList<SourceTable> captured, CancellationToken cancellation) =>

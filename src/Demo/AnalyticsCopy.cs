@@ -74,6 +74,5 @@ internal sealed class AnalyticsCopy(PrivatePostgres postgres) : SinkCopy
         await batch.ExecuteNonQueryAsync(cancelled);
     }
 
-    private string UrlOf(string database) =>
-        $"postgresql://shop:{PrivatePostgres.Password}@127.0.0.1:{postgres.Port}/{database}?sslmode=disable";
+    private string UrlOf(string database) => $"{postgres.UrlOf(database)}?sslmode=disable";
 }

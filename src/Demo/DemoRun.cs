@@ -26,9 +26,7 @@ internal sealed class DemoRun : IDisposable
     {
         _options = options;
         _cancelled = cancelled;
-        _directory = Directory.CreateTempSubdirectory("millrace-demo-").FullName;
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(_directory, (UnixFileMode)0b111_001_001);
+        _directory = Guard.NewDirectory("millrace-demo-");
         _guard = new Guard(_directory, options.Keep);
     }
 

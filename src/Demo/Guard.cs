@@ -32,6 +32,15 @@ internal sealed class Guard : IDisposable
             Path.Combine(directory, "guard.log"), _ => { });
     }
 
+    /// <summary>Creates a temporary directory that a server under another user can enter.</summary>
+    public static string NewDirectory(string prefix)
+    {
+        var directory = Directory.CreateTempSubdirectory(prefix).FullName;
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(directory, (UnixFileMode)0b111_001_001);
+        return directory;
+    }
+
     public void Watch(int pid)
     {
         lock (_pids)

@@ -21,7 +21,11 @@ internal sealed class MillraceNode : IDisposable
 
     public string Name { get; }
 
-    public string Http { get; } = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.Next()}");
+    public string Http { get; init; } = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.Next()}");
+
+    public string Log => Path.Combine(_directory, "millrace.log");
+
+    public bool HasFailed => _process is { HasFailed: true };
 
     public string LastOutput => _process?.LastOutput ?? "";
 
@@ -39,7 +43,7 @@ internal sealed class MillraceNode : IDisposable
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _process = ChildProcess.Start(Name,
             ChildProcess.ThisProgram(["server", "--data", Data, "--http", Http, .. _arguments]),
-            Path.Combine(_directory, "millrace.log"),
+            Log,
             line =>
             {
                 if (line.StartsWith("ready ", StringComparison.Ordinal))

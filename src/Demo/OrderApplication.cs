@@ -16,7 +16,9 @@ internal sealed class OrderApplication(IShopDatabase database, int rate)
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, long> _changes = Shop.Tables.ToDictionary(table => table, _ => 0L);
-    private readonly CancellationTokenSource _stop = new();
+    private readonly OrderBook[] _books = [.. Enumerable.Range(0, Writers).Select(it => new OrderBook(it, Writers))];
+    private readonly long[] _lastNumbers = new long[Writers];
+    private volatile bool _isStopping;
     private Task _running = Task.CompletedTask;
     private long _committed;
     private long _rolledBack;
@@ -42,14 +44,18 @@ internal sealed class OrderApplication(IShopDatabase database, int rate)
             return tables.Sum(table => _changes[table]);
     }
 
-    public void Start(CancellationToken cancelled) =>
+    /// <summary>After a stop, the writers continue with their orders and ids.</summary>
+    public void Start(CancellationToken cancelled)
+    {
+        _isStopping = false;
         _running = Task.WhenAll(Enumerable.Range(0, Writers)
             .Select(writer => Task.Run(() => WriteAsync(writer, cancelled), cancelled)));
+    }
 
     /// <summary>Returns when the last transaction of each writer is settled.</summary>
     public async Task StopAsync()
     {
-        await _stop.CancelAsync();
+        _isStopping = true;
         await _running;
     }
 
@@ -61,16 +67,16 @@ internal sealed class OrderApplication(IShopDatabase database, int rate)
 
     private async Task WriteAsync(int writer, CancellationToken cancelled)
     {
-        var book = new OrderBook(writer, Writers);
+        var book = _books[writer];
         var period = TimeSpan.FromSeconds((double)Writers / rate);
         var clock = Stopwatch.StartNew();
         var due = period * ((double)writer / Writers);
         IShopSession? connection = null;
         try
         {
-            for (var number = 1L; !_stop.IsCancellationRequested; number++)
+            while (!_isStopping)
             {
-                connection = await ExecuteAsync(connection, writer, number, book.Next(), cancelled);
+                connection = await ExecuteAsync(connection, writer, ++_lastNumbers[writer], book.Next(), cancelled);
                 due = Later(due + period, clock.Elapsed - MaxCatchUp);
                 if (due > clock.Elapsed)
                     await Task.Delay(due - clock.Elapsed, cancelled);

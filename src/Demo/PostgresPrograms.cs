@@ -28,7 +28,7 @@ internal static class PostgresPrograms
             return await Packages.FromCondaForgeAsync(conda, "postgresql", directory, cancelled);
         }
 
-        throw new DemoException($"The demo needs a PostgreSQL server and found none. {Remedy}");
+        throw new DemoException($"This command needs a PostgreSQL server and found none. {Remedy}");
     }
 
     /// <summary>The directory holds the programs of a server.</summary>

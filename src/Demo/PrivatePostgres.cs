@@ -19,16 +19,21 @@ internal sealed class PrivatePostgres : IShopDatabase
     private readonly string[] _asUser;
     private ChildProcess? _server;
 
-    private PrivatePostgres(string programs, string directory, Guard guard, string[] asUser)
+    private PrivatePostgres(string programs, string directory, int port, Guard guard, string[] asUser)
     {
         _programs = programs;
         _directory = directory;
         _guard = guard;
         _asUser = asUser;
-        Port = FreePort.Next();
+        Port = port;
     }
 
     public int Port { get; }
+
+    /// <summary>The database of the application's next sessions.</summary>
+    public string ShopDatabase { get; set; } = "postgres";
+
+    public bool HasFailed => _server is { HasFailed: true };
 
     public string Name => "PostgreSQL";
 
@@ -63,7 +68,7 @@ internal sealed class PrivatePostgres : IShopDatabase
 
     /// <summary>Makes the directory, starts the server and fills the shop's tables.</summary>
     public static async Task<PrivatePostgres> CreateAsync(
-        string programs, string directory, Guard guard, CancellationToken cancelled)
+        string programs, string directory, int port, Guard guard, CancellationToken cancelled)
     {
         var home = Path.Combine(directory, "postgres");
         Directory.CreateDirectory(home);
@@ -73,7 +78,7 @@ internal sealed class PrivatePostgres : IShopDatabase
         await ChildProcess.RunAsync([.. asUser, Path.Combine(programs, "initdb"),
             "--pgdata", Path.Combine(home, "data"), "--username", "shop", "--pwfile", secret,
             "--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"], cancelled);
-        var postgres = new PrivatePostgres(programs, home, guard, asUser);
+        var postgres = new PrivatePostgres(programs, home, port, guard, asUser);
         try
         {
             await postgres.StartAsync(cancelled);
@@ -113,6 +118,8 @@ internal sealed class PrivatePostgres : IShopDatabase
         }
     }
 
+    public string UrlOf(string database) => $"postgresql://shop:{Password}@127.0.0.1:{Port}/{database}";
+
     public void ThrowIfFailed()
     {
         if (_server is { HasFailed: true } failed)
@@ -135,7 +142,7 @@ internal sealed class PrivatePostgres : IShopDatabase
     }
 
     public async Task<IShopSession> OpenSessionAsync(CancellationToken cancelled) =>
-        new PostgresSession(await ConnectAsync(cancelled));
+        new PostgresSession(await ConnectAsync(cancelled, ShopDatabase));
 
     public bool IsOutage(Exception failure) => failure is NpgsqlException;
 
@@ -180,6 +187,8 @@ internal sealed class PrivatePostgres : IShopDatabase
         _server = ChildProcess.Start("PostgreSQL",
             [.. _asUser, Path.Combine(_programs, "postgres"), "-D", Path.Combine(_directory, "data"),
                 "-c", "listen_addresses=127.0.0.1", "-c", $"port={Port}", "-c", "unix_socket_directories=",
+                "-c", "max_slot_wal_keep_size=10GB",
+                "-c", "dynamic_shared_memory_type=mmap", // so that kill -9 leaves nothing in /dev/shm
                 "-c", "wal_level=logical", "-c", "fsync=on", "-c", "max_connections=50", "-c", "cluster_name=shop"],
             Path.Combine(_directory, "postgres.log"), _ => { });
         _guard.Watch(_server.Id);
@@ -217,7 +226,7 @@ internal sealed class PrivatePostgres : IShopDatabase
             return [];
         var users = (await File.ReadAllLinesAsync("/etc/passwd", cancelled)).Select(line => line.Split(':')).ToList();
         var user = users.Find(u => u[0] == "postgres") ?? users.Find(u => u[0] == "nobody")
-            ?? throw new DemoException("PostgreSQL does not run as root. Run the demo as another user.");
+            ?? throw new DemoException("PostgreSQL does not run as root. Run this command as another user.");
         await ChildProcess.RunAsync(["chown", "-R", $"{user[2]}:{user[3]}", home], cancelled);
         return ["setpriv", "--reuid", user[2], "--regid", user[3], "--clear-groups"];
     }

@@ -21,7 +21,7 @@ internal static class ShopDatabases
             "mongodb" => await new MongoDatabase(directory, guard).CreateAsync(report, cancelled),
             _ => await PrivatePostgres.CreateAsync(
                 await PostgresPrograms.FindAsync(options.PostgresPrograms, directory, report, cancelled),
-                directory, guard, cancelled),
+                directory, FreePort.Next(), guard, cancelled),
         };
     }
 }

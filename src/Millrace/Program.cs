@@ -11,6 +11,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Doctor;
 using Millrace.Commands.Groups;
 using Millrace.Commands.Logs;
+using Millrace.Commands.Manifests;
 using Millrace.Commands.Pipelines;
 using Millrace.Commands.Records;
 using Millrace.Commands.Restore;
@@ -29,9 +30,10 @@ public static class Program
 {
     private static readonly string[] Commands =
     [
-        "server", "demo", "topic", "produce", "consume", "group", "config", "acl", "audit", "user", "quota", "cluster",
+        "server", "demo", "playground",
+        "topic", "produce", "consume", "group", "config", "acl", "audit", "user", "quota", "cluster",
         "transaction", "security", "doctor", "verify", "cdc", "connect", "connector", "log", "bench", "schema",
-        "sql", "replicate", "pipeline", "restore", "completion", "version",
+        "sql", "replicate", "pipeline", "plan", "apply", "export", "backup", "restore", "completion", "version",
     ];
 
     /// <summary>Commands share options, and each option has a list of its commands that is not thread-safe.</summary>
@@ -103,9 +105,14 @@ public static class Program
     {
         "server" => ServerCommand.Create(),
         "demo" => DemoCommand.Create(),
+        "playground" => PlaygroundCommand.Create(),
         "replicate" => ReplicateCommand.Create(),
         "pipeline" => PipelineCommand.Create(),
+        "backup" => BackupCommand.Create(),
         "restore" => RestoreCommand.Create(),
+        "plan" => new ManifestCommands().Plan(),
+        "apply" => new ManifestCommands().Apply(),
+        "export" => new ManifestCommands().Export(),
         "topic" => TopicCommand.Create(),
         "produce" => ProduceCommand.Create(),
         "consume" => ConsumeCommand.Create(),

@@ -1,33 +1,41 @@
 using System.Net;
 using Azure;
 using Azure.Core.Pipeline;
+using Azure.Identity;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
+using Millrace.Base.Config;
 using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
 
 /// <summary>A container of Azure Blob Storage.</summary>
-public sealed class AzureStore : IObjectStore
+internal sealed class AzureStore : IObjectStore
 {
+    private const string EntraScope = "https://storage.azure.com/.default";
+
     private readonly IStoreContext _context;
     private readonly HttpClient _http;
     private readonly HttpClientTransport _transport;
     private readonly BlobContainerClient _container;
 
-    /// <param name="key">The account's key; empty if there is a shared access signature.</param>
-    public AzureStore(Uri container, string account, string key, string signature, IStoreContext context)
+    public AzureStore(SettingValues config, IStoreContext context)
     {
         _context = context;
-        _http = context.Http.Create(HttpOptions.OfSdk);
+        _http = StoreTrust.ClientOf(StoreTrust.Of(config), context);
         var options = new BlobClientOptions(BlobClientOptions.ServiceVersion.V2024_08_04)
         {
             Transport = _transport = new HttpClientTransport(_http),
-            Retry = { MaxRetries = 0, NetworkTimeout = context.RequestTimeout },
+            Retry = { MaxRetries = 0, NetworkTimeout = Timeout.InfiniteTimeSpan },
         };
-        _container = key.Length > 0 ? new(container, new StorageSharedKeyCredential(account, key), options)
-            : new(container, new AzureSasCredential(signature), options);
+        var container = AzureKind.ContainerOf(config);
+        if (AzureKind.EntraOf(config, context) is { } login)
+            _container = new(container, EntraTokens.Of(login, config[AzureKind.Secret], EntraScope), options);
+        else if (config[AzureKind.AccountKey] is { Length: > 0 } key)
+            _container = new(container, new StorageSharedKeyCredential(config[AzureKind.AccountName], key), options);
+        else
+            _container = new(container, new AzureSasCredential(config[AzureKind.SasToken]), options);
     }
 
     public Task CheckAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, null, 1, cancellation);
@@ -90,17 +98,23 @@ public sealed class AzureStore : IObjectStore
 
     public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
     {
-        var blobs = _container.GetBlobsAsync(BlobTraits.None, BlobStates.None, prefix, cancellation);
+        var blobs = _container.GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, prefix, cancellation);
         var listed = await CallAsync(() => blobs.AsPages(page, limit).FirstAsync(cancellation).AsTask(), cancellation);
-        return new(
-            [.. listed!.Values.Select(it => (it.Name, it.Properties.ContentLength ?? 0))], listed.ContinuationToken);
+        var objects = listed!.Values.Where(it => !IsDirectory(it));
+        return new([.. objects.Select(it => (it.Name, it.Properties.ContentLength ?? 0))], listed.ContinuationToken);
     }
+
+    public override string ToString() => $"container {_container.Name}";
 
     public void Dispose()
     {
         _transport.Dispose();
         _http.Dispose();
     }
+
+    /// <summary>An account with a hierarchical namespace lists its directories as empty blobs.</summary>
+    private static bool IsDirectory(BlobItem blob) =>
+        blob.Metadata is { } metadata && metadata.TryGetValue("hdi_isfolder", out var value) && value == "true";
 
     private BlobClient Blob(string key) => _container.GetBlobClient(key);
 
@@ -118,14 +132,17 @@ public sealed class AzureStore : IObjectStore
         catch (RequestFailedException e) when (e.Status is >= 300 and < 500 and not (408 or 429))
         {
             // The service's message can quote the string that was signed.
-            throw _context.Refused($"container {_container.Name} refused a request: {e.Status} {e.ErrorCode}",
-                "check azblob.container.name, azblob.account.name, and the key or the signature's permissions");
+            throw _context.Refused($"{this} refused a request: {e.Status} {e.ErrorCode}",
+                "check azblob.container.name, azblob.account.name, and the login and its permissions");
+        }
+        catch (TokenException e) when (!e.IsTransient)
+        {
+            throw _context.Refused($"there is no token for {this}: {e.Message}", "check the azblob.auth.* properties");
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested
-            && e is RequestFailedException or AggregateException or OperationCanceledException)
+            && (e is RequestFailedException or AuthenticationFailedException || TransientStoreException.IsOfNetwork(e)))
         {
-            throw _context.Unavailable(
-                $"container {_container.Name} is not available: {e.Message.Split('\n')[0]}", e);
+            throw new TransientStoreException($"{this}", e);
         }
     }
 }

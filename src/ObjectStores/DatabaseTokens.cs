@@ -1,5 +1,4 @@
 using Azure.Core;
-using Azure.Identity;
 using Google.Apis.Auth.OAuth2;
 using Millrace.Base.Config;
 using Millrace.Credentials.Http;
@@ -29,8 +28,7 @@ public static class DatabaseTokens
                     throw new FormatException("the secret is empty"),
                 TokenIssuer.Rds => OfRdsAsync(login, server, user, secret, DateTime.UtcNow),
                 TokenIssuer.CloudSql => OfGoogleAsync(login, secret, deadline.Token),
-                _ when secret.Length == 0 => OfAzureIdentityAsync(login, deadline.Token),
-                _ => OfEntraClientAsync(login, secret, deadline.Token),
+                _ => OfEntraAsync(login, secret, deadline.Token),
             };
             return await token.WaitAsync(deadline.Token);
         }
@@ -74,17 +72,9 @@ public static class DatabaseTokens
         }
     }
 
-    private static Task<string> OfEntraClientAsync(TokenLogin login, string secret, CancellationToken cancellation) =>
-        new IdentityProvider(new Uri(login.Endpoint)) { Http = login.Http }.TokensOf(
-                new OAuthClient(login.Id, secret) { Authentication = ClientAuthentication.Form, Scope = EntraScope })
-            .GetAsync(cancellation);
-
-    private static async Task<string> OfAzureIdentityAsync(TokenLogin login, CancellationToken cancellation)
+    private static async Task<string> OfEntraAsync(TokenLogin login, string secret, CancellationToken cancellation)
     {
-        var options = new DefaultAzureCredentialOptions();
-        if (login.Id.Length > 0)
-            options.ManagedIdentityClientId = options.WorkloadIdentityClientId = login.Id;
-        var credential = new DefaultAzureCredential(options);
+        var credential = EntraTokens.Of(login, secret, EntraScope);
         return (await credential.GetTokenAsync(new TokenRequestContext([EntraScope]), cancellation)).Token;
     }
 }

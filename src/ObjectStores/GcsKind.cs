@@ -23,7 +23,7 @@ public sealed class GcsKind : StoreKind
 
     public override StringSetting Bucket => BucketName;
 
-    public override IEnumerable<string> Hosts(SettingValues config, IStoreContext context) =>
+    public override IEnumerable<string> Hosts(SettingValues config, IEnumerable<string> given, IStoreContext context) =>
         config[StoreUrl] is { Length: > 0 } url
         ? [new Uri(url).IdnHost] : ["storage.googleapis.com", "oauth2.googleapis.com"];
 

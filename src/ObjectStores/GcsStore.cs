@@ -16,7 +16,6 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
 {
     public const string KeyRemedy = "give a service account's JSON key as gcs.credentials.json or gcs.credentials.path";
     private const string ContentType = "application/octet-stream";
-    private const int MaxAttempts = 5;
     private const int DownloadChunkBytes = 64 << 10;
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<string, long> _replacedAt = [];
@@ -34,7 +33,8 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
             HttpClientFactory = GoogleKey.ClientsOf(context.Http),
             BaseUri = endpoint.Length > 0 ? endpoint.TrimEnd('/') + "/storage/v1/" : null,
         };
-        return new GcsStore(await builder.BuildAsync(cancellation), bucket, isLimited: endpoint.Length == 0, context);
+        var client = await builder.BuildAsync(cancellation);
+        return new RetryingStore(new GcsStore(client, bucket, isLimited: endpoint.Length == 0, context), context);
     }
 
     public Task CheckAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, null, 1, cancellation);
@@ -52,35 +52,33 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
     public Task<(byte[] Content, string Version)?> ReadAsync(string key, CancellationToken cancellation) =>
         CallAsync<(byte[] Content, string Version)?>(async () =>
         {
-            var found = await client.GetObjectAsync(bucket, key, cancellationToken: cancellation);
+            var options = new GetObjectOptions { RetryOptions = RetryOptions.Never };
+            var found = await client.GetObjectAsync(bucket, key, options, cancellation);
             using var content = new MemoryStream();
             await client.DownloadObjectAsync(bucket, key, content, cancellationToken: cancellation);
             return (content.ToArray(), $"{found.Generation}");
         }, cancellation, expected: 404);
 
-    /// <summary>Waits until the object may be written again, and repeats a write that was too early.</summary>
+    /// <summary>Waits until the object may be written again.</summary>
     public Task<string?> ReplaceAsync(string key, byte[] content, string? version, CancellationToken cancellation) =>
         CallAsync(async () =>
         {
-            for (var attempt = 1; ; attempt++)
+            if (_isLimited && _replacedAt.TryGetValue(key, out var last)
+                && WriteInterval - Stopwatch.GetElapsedTime(last) is { Ticks: > 0 } rest)
+                await Task.Delay(rest, cancellation);
+            try
             {
-                if (_isLimited && _replacedAt.TryGetValue(key, out var last)
-                    && WriteInterval * attempt - Stopwatch.GetElapsedTime(last) is { Ticks: > 0 } rest)
-                    await Task.Delay(rest, cancellation);
-                try
-                {
-                    return await WriteAsync(
-                        key, content, long.Parse(version ?? "0", CultureInfo.InvariantCulture), cancellation);
-                }
-                catch (GoogleApiException e)
-                    when (e.HttpStatusCode == HttpStatusCode.TooManyRequests && attempt < MaxAttempts)
-                {
-                    _isLimited = true;
-                }
-                finally
-                {
-                    _replacedAt[key] = Stopwatch.GetTimestamp();
-                }
+                return await WriteAsync(
+                    key, content, long.Parse(version ?? "0", CultureInfo.InvariantCulture), cancellation);
+            }
+            catch (GoogleApiException e) when (e.HttpStatusCode == HttpStatusCode.TooManyRequests)
+            {
+                _isLimited = true;
+                throw;
+            }
+            finally
+            {
+                _replacedAt[key] = Stopwatch.GetTimestamp();
             }
         }, cancellation, expected: 412);
 
@@ -123,6 +121,8 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
         return new([.. listed.Select(it => (it.Name, (long)(it.Size ?? 0)))], listed.NextPageToken);
     }
 
+    public override string ToString() => $"gs://{bucket}";
+
     public void Dispose() => client.Dispose();
 
     private static async Task<GoogleCredential> DefaultAsync(IStoreContext context, CancellationToken cancellation)
@@ -156,18 +156,21 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
         }
         catch (GoogleApiException e) when ((int)e.HttpStatusCode == expected)
         {
+            // A missing bucket has the same status and reason. Messages may change, so a list decides in doubt.
+            if (expected == 404 && !e.Message.Contains("No such object", StringComparison.Ordinal))
+                await CheckAsync("", cancellation);
             return default;
         }
         catch (Exception e) when ((int?)((e as GoogleApiException)?.HttpStatusCode
             ?? (e as TokenResponseException)?.StatusCode) is >= 400 and < 500 and not (408 or 410 or 429))
         {
-            throw context.Refused($"gs://{bucket} refused a request: {e.Message}",
+            throw context.Refused($"{this} refused a request: {e.Message}",
                 "check gcs.bucket.name, the key, and that its account has the role Storage Object User", e);
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested
-            && e is GoogleApiException or TokenResponseException or OperationCanceledException)
+            && (e is GoogleApiException or TokenResponseException || TransientStoreException.IsOfNetwork(e)))
         {
-            throw context.Unavailable($"gs://{bucket} is not available: {e.Message}", e);
+            throw new TransientStoreException($"{this}", e);
         }
     }
 }

@@ -2,7 +2,8 @@ namespace Millrace.ObjectStores;
 
 /// <summary>
 /// A bucket, container or directory. An object appears whole or not at all, and is durable when the call returns. A
-/// store does not retry: it throws an exception of its context, or a transient one such as <see cref="IOException"/>.
+/// cloud's store is opened as a <see cref="RetryingStore"/>, so its users do not repeat calls. A call throws an
+/// exception of the store's context, or a transient one such as <see cref="IOException"/>.
 /// </summary>
 public interface IObjectStore : IDisposable
 {
@@ -27,7 +28,7 @@ public interface IObjectStore : IDisposable
 
     /// <summary>
     /// Writes an object of up to 4 GiB without buffering it, with a checksum that the service verifies. Returns false
-    /// if the object exists and must not be overwritten.
+    /// if the object exists and must not be overwritten; such an object must fit in memory.
     /// </summary>
     /// <param name="content">A seekable stream at its start. It stays open.</param>
     Task<bool> UploadAsync(string key, Stream content, bool overwrite, CancellationToken cancellation);

@@ -25,12 +25,17 @@ public sealed class S3Kind : StoreKind
             Sdk1 + FromEnvironment, Sdk2 + FromEnvironment));
 
     public override IEnumerable<ConfigDefinition> Properties =>
-        [.. S3Properties.All.With(S3Properties.BucketName with { Required = true }), .. Own];
+        [.. S3Properties.All.With(S3Properties.BucketName with { Required = true }), .. Own, .. StoreTrust.All];
 
     public override StringSetting Bucket => S3Properties.BucketName;
 
-    public override IEnumerable<string> Hosts(SettingValues config, IStoreContext context) =>
-        [S3Settings.Of(config, context).Host];
+    public override IEnumerable<string> Hosts(SettingValues config, IEnumerable<string> given, IStoreContext context) =>
+        [(S3Settings.Of(config, context) with { Region = RegionOf(config, given, S3Settings.WorkerRegion) }).Host];
+
+    /// <summary>The region of the first request. A compatible store may not know the worker's.</summary>
+    public static string RegionOf(SettingValues config, IEnumerable<string> given, string workerRegion) =>
+        given.Contains(S3Properties.RegionName.Name) || config[S3Properties.StoreUrl].Length > 0
+            ? config[S3Properties.RegionName] : workerRegion;
 
     /// <summary>Refuses credentials that must come from the environment, if that has none.</summary>
     public static S3Settings SettingsOf(SettingValues config, IStoreContext context, Func<string, string?> environment)
@@ -50,14 +55,17 @@ public sealed class S3Kind : StoreKind
     public override void Check(SettingValues config, IStoreContext context)
     {
         _ = S3Settings.Of(config, context);
+        StoreTrust.Check(config, context);
         if (config[SseKmsKeyId].Length > 0 && config[SseaName] != "aws:kms")
             throw context.Invalid(SseKmsKeyId, "needs s3.ssea.name=aws:kms");
     }
 
     public override Task<IObjectStore> OpenAsync(
         SettingValues config, IEnumerable<string> given, IStoreContext context, CancellationToken cancellation) =>
-        Task.FromResult<IObjectStore>(new S3Store(SettingsOf(config, context, Environment.GetEnvironmentVariable) with
+        Task.FromResult(S3Store.Open(SettingsOf(config, context, Environment.GetEnvironmentVariable) with
         {
+            Region = RegionOf(config, given, S3Settings.WorkerRegion),
+            Truststore = StoreTrust.Of(config),
             Encryption = config[SseaName],
             KmsKey = config[SseKmsKeyId],
             Acl = config[AclCanned],

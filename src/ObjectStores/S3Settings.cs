@@ -1,4 +1,5 @@
 using Millrace.Base.Config;
+using Millrace.Credentials.Certificates;
 using Millrace.Credentials.Http;
 
 namespace Millrace.ObjectStores;
@@ -27,6 +28,9 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
 
     /// <summary>Whether the region is only a first guess, which the store's response may correct.</summary>
     public bool FindsRegion { get; init; }
+
+    /// <summary>The store's CAs; null for those of the system and of AWS_CA_BUNDLE.</summary>
+    public Truststore? Truststore { get; init; }
 
     /// <summary>The advice after a refused request.</summary>
     public string Remedy { get; init; } =

@@ -7,6 +7,7 @@ using Amazon.Runtime;
 using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
+using Millrace.Credentials.Certificates;
 using Millrace.Credentials.Http;
 using Millrace.Protocol.Records;
 
@@ -17,66 +18,46 @@ public sealed class S3Store : IObjectStore
 {
     /// <summary>The SDK copies an upload to the socket in pieces of this size, each with a system call.</summary>
     private const int SendBufferBytes = 128 << 10;
+    private const string CaBundle = "AWS_CA_BUNDLE";
 
     private readonly IStoreContext _context;
     private readonly S3Settings _settings;
-    private readonly Connections _connections;
+    private readonly HttpClient _http;
     private readonly AmazonS3Client _first;
 
     /// <summary>The client for the region that the store has named; null if it has named none.</summary>
     private AmazonS3Client? _moved;
 
-    public S3Store(S3Settings settings, IStoreContext context)
+    /// <summary>Whether the store takes an ETag only without its quotation marks, as some of Ceph do.</summary>
+    private volatile bool _takesBareETags;
+
+    private S3Store(S3Settings settings, IStoreContext context)
     {
         _context = context;
         _settings = settings;
-        _connections = new Connections(context);
+        _http = StoreTrust.ClientOf(settings.Truststore ?? WorkerTruststore, context);
         _first = Connect(settings);
     }
 
-    /// <summary>Uploads the stream from its position, in one request. It stays open.</summary>
-    public Task PutAsync(string key, Stream content, CancellationToken cancellation)
-    {
-        var start = content.Position;
-        return CallAsync(client =>
-        {
-            content.Position = start;
-            return client.PutObjectAsync(Upload(key, content), cancellation);
-        }, cancellation);
-    }
+    private static Truststore? WorkerTruststore => Environment.GetEnvironmentVariable(CaBundle) is { Length: > 0 } file
+        ? new Truststore(new TlsSetting(CaBundle, file)) { KeepsSystem = true } : null;
+
+    public static IObjectStore Open(S3Settings settings, IStoreContext context) =>
+        new RetryingStore(new S3Store(settings, context), context);
 
     public async Task PutAsync(string key, ArraySegment<byte> content, CancellationToken cancellation)
     {
         using var stream = new MemoryStream(content.Array!, content.Offset, content.Count);
-        await PutAsync(key, stream, cancellation);
+        await SendAsync(await UploadOfAsync(key, stream, cancellation), cancellation);
     }
 
     /// <summary>Uploads in one request, so that an interrupted upload leaves no parts in the bucket.</summary>
-    [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that every store verifies.")]
     public async Task<bool> UploadAsync(string key, Stream content, bool overwrite, CancellationToken cancellation)
     {
-        var crc = _settings.SendsChecksums ? Crc32COf(content) : null;
-        var md5 = crc is null ? Convert.ToBase64String(await MD5.HashDataAsync(content, cancellation)) : null;
-        var stored = await CallAsync(async client =>
-        {
-            content.Position = 0;
-            var request = Upload(key, content);
-            request.ChecksumCRC32C = crc;
-            request.MD5Digest = md5;
-            request.IfNoneMatch = overwrite ? null : "*";
-
-            // Under TLS, the signed checksum protects the body without a pass of SHA-256.
-            request.DisablePayloadSigning = !_settings.Endpoint.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
-            try
-            {
-                return await client.PutObjectAsync(request, cancellation);
-            }
-            catch (AmazonS3Exception e) when (e.ErrorCode == "PreconditionFailed")
-            {
-                return null;
-            }
-        }, cancellation);
-        if (stored is not null && crc is not null && stored.ChecksumCRC32C != crc)
+        var request = await UploadOfAsync(key, content, cancellation);
+        request.IfNoneMatch = overwrite ? null : "*";
+        var stored = await SendAsync(request, cancellation);
+        if (stored is not null && request.ChecksumCRC32C is { } crc && stored.ChecksumCRC32C != crc)
             throw _context.Refused($"{_settings} did not confirm the CRC32C checksum of {key}",
                 $"set {S3Properties.ChecksumsEnabled}=false, so that it verifies Content-MD5 instead");
         return stored is not null;
@@ -110,21 +91,27 @@ public sealed class S3Store : IObjectStore
 
     /// <summary>Writes an object if it still has an ETag. Returns the new ETag; null if it has another.</summary>
     /// <param name="etag">Null if the object must not exist.</param>
-    public Task<string?> ReplaceAsync(string key, byte[] content, string? etag, CancellationToken cancellation) =>
-        CallAsync<string?>(async client =>
+    public async Task<string?> ReplaceAsync(string key, byte[] content, string? etag, CancellationToken cancellation)
+    {
+        var isBare = _takesBareETags;
+        var written = await WriteAsync(isBare ? etag?.Trim('"') : etag);
+        if (written is not null || etag is null || isBare || (await ReadAsync(key, cancellation))?.Version != etag)
+            return written;
+
+        // The store has refused the ETag that the object has.
+        written = await WriteAsync(etag.Trim('"'));
+        if (written is not null)
+            _takesBareETags = true;
+        return written;
+
+        async Task<string?> WriteAsync(string? match)
         {
             using var stream = new MemoryStream(content);
-            var request = Upload(key, stream);
-            (request.IfMatch, request.IfNoneMatch) = (etag, etag is null ? "*" : null);
-            try
-            {
-                return (await client.PutObjectAsync(request, cancellation)).ETag;
-            }
-            catch (AmazonS3Exception e) when (e.ErrorCode is "PreconditionFailed" or "NoSuchKey")
-            {
-                return null;
-            }
-        }, cancellation);
+            var request = await UploadOfAsync(key, stream, cancellation);
+            (request.IfMatch, request.IfNoneMatch) = (match, match is null ? "*" : null);
+            return (await SendAsync(request, cancellation))?.ETag;
+        }
+    }
 
     /// <summary>Returns an object with its ETag; null if there is none.</summary>
     public Task<(byte[] Content, string Version)?> ReadAsync(string key, CancellationToken cancellation) =>
@@ -149,10 +136,13 @@ public sealed class S3Store : IObjectStore
     /// <summary>Checks that the bucket exists and that the credentials may list the prefix.</summary>
     public Task CheckAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, null, 1, cancellation);
 
+    public override string ToString() => $"{_settings}";
+
     public void Dispose()
     {
         _first.Dispose();
         _moved?.Dispose();
+        _http.Dispose();
     }
 
     /// <summary>The SDK computes this checksum only with a native extension.</summary>
@@ -168,8 +158,8 @@ public sealed class S3Store : IObjectStore
 
     private AmazonS3Client Connect(S3Settings settings)
     {
-        var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = _context.RequestTimeout };
-        config.HttpClientFactory = _connections;
+        var config = new AmazonS3Config { MaxErrorRetry = 0 };
+        config.HttpClientFactory = new Connections(_http);
         config.BufferSize = SendBufferBytes;
         if (settings.Endpoint.Length > 0)
             (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) =
@@ -189,7 +179,8 @@ public sealed class S3Store : IObjectStore
         (refusal.InnerException as HttpErrorResponseException)?.Response.GetHeaderValue("x-amz-bucket-region")
             is { Length: > 0 } region && region.All(c => char.IsAsciiLetterOrDigit(c) || c == '-') ? region : null;
 
-    private PutObjectRequest Upload(string key, Stream content) => new()
+    [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that every store verifies.")]
+    private async Task<PutObjectRequest> UploadOfAsync(string key, Stream content, CancellationToken token) => new()
     {
         BucketName = _settings.Bucket,
         Key = key,
@@ -199,7 +190,31 @@ public sealed class S3Store : IObjectStore
         ServerSideEncryptionMethod = _settings.Encryption.Length > 0 ? new(_settings.Encryption) : null,
         ServerSideEncryptionKeyManagementServiceKeyId = _settings.KmsKey.Length > 0 ? _settings.KmsKey : null,
         CannedACL = _settings.Acl.Length > 0 ? new(_settings.Acl) : null,
+        ChecksumCRC32C = _settings.SendsChecksums ? Crc32COf(content) : null,
+        MD5Digest = _settings.SendsChecksums ? null : Convert.ToBase64String(await MD5.HashDataAsync(content, token)),
+
+        // Under TLS, the signed checksum protects the body without signed chunks, which Cloudflare's R2 refuses.
+        DisablePayloadSigning = !_settings.Endpoint.StartsWith("http:", StringComparison.OrdinalIgnoreCase),
     };
+
+    /// <summary>Returns null if the request has a condition that does not hold.</summary>
+    private Task<PutObjectResponse?> SendAsync(PutObjectRequest request, CancellationToken cancellation)
+    {
+        var (content, isConditional) = (request.InputStream, (request.IfMatch ?? request.IfNoneMatch) is not null);
+        return CallAsync<PutObjectResponse?>(async client =>
+        {
+            content.Position = 0;
+            request.InputStream = content; // The SDK replaces it with a wrapper.
+            try
+            {
+                return await client.PutObjectAsync(request, cancellation);
+            }
+            catch (AmazonS3Exception e) when (isConditional && e.ErrorCode is "PreconditionFailed" or "NoSuchKey")
+            {
+                return null;
+            }
+        }, cancellation);
+    }
 
     private async Task<T> InRegionAsync<T>(Func<AmazonS3Client, Task<T>> request)
     {
@@ -229,21 +244,19 @@ public sealed class S3Store : IObjectStore
             && e.ErrorCode is not ("RequestTimeout" or "ExpiredToken" or "BadDigest" or "XAmzContentChecksumMismatch")
             && e.ErrorCode?.Contains("Throttl", StringComparison.Ordinal) != true)
         {
-            throw _context.Refused(
-                $"{_settings} refused a request: {e.Message} ({e.ErrorCode})", _settings.Remedy, e);
+            throw _context.Refused($"{_settings} refused a request: {e.Message} ({e.ErrorCode})",
+                e.ErrorCode == "RequestTimeTooSkewed" ? "correct this machine's clock" : _settings.Remedy, e);
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && e is AmazonServiceException
-            or AmazonClientException or HttpRequestException or IOException or OperationCanceledException)
+        catch (Exception e) when (!cancellation.IsCancellationRequested
+            && (e is AmazonServiceException or AmazonClientException || TransientStoreException.IsOfNetwork(e)))
         {
-            throw _context.Unavailable($"{_settings} is not available: {e.Message}", e);
+            throw new TransientStoreException($"{this}", e);
         }
     }
 
     /// <summary>Applies connector.allowed.hosts to every connection, also to one that a catalog names.</summary>
-    private sealed class Connections(IStoreContext context) : HttpClientFactory
+    private sealed class Connections(HttpClient http) : HttpClientFactory
     {
-        private readonly HttpOptions _options = new() { Timeout = context.RequestTimeout };
-
-        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => context.Http.CreateShared(_options);
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => http;
     }
 }

@@ -18,7 +18,7 @@ public abstract class StoreKind
     /// <summary>The property that names the bucket or container.</summary>
     public abstract StringSetting Bucket { get; }
 
-    public abstract IEnumerable<string> Hosts(SettingValues config, IStoreContext context);
+    public abstract IEnumerable<string> Hosts(SettingValues config, IEnumerable<string> given, IStoreContext context);
 
     /// <summary>Throws <see cref="IStoreContext.Invalid"/> if the properties do not fit together.</summary>
     public abstract void Check(SettingValues config, IStoreContext context);

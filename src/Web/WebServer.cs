@@ -12,6 +12,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Core.Audit;
 using Millrace.Web.Access;
 using Millrace.Web.Feeds;
+using Millrace.Web.Manifests;
 using Millrace.Web.Metrics;
 using Millrace.Web.Rest;
 using Millrace.Web.Subjects;
@@ -85,14 +86,20 @@ public sealed class WebServer : IAsyncDisposable
         var worker = new WorkerInfo(() => node.ClusterId, () => node.Failure ?? node.NotReady)
         {
             Loggers = console.Loggers,
+            Backup = console.Backup,
             SqlReaderOf = console.Sql.ReaderOfAsync,
         };
         MapRoutes(application, connectors, worker, () => node.Clients);
         var feeds = new FeedRoutes(new KafkaClients(caller => console.ClusterOf(caller, gate.Security)), console.Sql);
         feeds.Map(application);
         application.Lifetime.ApplicationStopped.Register(feeds.Dispose);
+        var manifests = new ManifestRoutes(node, connectors, console.Sql,
+            caller => console.ClusterOf(caller, gate.Security), console.Registry.Settings.Topic);
+        manifests.Map(application);
+        application.Lifetime.ApplicationStopped.Register(manifests.Dispose);
         await application.StartAsync();
         groups.Start();
+        pipeline.Samples.Start();
         return new WebServer(application, pipeline, groups, gate, logins);
     }
 
@@ -114,6 +121,7 @@ public sealed class WebServer : IAsyncDisposable
     {
         ConnectRest.Map(
             application, new CallerConnectors(connectors, () => Caller.Current), worker, ConsolePipeline.Path);
+        new BackupRoutes(worker.Backup).Map(application);
         application.MapGet("/clients", () => Results.Json(clients(), RestBodies.SnakeCase));
     }
 

@@ -13,6 +13,13 @@ internal static class Clicks
     /// </summary>
     public static Task AutoFocusAsync(this ILocator field) => Expect(field).ToBeFocusedAsync();
 
+    public static async Task LogInAsync(this IPage page, string user, string? password = null)
+    {
+        await page.GetByLabel("User").FillAsync(user);
+        await page.GetByLabel("Password").FillAsync(password ?? $"{user}-secret");
+        await page.ButtonAsync("Log in");
+    }
+
     /// <summary>Replaces the text of the SQL page's editor.</summary>
     public static async Task WriteSqlAsync(this IPage page, string text)
     {

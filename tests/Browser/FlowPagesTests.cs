@@ -30,7 +30,7 @@ public sealed class FlowPagesTests(Chromium chromium)
         Assert.Equal(0, await postgres.ScalarAsync<long>("copy", "SELECT count(*) FROM pg_stat_user_tables"));
 
         await page.ButtonAsync("Create pipeline");
-        await Expect(page.GetByText("following")).ToBeVisibleAsync();
+        await Expect(page.Locator(".head .tag").First).ToHaveTextAsync("following");
         await Expect(page.GetByLabel("Tables").Locator("td"))
             .ToContainTextAsync(["public.orders", "shop.public.orders"]);
         Assert.Equal(270, await postgres.ScalarAsync<long>("copy", "SELECT sum(total) FROM orders"));
@@ -52,7 +52,6 @@ public sealed class FlowPagesTests(Chromium chromium)
 
         using var http = SecuredHttp.Client($"http://{server.Http}");
         await http.Send("POST /sql", "DROP TABLE orders CASCADE");
-        await page.ButtonAsync("Delete…");
         await page.ButtonAsync("Delete pipeline");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Flow", Exact = true })).ToBeVisibleAsync();
         Assert.Equal(0, await postgres.ScalarAsync<long>("postgres", "SELECT count(*) FROM pg_replication_slots"));
@@ -74,6 +73,7 @@ public sealed class FlowPagesTests(Chromium chromium)
         await Expect(checks).ToContainTextAsync("<i>notes");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Create pipeline" })).ToBeDisabledAsync();
 
+        await page.GetByText("Patterns").ClickAsync();
         await page.GetByLabel("Exclude").FillAsync("*notes");
         await page.ButtonAsync("Run checks");
         await Expect(checks).ToContainTextAsync("Ready to copy 1 table as shop");
@@ -95,11 +95,12 @@ public sealed class FlowPagesTests(Chromium chromium)
         await page.Locator(".crumb").ClickAsync();
         var names = page.GetByLabel("Graph").Locator("b");
         await Expect(names).ToHaveCountAsync(5);
-        Assert.Equivalent(new[] { "shop-source", "shop.public.orders", "<u>takings", "shop", "<s>reports/1" },
+        Assert.Equivalent(new[] { "postgres", "shop.public.orders", "<u>takings", "copy", "<s>reports/1" },
             await names.AllTextContentsAsync(), strict: true);
+        await Expect(page.Locator(".node:is(.source, .sink) .product")).ToHaveTextAsync(["PostgreSQL", "PostgreSQL"]);
 
         await page.GetByLabel("Search the flow").FillAsync("reports");
-        await Expect(names).ToHaveTextAsync(["shop-source", "shop.public.orders", "<u>takings", "<s>reports/1"]);
+        await Expect(names).ToHaveTextAsync(["postgres", "shop.public.orders", "<u>takings", "<s>reports/1"]);
         await page.Locator(".node.group").ClickAsync();
         await Expect(page.Locator("h1")).ToContainTextAsync("<s>reports/1");
         await page.GoBackAsync();

@@ -11,9 +11,9 @@ public sealed class LoginPageTests(Chromium chromium)
     {
         await using var server = await MillraceServer.Start(SecuredHttp.Arguments(["admin", "ann"]));
         var page = await chromium.OpenAsync($"http://{server.Http}/");
-        await LogInAsync(page, "admin", "wrong");
+        await page.LogInAsync("admin", "wrong");
         await Expect(page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("The user or the password is wrong.");
-        await LogInAsync(page, "admin");
+        await page.LogInAsync("admin");
         await page.GetByTitle("Topics").ClickAsync();
         await page.CreateTopicAsync("payroll");
         await page.GetByRole(AriaRole.Link, new() { Name = "Audit log" }).ClickAsync();
@@ -29,7 +29,7 @@ public sealed class LoginPageTests(Chromium chromium)
         await page.ButtonAsync("Log out");
         await Expect(second.GetByText("Your session has ended")).ToBeVisibleAsync();
 
-        await LogInAsync(second, "ann");
+        await second.LogInAsync("ann");
         await Expect(second.GetByText("No topics")).ToBeVisibleAsync();
         await Expect(second.GetByRole(AriaRole.Link, new() { Name = "Log" })).ToHaveCountAsync(0);
         await second.GetByRole(AriaRole.Link, new() { Name = "Overview" }).ClickAsync();
@@ -52,7 +52,7 @@ public sealed class LoginPageTests(Chromium chromium)
         await Poll.Until(async () =>
         {
             if (await login.IsVisibleAsync())
-                await LogInAsync(page, "admin");
+                await page.LogInAsync("admin");
             return await heading.IsVisibleAsync();
         }, () => page.Url);
 
@@ -63,11 +63,4 @@ public sealed class LoginPageTests(Chromium chromium)
 
     private static ILocator Row(IPage page, string text) =>
         page.GetByRole(AriaRole.Row).Filter(new() { HasText = text });
-
-    private static async Task LogInAsync(IPage page, string user, string? password = null)
-    {
-        await page.GetByLabel("User").FillAsync(user);
-        await page.GetByLabel("Password").FillAsync(password ?? $"{user}-secret");
-        await page.ButtonAsync("Log in");
-    }
 }

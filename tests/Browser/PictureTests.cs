@@ -68,6 +68,7 @@ public sealed partial class PictureTests(Chromium chromium)
         {
             ("topics", "topics"), ("settings", $"topics/{Shop.Views}/settings"), ("groups", "groups"),
             ("connectors", "connectors"), ("brokers", "brokers/1"), ("access", "access"), ("log", "log"),
+            ("pipeline", "flow/pipelines/shop"),
         })
         {
             await page.GotoAsync($"{console}/{address}");
@@ -89,13 +90,13 @@ public sealed partial class PictureTests(Chromium chromium)
         foreach (var (field, database) in new[] { ("Source URL", "shop"), ("Target URL", "analytics") })
             await page.GetByLabel(field)
                 .FillAsync($"postgresql://postgres:pw@127.0.0.1:{shop.Postgres.Port}/{database}");
+        await page.ButtonAsync("Choose tables and columns");
+        await Expect(page.GetByLabel("public.stock")).ToBeCheckedAsync();
         await page.ButtonAsync("Run checks");
-        await page.GetByText("In the target, after the initial copy").ClickAsync();
+        await Expect(page.GetByText("Ready to copy")).ToBeVisibleAsync();
         await TakeAsync(page, "new-pipeline");
         await page.ButtonAsync("Create pipeline");
-        await Expect(page.GetByText(PartlyCopied())).ToBeVisibleAsync();
-        await TakeAsync(page, "pipeline");
-        await Expect(page.GetByText("following")).ToBeVisibleAsync();
+        await Expect(page.Locator(".head .tag").First).ToHaveTextAsync("following");
     }
 
     /// <summary>On the page of a new connector.</summary>
@@ -127,22 +128,21 @@ public sealed partial class PictureTests(Chromium chromium)
     private static async Task<int> BehindAsync(IPage page) => int.Parse(await page.Locator(".facts b").First
         .InnerTextAsync(), NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
 
-    /// <summary>As high as what is on the page.</summary>
-    private static async Task TakeAsync(IPage page, string name)
+    /// <summary>As high as what is on the page. Does nothing unless pictures are wanted.</summary>
+    internal static async Task TakeAsync(IPage page, string name)
     {
+        if (string.IsNullOrEmpty(Folder))
+            return;
         await page.SetViewportSizeAsync(Width, Height);
-        await Expect(page.Locator("main td, main .tile, main details").First).ToBeVisibleAsync();
+        await Expect(page.Locator("main td, main .tile, main details, main li").First).ToBeVisibleAsync();
         var last = await page.Locator("main > *").Last.BoundingBoxAsync();
         await page.SetViewportSizeAsync(Width, Math.Clamp((int)(last!.Y + last.Height) + 20, MinHeight, Height));
         await page.ScreenshotAsync(new()
         {
-            Path = Path.Combine(Folder!, $"console-{name}.png"),
+            Path = Path.Combine(Folder, $"console-{name}.png"),
             Animations = ScreenshotAnimations.Disabled,
         });
     }
-
-    [GeneratedRegex(@"copying [2-9]\d")]
-    private static partial Regex PartlyCopied();
 
     [GeneratedRegex(@"[1-9][\d,.]* records/s")]
     private static partial Regex Busy();

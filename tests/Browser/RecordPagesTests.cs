@@ -34,7 +34,8 @@ public sealed class RecordPagesTests(Chromium chromium, SharedServer server)
         await ClickTwiceAsync(page, "Send");
 
         Assert.Equal("0", await RunAsync("consume events --exit -f %o"));
-        await Expect(page.GetByText("1 record", new() { Exact = true })).ToHaveCountAsync(2); // above and below
+        await Expect(page.GetByText("1 record", new() { Exact = true })).ToBeVisibleAsync();
+        await Expect(page.GetByText("1 offset", new() { Exact = true })).ToBeVisibleAsync();
     }
 
     [Fact]

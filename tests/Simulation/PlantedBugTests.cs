@@ -46,6 +46,12 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     public void IsFoundInATieredCluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true, IsTiered: true));
 
+    [Theory]
+    [InlineData("CommitsAreNotPaused", "records are copied", 14)]
+    [InlineData("OwnershipIgnored", "a replaced cluster has written", 9)]
+    public void IsFoundByARestore(string bug, string violation, int seed) =>
+        AssertFound(bug, violation, Seed.Restoring(seed));
+
     private void AssertFound(string bug, string violation, Seed first)
     {
         var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, first, MaxSeeds);

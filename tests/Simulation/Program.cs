@@ -19,15 +19,16 @@ if (rest is ["--scale", var brokers, var partitions])
     return 0;
 }
 
-var isTiered = rest is ["--tiered", ..];
+var isRestored = rest is ["--restored", ..];
+var isTiered = isRestored || rest is ["--tiered", ..];
 var isCluster = isTiered || rest is ["--cluster", ..];
 rest = isCluster ? rest[1..] : rest;
 if (rest is [var one] && int.TryParse(one, CultureInfo.InvariantCulture, out var seed))
-    return Seeds.Replay(new Seed(seed, isCluster, isTiered), Console.Out.WriteLine) ? 0 : 1;
+    return Seeds.Replay(new Seed(seed, isCluster, isTiered, isRestored), Console.Out.WriteLine) ? 0 : 1;
 if (rest is ["--find", var bug, var violation, var start])
 {
     const int MaxSeeds = 1000;
-    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster, isTiered);
+    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster, isTiered, isRestored);
     var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, firstSeed, MaxSeeds);
     Console.WriteLine(found is null ? $"None of {MaxSeeds} seeds finds it." : $"seed {found.Value.Seed}");
     return found is null ? 1 : 0;
@@ -37,7 +38,7 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 {
     var from = more is ["--from", var first] ? int.Parse(first, CultureInfo.InvariantCulture) : 1;
     var watch = Stopwatch.StartNew();
-    var result = Seeds.Run(new Seed(from, isCluster, isTiered), seeds);
+    var result = Seeds.Run(new Seed(from, isCluster, isTiered, isRestored), seeds);
     Console.WriteLine(result.Sometimes);
     foreach (var failure in result.Failures)
         Console.WriteLine(failure);
@@ -50,5 +51,6 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 
 Console.Error.WriteLine(
     "usage: sim [--cluster] SEED | sim [--cluster] --seeds N [--from S] | sim --scale BROKERS PARTITIONS"
-    + " | sim [--cluster] --find BUG VIOLATION FROM. --tiered is --cluster with remote storage.");
+    + " | sim [--cluster] --find BUG VIOLATION FROM. --tiered is --cluster with remote storage,"
+    + " and --restored also loses and restores that cluster.");
 return 2;

@@ -8,28 +8,33 @@ public sealed class SeedTests
     private const int LongFormFactor = 10;
     private const int FurtherSeeds = 6;
     private const Rare FirstTiered = Rare.FollowerStartedFromStore;
+    private const Rare FirstRestored = Rare.PartialPointStored;
 
     /// <summary>These take hundreds of seeds, so only the long form must reach them.</summary>
     private static readonly Rare[] VeryRare =
     [
         Rare.CrashDuringRoll, Rare.FailedWrite, Rare.DeposedLeaderAsked, Rare.DirectoryFailed, Rare.DirectoryAbsent,
-        Rare.DirectoryReplaced,
+        Rare.DirectoryReplaced, Rare.StoppedOneByOne,
     ];
 
     [Fact]
     public void ASingleNodeKeepsItsPromisesOnEveryRarePath() =>
-        Check(isCluster: false, shortForm: 50, path => path < Rare.LeaderChanged);
+        Check(new Seed(1, IsCluster: false), shortForm: 50, path => path < Rare.LeaderChanged);
 
     [Fact]
     public void AClusterKeepsItsPromisesOnEveryRarePath() =>
-        Check(isCluster: true, shortForm: 20, path => path is >= Rare.LeaderChanged and < FirstTiered);
+        Check(new Seed(1, IsCluster: true), shortForm: 20, path => path is >= Rare.LeaderChanged and < FirstTiered);
 
     [Fact]
-    public void ATieredClusterKeepsItsPromisesOnEveryRarePath() =>
-        Check(isCluster: true, shortForm: 7, path => path >= FirstTiered, isTiered: true);
+    public void ATieredClusterKeepsItsPromisesOnEveryRarePath() => Check(
+        new Seed(1, IsCluster: true, IsTiered: true), shortForm: 7, path => path is >= FirstTiered and < FirstRestored);
+
+    [Fact]
+    public void ARestoredClusterKeepsThePromisesOfItsPoints() =>
+        Check(Seed.Restoring(1), shortForm: 8, path => path >= FirstRestored);
 
     /// <summary>Every change to the broker reshuffles the runs, so seeds are added until every path is taken.</summary>
-    private static void Check(bool isCluster, int shortForm, Func<Rare, bool> applies, bool isTiered = false)
+    private static void Check(Seed kind, int shortForm, Func<Rare, bool> applies)
     {
         var isLong = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
         var count = Environment.GetEnvironmentVariable("MILLRACE_SEEDS") is { Length: > 0 } given
@@ -39,7 +44,7 @@ public sealed class SeedTests
 
         for (var (next, last) = (1, 4 * count); next <= last && missing.Count > 0; next += count, count = FurtherSeeds)
         {
-            var result = Seeds.Run(new Seed(next, isCluster, isTiered), count);
+            var result = Seeds.Run(kind with { Number = next }, count);
             Assert.True(result.Failures.Count == 0, string.Join("\n\n", result.Failures.Take(5)));
             missing.RemoveAll(path => result.Sometimes[path] > 0);
         }

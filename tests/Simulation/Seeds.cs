@@ -4,11 +4,15 @@ using Millrace.Simulation.Machine;
 namespace Millrace.Simulation;
 
 /// <summary>What decides a run.</summary>
-internal readonly record struct Seed(int Number, bool IsCluster, bool IsTiered = false)
+internal readonly record struct Seed(int Number, bool IsCluster, bool IsTiered = false, bool IsRestored = false)
 {
+    public static Seed Restoring(int number) => new(number, IsCluster: true, IsTiered: true, IsRestored: true);
+
     /// <summary>The arguments of <c>./dev sim</c> that replay it.</summary>
     public override string ToString() =>
-        IsTiered ? $"--tiered {Number}" : IsCluster ? $"--cluster {Number}" : $"{Number}";
+        IsRestored ? $"--restored {Number}"
+        : IsTiered ? $"--tiered {Number}"
+        : IsCluster ? $"--cluster {Number}" : $"{Number}";
 }
 
 /// <summary>What many seeds have shown.</summary>

@@ -83,6 +83,11 @@ internal enum Rare
     OrphanRemoved,
     CompactedInStore,
     RemoteTopicDeleted,
+
+    /// <summary>This and the following paths exist only with restore points.</summary>
+    PartialPointStored,
+    StoppedTogether,
+    StoppedOneByOne,
 }
 
 /// <summary>How often each rare path was gone.</summary>

@@ -4,6 +4,7 @@ using Millrace.Simulation.Cluster;
 using Millrace.Simulation.Ledgers;
 using Millrace.Simulation.Machine;
 using Millrace.Simulation.Network;
+using Millrace.Simulation.Restoring;
 using Millrace.Simulation.SingleNode;
 using Millrace.Simulation.Tiering;
 
@@ -19,6 +20,7 @@ internal sealed class World
     public const string VolatilePrefix = "volatile";
 
     private readonly StepChecks _steps;
+    private readonly bool _isRestored;
 
     public World(Seed seed, PlantedBug bug = PlantedBug.None, Action<string>? print = null, int? nodes = null)
     {
@@ -36,6 +38,7 @@ internal sealed class World
         Shares = new ShareLedger(this);
         Leaders = new LeaderLedger(this);
         _steps = new StepChecks(this);
+        _isRestored = seed.IsRestored;
         Tiering = seed.IsTiered ? new TieredTopics(this) : null;
     }
 
@@ -73,6 +76,12 @@ internal sealed class World
     /// <summary>Null unless the cluster has remote storage.</summary>
     public TieredTopics? Tiering { get; }
 
+    /// <summary>The objects of the backup, which outlive the world.</summary>
+    public MemoryRemoteStore Objects { get; init; } = new();
+
+    /// <summary>Null unless the brokers take restore points.</summary>
+    public Bucket? BackupBucket => _isRestored ? new Bucket(this) { Memory = Objects, IsChecked = false } : null;
+
     public int PowerCuts { get; set; }
 
     /// <summary>How often a broker was started.</summary>
@@ -91,7 +100,9 @@ internal sealed class World
     public void Run()
     {
         Trace.Line($"seed {Seed}: {Scenario}");
-        if (IsCluster)
+        if (_isRestored)
+            new RestoreRun(this).Run();
+        else if (IsCluster)
             new ClusterRun(this).Run();
         else
             new SingleNodeRun(this, _steps).Run();

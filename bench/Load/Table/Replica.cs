@@ -50,7 +50,7 @@ internal sealed class Pipeline(PrivatePostgres source, PrivatePostgres target, M
 
     public string TargetUser { get; init; } = "postgres";
 
-    public override Task CopyAsync(string database, string tables) => CommandAsync(
+    public override Task CopyAsync(string database, string tables) => CommandAsync(server,
     [
         "replicate", $"postgresql://postgres@127.0.0.1:{Source.Port}/{database}",
         $"postgresql://{TargetUser}@127.0.0.1:{Target.Port}/{database}", .. Options,
@@ -64,11 +64,11 @@ internal sealed class Pipeline(PrivatePostgres source, PrivatePostgres target, M
         response.EnsureSuccessStatusCode();
     }
 
-    public override Task DeleteAsync(string database) => CommandAsync("pipeline", "delete", database);
+    public override Task DeleteAsync(string database) => CommandAsync(server, "pipeline", "delete", database);
 
     public override string ToString() => "millrace replicate";
 
-    private async Task CommandAsync(params string[] arguments)
+    public static async Task CommandAsync(MillraceServer server, params string[] arguments)
     {
         await using var command = MillraceServer.Run([.. arguments, "--http", server.Http]);
         var output = await command.Output.ReadToEndAsync();

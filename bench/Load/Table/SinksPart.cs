@@ -28,6 +28,7 @@ internal sealed class SinksPart(SinkLoad load, SinkScene scene, ChangeTopic topi
         ["s3"] = new S3Load(),
         ["redis"] = new RedisLoad(),
         ["opensearch"] = new SearchLoad(),
+        ["clickhouse"] = new ClickHouseLoad(),
         ["mirror"] = new MirrorLoad(),
         ["pubsub"] = new PubSubLoad(),
     };

@@ -31,6 +31,11 @@ public sealed class TableTests
             Note("journal", await Record.ExceptionAsync(() => JournalPart.RunAsync(report)));
         foreach (var (name, load) in SinksPart.Loads().Where(it => Plan.Has("sinks") || Plan.Has($"sink-{it.Key}")))
             Note($"sink-{name}", await Record.ExceptionAsync(() => SinksPart.RunAsync(report, load)));
+        foreach (var (name, load) in SinksPart.Loads())
+        {
+            if (load is StoreLoad store && (Plan.Has("targets") || Plan.Has($"target-{name}")))
+                Note($"target-{name}", await Record.ExceptionAsync(() => TargetsPart.RunAsync(report, store)));
+        }
         if (Plan.Has("sql"))
             Note("sql", await Record.ExceptionAsync(() => SqlPart.RunAsync(report)));
         if (Plan.Has("sql-state"))

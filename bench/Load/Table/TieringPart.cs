@@ -70,6 +70,7 @@ internal static class TieringPart
     [
         "remote.log.storage.system.enable=true", $"remote.log.storage.url={url}",
         "remote.log.manager.task.interval.ms=250", "remote.log.upload.interval.ms=2000",
+        "remote.log.deleted.retention.ms=0",
     ];
 
     private static void Produce(Report report, PrivateMinio minio, MillraceServer server)

@@ -11,7 +11,7 @@ namespace Millrace.Load.Table;
 /// </summary>
 internal static class ViewsPart
 {
-    private const int Views = 50, TransactionsPerSecond = 20, Changes = 60;
+    private const int Views = 50, TransactionsPerSecond = 20, Changes = 60, WarmUpRounds = 3;
 
     private const string Fill = "CPU s to fill", Busy = "CPU ms per transaction", Idle = "% of a core when idle";
     private const string Disk = "MB of state and results", AllDisk = "MB in all";
@@ -19,6 +19,9 @@ internal static class ViewsPart
 
     private const string Spent = "CREATE MATERIALIZED VIEW spent AS "
         + "SELECT customer, sum(cents) AS cents, count(*) FROM orders GROUP BY customer";
+
+    /// <summary>Long enough for an idle source's periodic work to occur.</summary>
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
     private static readonly string[] Protocols = ["prepared", "simple"];
 
@@ -101,8 +104,8 @@ internal static class ViewsPart
         });
         await WriteAsync();
         var busy = await CpuOfAsync(WriteAsync);
-        await Task.Delay(Plan.Duration / 2, cancellation);
-        var idle = await CpuOfAsync(() => Task.Delay(Plan.Duration, cancellation)) / Plan.Duration.TotalSeconds;
+        await Task.Delay(IdleTime / 2, cancellation);
+        var idle = await CpuOfAsync(() => Task.Delay(IdleTime, cancellation)) / IdleTime.TotalSeconds;
         return [new(Fill, fill), new(Busy, 1000 * busy / transactions), new(Idle, 100 * idle)];
 
         async Task<double> CpuOfAsync(Func<Task> run)
@@ -127,7 +130,8 @@ internal static class ViewsPart
         await server.StartAsync();
         await server.RunAsync(Spent);
         await server.WriteAsync($"{Spent}; CREATE UNIQUE INDEX ON spent (customer); ANALYZE spent");
-        LookUp(server.Url); // Lets the server compile the path.
+        for (var round = 0; round < WarmUpRounds; round++)
+            LookUp(server.Url); // Lets the server compile the path.
         var results = report.Alternate([server.Url, server.SourceUrl], LookUp);
         foreach (var protocol in Protocols)
             report.Add(Row.Of($"Lookups by key beside PostgreSQL, {protocol}, per second", results, protocol) with
@@ -139,7 +143,7 @@ internal static class ViewsPart
     private static Figure[] LookUp(string url) => Array.ConvertAll(Protocols, protocol =>
     {
         var output = Wait(() => ChildProcess.Run(
-            $"\\set id random(1, {ViewServer.Customers})\nSELECT * FROM spent WHERE customer = :id",
+            $"\\set id random(1, {ViewServer.Customers})\nSELECT * FROM spent WHERE customer = :id;\n",
             Path.Combine(PrivatePostgres.Binaries()!, "pgbench"), "-n", "-f", "-", "-M", protocol, "-c", "4",
             "-T", $"{Math.Ceiling(Plan.Duration.TotalSeconds)}", url));
         var rate = output.Split("tps = ")[1].Split(' ')[0];

@@ -50,12 +50,13 @@ internal sealed record ClusterFacts(ClusterDescription Cluster)
 /// <summary>The settings of one resource by name.</summary>
 internal sealed class Settings(IEnumerable<ConfigValue> values)
 {
-    private readonly Dictionary<string, string?> _values =
-        values.ToDictionary(value => value.Name, value => value.Value);
+    private readonly Dictionary<string, ConfigValue> _values = values.ToDictionary(value => value.Name);
 
     public static Settings None { get; } = new([]);
 
-    public string? this[string name] => _values.GetValueOrDefault(name);
+    public string? this[string name] => _values.GetValueOrDefault(name)?.Value;
+
+    public bool IsSet(string name) => _values.GetValueOrDefault(name) is { Source: not ConfigSource.Default };
 
     public bool IsOn(string name) => bool.TryParse(this[name], out var isOn) && isOn;
 

@@ -40,18 +40,18 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         if (facts.Unreachable.Count > 0)
             return facts; // their partitions cannot be read
         var topics = await cluster.Topics.ListAsync(cancellation);
-        var future = OffsetSpec.At(DateTimeOffset.UtcNow + TimeSpan.FromDays(1));
+        var tomorrow = OffsetSpec.At(DateTimeOffset.UtcNow + TimeSpan.FromDays(1));
         var groups = await TryAsync("groups", GroupsAsync()) ?? [];
         var directories = await TryAsync("data directories", cluster.LogDirectoriesAsync(cancellation)) ?? [];
         _withoutStore.UnionWith(TieringChecks.WithoutStore(facts with { Directories = directories }));
+        var future = await TryAsync("timestamps of records", cluster.Topics.OffsetsAsync(
+            topics.SelectMany(topic => topic.TopicPartitions).Except(_withoutStore), tomorrow, cancellation));
         return facts with
         {
             HasAuthorizer = await HasAuthorizerAsync(),
             Topics = topics,
             TopicSettings = await TryAsync("settings of topics", SettingsAsync(topics)) ?? facts.TopicSettings,
-            FromTheFuture = (await cluster.Topics.OffsetsAsync(
-                topics.SelectMany(topic => topic.TopicPartitions).Except(_withoutStore), future, cancellation))
-                .Where(found => found.Value >= 0).ToDictionary(),
+            FromTheFuture = future?.Where(found => found.Value >= 0).ToDictionary() ?? [],
             Groups = groups,
             Standstills = (LooksBack ? await TryAsync("commits of groups", StandstillsAsync(groups)) : null)
                 ?? facts.Standstills,

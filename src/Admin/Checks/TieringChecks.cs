@@ -25,8 +25,10 @@ internal static class TieringChecks
         where replica.Remote is not null && (isFailing || replica.Remote.EndOffset < 0)
         select replica.Partition;
 
+    /// <summary>A cluster that tiers everything does so for its backup, and may well want its disks whole.</summary>
     private static IEnumerable<Finding> KeptLocally(ClusterFacts facts) =>
         from topic in facts.Topics
+        where !facts.BrokerSettings.Values.Any(broker => broker.IsOn(BackupChecks.TiersNewTopics))
         let settings = facts.Of(topic)
         where IsUploaded(settings) && !topic.Name.StartsWith('_')
         where settings.Number("local.retention.ms") < 0 && settings.Number("local.retention.bytes") < 0

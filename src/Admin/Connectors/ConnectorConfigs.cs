@@ -5,6 +5,7 @@ using Millrace.Admin.Topics;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Tables;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 
@@ -19,6 +20,9 @@ namespace Millrace.Admin.Connectors;
 public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secrets = null)
 {
     internal const string Connector = "connector-";
+
+    /// <summary>The time of a capture's restore. It is beside the properties, which only a server can seal.</summary>
+    internal const string RestoredAt = "restored_at_ms";
     private const string Target = "target-state-";
     private const int CompactionLagMs = 100;
 
@@ -67,7 +71,7 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         foreach (var (name, json) in values)
         {
             using var value = JsonDocument.Parse(plain.GetValueOrDefault(name, json));
-            if (value.RootElement.GetProperty("properties").Deserialize<Dictionary<string, string>>() is { } given)
+            if (PropertiesOf(value.RootElement) is { } given)
                 connectors[name] = new StoredConnector(given, targets.GetValueOrDefault(name))
                 {
                     IsFromOlderVersion = !value.RootElement.TryGetProperty(StoredConnector.ResolvesReferences, out _),
@@ -158,6 +162,14 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         }
 
         return isRewritten;
+    }
+
+    private static Dictionary<string, string>? PropertiesOf(JsonElement record)
+    {
+        var given = record.GetProperty("properties").Deserialize<Dictionary<string, string>>();
+        if (given is not null && record.TryGetProperty(RestoredAt, out var time))
+            given[JournalProperties.Repairs.Name] = RepairRequest.AppendRestore(given, time.GetInt64());
+        return given;
     }
 
     private static string? Name(string key, string prefix) =>

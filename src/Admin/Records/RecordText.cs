@@ -6,6 +6,7 @@ using System.Text.Unicode;
 using Millrace.Client.Consuming;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Admin.Records;
 
@@ -44,7 +45,11 @@ public sealed record DecodedValue(DecodedKind Kind, string Text)
 
 /// <summary>A row change: its operation (c, u, d, r, t or m) and the readable JSON of its parts, each null if absent.
 /// </summary>
-public sealed record DebeziumChange(string Operation, string? Before, string? After, string? Source);
+public sealed record DebeziumChange(string Operation, string? Before, string? After, string? Source)
+{
+    /// <summary>What a pipeline's migration does, such as "adds column due"; null for any other event.</summary>
+    public string? Migration { get; init; }
+}
 
 /// <summary>
 /// Detects the format of keys and values. JSON keeps its original text, so that no number is rounded.
@@ -90,6 +95,10 @@ public static class RecordText
                 : new DecodedValue(DecodedKind.Internal, known.Value ?? Convert.ToHexStringLower(record.Value)));
     }
 
+    /// <summary>The readable JSON of a row or a key, without its schema; null if it is no JSON object.</summary>
+    public static string? RowOf(DecodedValue part) => part.Kind == DecodedKind.Json
+        && JsonChanges.Read(Encoding.UTF8.GetBytes(part.Text)).Struct is { } row ? JsonChanges.Readable(row) : null;
+
     /// <summary>Wraps JSON that was decoded with a schema. A JSON string is shown as plain text.</summary>
     private static DecodedValue? Opened(byte[]? json) => json is [(byte)'"', ..]
         ? new DecodedValue(DecodedKind.Text, JsonSerializer.Deserialize<string>(json)!)
@@ -133,7 +142,8 @@ public static class RecordText
     private static DecodedValue WithNotes(DecodedValue value, ReadRecord record)
     {
         var hasNotes = record.ValueWithSchema is not null
-            || record.Headers.Any(header => header.Key is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader);
+            || record.Headers.Any(
+                it => it.Key is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader or Migration.Header);
         if (!hasNotes || value.Kind is not (DecodedKind.Json or DecodedKind.Debezium)
             || !value.Text.Contains("\"op\"", StringComparison.Ordinal))
             return value;
@@ -148,7 +158,10 @@ public static class RecordText
             return null;
         return new DebeziumChange(change.Code!, Part(change.Before),
             Part(change.Row) ?? (change.Document.IsNull ? null : Encoding.UTF8.GetString(change.Document.ToJson())),
-            Part(change.Source));
+            Part(change.Source))
+        {
+            Migration = record?.Header(Migration.Header) is { } header ? MigrationText.Of(header) : null,
+        };
 
         static string? Part(Struct? part) => part is null ? null : JsonChanges.Readable(part);
     }

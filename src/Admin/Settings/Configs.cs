@@ -87,8 +87,11 @@ public sealed class Configs
     /// <param name="resource">The resource to change.</param>
     /// <param name="changes">New values by name; null resets a setting to its default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
+    public Task AlterAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> changes,
+        CancellationToken cancellation = default) => AlterAsync(resource, changes, validateOnly: false, cancellation);
+
     public async Task AlterAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> changes,
-        CancellationToken cancellation = default)
+        bool validateOnly, CancellationToken cancellation)
     {
         // A broker silently accepts the deletion of an unknown setting, which would hide a misspelt name.
         if (resource != ConfigResource.Cluster && changes.Any(change => change.Value is null)
@@ -113,10 +116,11 @@ public sealed class Configs
                         })],
                     },
                 ],
+                ValidateOnly = validateOnly,
             }, 1, altered => altered.Responses[0].ErrorCode), cancellation);
         ClusterException.Check(response.Responses[0].ErrorCode, resource.Name, response.Responses[0].ErrorMessage,
             needs: Needs("AlterConfigs", resource.Type, resource.Name));
-        if (resource.Type != ConfigResourceType.Topic)
+        if (validateOnly || resource.Type != ConfigResourceType.Topic)
             return;
 
         // Brokers normalise values, so only the presence of each override is compared.

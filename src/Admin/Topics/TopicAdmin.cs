@@ -81,12 +81,16 @@ public sealed class TopicAdmin
     /// <param name="name">The topic.</param>
     /// <param name="total">The new total number of partitions.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    public async Task AddPartitionsAsync(string name, int total, CancellationToken cancellation = default)
+    public Task AddPartitionsAsync(string name, int total, CancellationToken cancellation = default) =>
+        AddPartitionsAsync(name, total, validateOnly: false, cancellation);
+
+    public async Task AddPartitionsAsync(string name, int total, bool validateOnly, CancellationToken cancellation)
     {
         var response = await _router.ControllerAsync(new Request<CreatePartitionsResponse>(
             ApiKey.CreatePartitions, new CreatePartitionsRequest
             {
                 Topics = [new() { Name = name, Count = total, Assignments = null }],
+                ValidateOnly = validateOnly,
                 TimeoutMs = TimeoutMs,
             }, 3, created => created.Results[0].ErrorCode), cancellation);
         ClusterException.Check(response.Results[0].ErrorCode, name, response.Results[0].ErrorMessage,

@@ -16,6 +16,12 @@ internal sealed record ClusterSettings(int NodeId, IReadOnlyList<Voter> Seed)
     /// <summary>controller.quorum.bootstrap.servers</summary>
     public IReadOnlyList<Voter> BootstrapServers { get; init; } = [];
 
+    /// <summary>
+    /// Whether nodes without any data may form a new cluster. It is false until that is known, and throws an
+    /// <see cref="IOException"/> if they may not.
+    /// </summary>
+    public Func<bool> MayFormEmpty { get; init; } = () => true;
+
     public KnownVoters Known { get; } = new(Seed);
 
     /// <summary>The present voters, which can change at any time. Empty until a node without a seed has found them.

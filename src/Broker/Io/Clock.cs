@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>The machine's clocks.</summary>
+/// <summary>The machine's wall clock and steady clock.</summary>
 internal sealed class Clock : IClock
 {
     public static readonly Clock Machine = new();

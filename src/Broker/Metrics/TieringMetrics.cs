@@ -53,6 +53,10 @@ internal static class TieringMetrics
             Gauge, "millrace_remote_upload_interval_seconds", "The normal upload lag: remote.log.upload.interval.ms.",
             it => it.Setup.UploadIntervalMs / 1000.0
         },
+        {
+            Gauge, "millrace_restore_point_age_seconds", "The age of the last complete restore point; the time since "
+                + "the start if this broker knows of none.", it => it.RestorePointAge?.Invoke().TotalSeconds
+        },
     };
 
     public static IEnumerable<MetricTable> Tables => [Partitions, Calls, Storage];

@@ -31,6 +31,9 @@ internal interface IRemotePartition
 
     /// <summary>Uploads the stable records without waiting for remote.log.upload.interval.ms.</summary>
     void UploadSoon();
+
+    /// <summary>Uploads and deletes the local segments now. Call it on the directory's maintenance loop.</summary>
+    void FreeSpace(Instant now);
 }
 
 /// <summary>What a leader knew of the store at its last check.</summary>

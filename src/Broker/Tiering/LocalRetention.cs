@@ -9,6 +9,7 @@ namespace Millrace.Broker.Tiering;
 /// Deletes a replica's local segments that are beyond the local retention, or whose remote copy is compacted. Each
 /// replica first checks for itself that the store's manifest covers them, that it describes the same history as the
 /// local log, and that the objects are there.
+/// While disk space is low, all uploaded segments are due.
 /// </summary>
 internal sealed class LocalRetention(TieringSetup setup, Partition replica, RemoteLog remote)
 {
@@ -55,7 +56,7 @@ internal sealed class LocalRetention(TieringSetup setup, Partition replica, Remo
     private async Task CheckAsync(RemoteSegment segment)
     {
         await remote.CheckPresenceAsync(segment);
-        if (!setup.Problems.HasDamage(replica, segment.BaseOffset, segment.EndOffset))
+        if (segment.IsLost || !setup.Problems.HasDamage(replica, segment.BaseOffset, segment.EndOffset))
             return;
         foreach (var chunk in (await remote.IndexAsync(segment)).Chunks)
             (await remote.ReadAsync(segment, chunk)).Dispose();
@@ -76,5 +77,7 @@ internal sealed class LocalRetention(TieringSetup setup, Partition replica, Remo
     }
 
     private Offset DueEnd(PartitionLog log, Offset uploaded, Offset cleaned) =>
-        Offset.Max(Retention.LocalStart(log, setup.Loop.Now, uploaded), log.SegmentBaseOf(cleaned));
+        replica.Directory!.Space.IsLow && !log.Settings.IsCopyDisabled
+            ? (uploaded == log.LogEndOffset ? uploaded : log.SegmentBaseOf(uploaded))
+            : Offset.Max(Retention.LocalStart(log, setup.Loop.Now, uploaded), log.SegmentBaseOf(cleaned));
 }

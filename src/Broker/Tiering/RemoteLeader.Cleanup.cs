@@ -132,6 +132,9 @@ internal sealed partial class RemoteLeader : IRemoteCleaningHost
             : Manifest.Bytes + Log.BytesFrom(Manifest.EndOffset) - settings.RetentionBytes;
         await foreach (var segment in remote.SegmentsAsync(Manifest, Log.LogStartOffset))
         {
+            // A placeholder has no timestamp, and expires with its successor.
+            if (segment.IsLost)
+                continue;
             var ageMs = setup.Loop.Now.Milliseconds - segment.NewestMs;
             excess -= segment.Bytes;
             if (excess < 0 && (settings.RetentionMs < 0 || ageMs <= settings.RetentionMs))
@@ -154,10 +157,13 @@ internal sealed partial class RemoteLeader : IRemoteCleaningHost
         try
         {
             using var slot = await setup.Sweeps.TakeAsync();
+            var swept = await remote.SweepAsync(manifest, below);
 
             // The objects of an upload that was given up become orphans only with the next commit.
-            if (await remote.SweepAsync(manifest, below))
+            if (swept.HasLater)
                 _unsweptAfter = manifest.Version;
+            if (below == Everything && swept.Named < manifest.ObjectCount)
+                await FindMissingAsync(manifest);
             SweepFailure = null;
         }
         catch (IOException failure)

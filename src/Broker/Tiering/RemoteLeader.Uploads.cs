@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Tiering;
@@ -17,9 +16,6 @@ internal sealed partial class RemoteLeader
 
     /// <summary>Whether the last round has left records that are due.</summary>
     public bool HasBacklog { get; set; }
-
-    /// <summary>A range that the next round uploads again if the local log still has it.</summary>
-    public RemoteDamageException? Damage { get; set; }
 
     /// <summary>The end of what no crash, election or transaction can change.</summary>
     private Offset Stable => Offset.Min(replica.LastStableOffset, Log.FlushedOffset);
@@ -78,11 +74,14 @@ internal sealed partial class RemoteLeader
         while (writer.Length < maxBytes && IsCurrent && copy.Step(end, replica.Distrust) is > 0 and var bytes)
             await setup.PayAsync(setup.UploadThrottle, bytes);
         var isRepair = from < Manifest.EndOffset;
+        var isLost = copy.IsAtDamage && writer.Length == 0 && !isRepair;
+        if (isLost)
+            copy.SkipTo(EndOfLoss(from, end));
         if (writer.Length == 0 || !IsCurrent || (isRepair && writer.EndOffset != end))
             return false;
 
         var aborted = Log.AbortedTransactions(from, writer.EndOffset);
-        var segment = await remote.WriteAsync(Manifest, writer, aborted, copy.Producers);
+        var segment = await remote.WriteAsync(Manifest, writer, aborted, copy.Producers) with { IsLost = isLost };
         var changed = await remote.ReplaceAsync(Manifest, from, segment.EndOffset, [segment]);
         await CommitAsync(isRepair ? changed : changed with
         {
@@ -91,23 +90,6 @@ internal sealed partial class RemoteLeader
             LastBatchCrc = copy.LastBatchCrc,
         });
         return true;
-    }
-
-    /// <summary>A step of its own, so that damage that it cannot repair does not stop the uploads.</summary>
-    public async Task RepairAsync()
-    {
-        var damage = Damage;
-        Damage = null;
-        if (damage is null || await remote.FindAsync(Manifest, damage.From) is not { } segment)
-            return;
-
-        // Compacted records must not come back.
-        var (from, end) = (segment.BaseOffset, segment.EndOffset);
-        if (from < Offset.Max(Log.LocalStartOffset, Manifest.CleanedTo) || !await CopyAsync(from, end, int.MaxValue))
-            return;
-        setup.Problems.OnIntact(replica, from, end);
-        setup.Log.Info($"Uploaded the offsets {from.As("from")} to {(end + -1).As("to")} of "
-            + $"{replica.Id.As("partition")} again from the local log.");
     }
 
     private RemoteSegmentWriter NewWriter(Offset baseOffset, BatchCipher? cipher) =>

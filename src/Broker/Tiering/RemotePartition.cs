@@ -14,6 +14,9 @@ internal sealed class RemotePartition : IRemotePartition
 {
     private const long FirstRetryMs = 500;
 
+    /// <summary>A smaller log is not worth extra requests, as long as producers are served.</summary>
+    private const long MinFreedBytes = 1 << 20;
+
     /// <summary>A few failures in a row are normal while a leader is being replaced.</summary>
     private const int ReportedFailures = 3;
 
@@ -78,6 +81,24 @@ internal sealed class RemotePartition : IRemotePartition
         _leader?.Hurry();
         Wake();
     });
+
+    public void FreeSpace(Instant now)
+    {
+        var log = _replica.Log;
+        var minBytes = _replica.Directory!.Space.IsShort ? 1 : MinFreedBytes;
+        if (!log.Settings.IsTiered || log.Settings.IsCopyDisabled || log.SizeInBytes < minBytes || _failedRounds > 0)
+            return;
+
+        // Only a rolled segment can be deleted while records arrive.
+        lock (_replica.Gate)
+        {
+            if (log.Segments.Count == 1 && !log.IsOffline)
+                log.Roll(now);
+        }
+
+        _replica.Unsettled?.Add(_replica);
+        UploadSoon();
+    }
 
     /// <summary>Starts a round now, or after the one that is running.</summary>
     public void Wake()

@@ -7,7 +7,7 @@ namespace Millrace.Broker.Tiering;
 
 /// <summary>
 /// A node's tiered storage, which exists only if the node has a store. The metadata publisher calls it, and it works on
-/// a loop of its own. Nothing is read from the store at startup.
+/// a loop of its own. The start does not wait for the store.
 /// </summary>
 /// <param name="directory">Holds the cache and the pending deletions.</param>
 internal sealed class TieredStorage(TieringSetup setup, LogDir directory, LocalReplicas topics) : IDisposable
@@ -20,6 +20,9 @@ internal sealed class TieredStorage(TieringSetup setup, LogDir directory, LocalR
     public long DamagedObjects => setup.Problems.DamagedObjects;
 
     public TieringSetup Setup => setup;
+
+    /// <summary>Returns the age of the last complete restore point. Null on a node that takes none.</summary>
+    public Func<TimeSpan>? RestorePointAge { get; set; }
 
     public void Publish(ClusterImage image)
     {
@@ -59,7 +62,7 @@ internal sealed class TieredStorage(TieringSetup setup, LogDir directory, LocalR
     public void OnDeleted(HostedTopic topic)
     {
         if (topic.Partitions.Any(replica => replica.Remote is not null))
-            setup.Loop.Post(() => _deletions.Add(topic.Id));
+            setup.Loop.Post(() => _deletions.Add(topic.Image, topic.Partitions.Any(it => it.Settings.IsTiered)));
     }
 
     /// <summary>Closes the cache's files. Call it after the loop has stopped.</summary>

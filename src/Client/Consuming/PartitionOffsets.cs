@@ -18,25 +18,32 @@ public static class PartitionOffsets
         IEnumerable<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation) =>
         router.LeadersAsync(partitions, async (leader, topics) =>
         {
-            var response = await leader.CallAsync(new Request<ListOffsetsResponse>(
-                ApiKey.ListOffsets, new ListOffsetsRequest
-                {
-                    ReplicaId = -1,
-                    IsolationLevel = (sbyte)spec.IsolationLevel,
-                    TimeoutMs = (int)router.Settings.RequestTimeout.TotalMilliseconds,
-                    Topics = [.. topics.Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-                    {
-                        Name = topic.Key,
-                        Partitions = [.. topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
-                        {
-                            PartitionIndex = partition,
-                            Timestamp = spec.Timestamp,
-                        })],
-                    })],
-                }, 10, _ => ErrorCode.None), cancellation);
+            var response = await leader.CallAsync(
+                spec.RequestFor(topics, router.Settings.RequestTimeout), cancellation);
             return response.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (
                 new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.Offset));
         }, cancellation);
+
+    /// <summary>The request for one leader's partitions.</summary>
+    public static Request<ListOffsetsResponse> RequestFor(
+        this OffsetSpec spec, ILookup<string, int> topics, TimeSpan timeout = default) => new(
+        ApiKey.ListOffsets,
+        new ListOffsetsRequest
+        {
+            ReplicaId = -1,
+            IsolationLevel = (sbyte)spec.IsolationLevel,
+            TimeoutMs = (int)timeout.TotalMilliseconds,
+            Topics = [.. topics.Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+            {
+                Name = topic.Key,
+                Partitions = [.. topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
+                {
+                    PartitionIndex = partition,
+                    Timestamp = spec.Timestamp,
+                })],
+            })],
+        },
+        10, _ => ErrorCode.None);
 
     /// <summary>
     /// Returns the range of every partition of a topic, from its log start to its high watermark; null if the topic

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Http.Warehouses;
@@ -64,18 +65,57 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
             WarehouseHttp.Body(new JsonObject { ["expirationTime"] = null }), cancellation),
         $"clear the expiration of table {name}");
 
+    public async Task DeleteAsync(TableName name, CancellationToken cancellation)
+    {
+        if (await SendAsync(HttpMethod.Delete, PathOf(name), null, cancellation)
+            is { IsOk: false, Status: not 404 } reply)
+            Checked(reply, $"delete table {name}");
+    }
+
+    public async Task<List<string>> ListAsync(string dataset, CancellationToken cancellation)
+    {
+        var names = new List<string>();
+        for (var next = ""; next is not null;)
+        {
+            var path = $"/datasets/{dataset}/tables?maxResults=1000{next}";
+            var page = Checked(await SendAsync(HttpMethod.Get, path, null, cancellation), $"list dataset {dataset}");
+            names.AddRange((page["tables"]?.AsArray() ?? []).Select(it => $"{it?["tableReference"]?["tableId"]}"));
+            next = page["nextPageToken"] is { } token ? $"&pageToken={Uri.EscapeDataString($"{token}")}" : null;
+        }
+        return names;
+    }
+
+    /// <summary>Null for an account that may not list them, such as a Data Editor.</summary>
+    public async Task<bool?> HasRowPoliciesAsync(TableName name, CancellationToken cancellation)
+    {
+        var reply = await SendAsync(HttpMethod.Get, $"{PathOf(name)}/rowAccessPolicies", null, cancellation);
+        try
+        {
+            return reply.Status != 404
+                && Checked(reply, $"list the policies of {name}")["rowAccessPolicies"] is JsonArray { Count: > 0 };
+        }
+        catch (ConnectorException) when (reply.Status == 403)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Runs a script to its end, and returns the rows of its last statement.</summary>
-    public async Task<List<string?[]>> QueryAsync(Script script, CancellationToken cancellation, bool isDryRun = false)
+    public async Task<List<string?[]>> QueryAsync(
+        Script script, CancellationToken cancellation, bool isDryRun = false) =>
+        await RowsAsync(script, isDryRun, cancellation).ToListAsync(cancellation);
+
+    public async IAsyncEnumerable<string?[]> RowsAsync(
+        Script script, bool isDryRun, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var location = await LocationAsync(cancellation);
         var reply = await SendAsync(HttpMethod.Post, "/queries", Request(script, location, isDryRun), cancellation);
-        var rows = new List<string?[]>();
         while (true)
         {
             var page = Checked(reply, "run a query");
             var (isComplete, next) = ((bool?)page["jobComplete"] == true || isDryRun, (string?)page["pageToken"]);
-            rows.AddRange((page["rows"]?.AsArray() ?? []).Select(
-                row => row!["f"]!.AsArray().Select(cell => (string?)cell!["v"]).ToArray()));
+            foreach (var row in page["rows"]?.AsArray() ?? [])
+                yield return [.. row!["f"]!.AsArray().Select(cell => (string?)cell!["v"])];
             var job = Uri.EscapeDataString((string?)page["jobReference"]?["jobId"] ?? "");
             var place = $"{job}?location={Uri.EscapeDataString(location)}";
             if (isComplete && next is null)
@@ -85,7 +125,7 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
                     await SendAsync(HttpMethod.Get, $"/jobs/{place}", null, cancellation), "read a job")
                     ["status"]?["errorResult"] is { } error)
                     throw Failure("run a query", $"{error["message"]}", (string?)error["reason"]);
-                return rows;
+                yield break;
             }
             reply = await SendAsync(HttpMethod.Get, $"/queries/{place}&timeoutMs=20000"
                 + (next is null ? "" : "&pageToken=" + Uri.EscapeDataString(next)), null, cancellation);

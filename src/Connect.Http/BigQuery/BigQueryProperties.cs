@@ -50,6 +50,8 @@ internal static class BigQueryProperties
         "Makes a REQUIRED column nullable for a record without its value.");
     public static readonly BoolSetting IgnoreUnknownFields = new(All, "ignoreUnknownFields", false,
         "Leaves out fields that have no column.");
+    public static readonly BoolSetting EmptyNullArrays = new(All, "emptyNullArrays", false,
+        "Stores a null array as an empty one, instead of refusing it.");
     public static readonly StringSetting KafkaKeyFieldName = new(All, "kafkaKeyFieldName", "",
         "The column for the record's key.", PlainOrEmpty);
     public static readonly StringSetting KafkaDataFieldName = new(All, "kafkaDataFieldName", "",

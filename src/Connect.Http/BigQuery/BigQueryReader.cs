@@ -67,14 +67,26 @@ internal sealed class BigQueryReader : ISinkReader
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {
         var name = _tables.NameOf(topic);
-        if (_settings.Config[BigQueryProperties.Topic2TableMap].Count(entry =>
-            entry.Split(':')[1].Trim() == name.Table) > 1)
+        if (IsShared(name))
             return null;
         if (await _tables.FindAsync(name, cancellation) is null)
             return 0;
         var rows = await _api.QueryAsync(new Script().Add($"SELECT COUNT(*) FROM {Script.Quote(name)}"), cancellation);
         return long.Parse(rows[0][0]!, CultureInfo.InvariantCulture);
     }
+
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation)
+    {
+        var name = _tables.NameOf(topic);
+        var sql = $"SELECT TO_JSON_STRING(_t.{Script.Quote(_settings.KeyColumn)}) FROM {Script.Quote(name)} AS _t";
+        return IsShared(name) ? null
+            : _api.RowsAsync(new Script().Add(sql), isDryRun: false, cancellation).Select(row => $"{row[0]}");
+    }
+
+    public async Task<IReadOnlyList<string>> MissingColumnsAsync(
+        string topic, IReadOnlyList<string> fields, CancellationToken cancellation) =>
+        await _tables.FindAsync(_tables.NameOf(topic), cancellation) is not { Table: var table } ? fields
+        : [.. fields.Where(field => !_settings.IgnoresUnknown && table.IndexOf(_settings.ColumnOf(field)) < 0)];
 
     public ValueTask DisposeAsync()
     {
@@ -98,9 +110,23 @@ internal sealed class BigQueryReader : ISinkReader
     }
 
     /// <param name="cells">The record's index, and then each column as JSON.</param>
-    private Dictionary<string, StoredValue> Fields(SinkRecord record, Column table, string?[] cells) =>
-        (record.Row?.Schema.Fields ?? []).ToDictionary(field => field.Name, field =>
-            table.IndexOf(_settings.ColumnOf(field.Name)) is var at and >= 0
-                ? StoredOf(table.Fields[at], cells[at + 1] ?? "null")
-                : _settings.IgnoresUnknown ? StoredValue.NotWritten : StoredValue.Of(default));
+    private Dictionary<string, StoredValue> Fields(SinkRecord record, Column table, string?[] cells)
+    {
+        var row = new Dictionary<string, StoredValue>
+        {
+            [ISinkReader.RowKey] = StoredValue.Of(Value.Of(cells[table.IndexOf(_settings.KeyColumn) + 1])),
+        };
+        foreach (var (field, value) in record.Row?.Schema.Fields?.Zip(record.Row.Values) ?? [])
+        {
+            var at = table.IndexOf(_settings.ColumnOf(field.Name));
+            var isEmptied = value.IsNull && cells[at + 1] == "[]" && table.Fields[at].IsRepeated
+                && _settings.Config[BigQueryProperties.EmptyNullArrays];
+            row[field.Name] = at >= 0 && !isEmptied ? StoredOf(table.Fields[at], cells[at + 1] ?? "null")
+                : _settings.IgnoresUnknown ? StoredValue.NotWritten : StoredValue.Of(default);
+        }
+        return row;
+    }
+
+    private bool IsShared(TableName name) => _settings.Config[BigQueryProperties.Topic2TableMap]
+        .Count(entry => entry.Split(':')[1].Trim() == name.Table) > 1;
 }

@@ -5,13 +5,24 @@ namespace Millrace.Connect.Http.BigQuery;
 /// <summary>BigQuery as a pipeline's target. The password is a service account's key, as JSON.</summary>
 public sealed class BigQueryScheme() : TargetScheme("bigquery")
 {
+    internal static TargetLimits Declared { get; } = new("BigQuery")
+    {
+        Visibility = "each table, once a minute",
+        Swap = "a transaction, or a new table",
+        StandIn = "a stand-in",
+        MaxDigits = 76,
+        MaxTimeDigits = 6,
+        Years = (1, 9999),
+        MaxRowBytes = BigQueryTask.MaxBytes,
+        HoldsNullArrays = false,
+        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+    };
+
+    internal override TargetLimits Limits => Declared;
+
     internal override UrlForm Form => new("PROJECT/DATASET", 0) { Tls = null, Others = OtherParameters.OfSink };
 
     internal override IReadOnlyList<string> PasswordProperties => ["keyfile", "keySource"];
-
-    internal override int? MaxDigits => 76;
-
-    internal override bool HasOnlyMicroseconds => true;
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
     {

@@ -1,4 +1,7 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.BigQuery;
 
@@ -45,6 +48,11 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
     public bool Deletes { get; } = config[BigQueryProperties.DeleteEnabled];
 
     public bool IgnoresUnknown { get; } = config[BigQueryProperties.IgnoreUnknownFields];
+
+    public bool EmptiesNullArrays =>
+        config[BigQueryProperties.EmptyNullArrays] || config.AllowedLosses.HasFlag(Loss.Truncation);
+
+    public bool IsPipeline => new PipelineSettings(config.Given).Capture is not null;
 
     /// <summary>Each connector has its own, because transactions that change one table abort each other.</summary>
     public TableName OffsetsTable =>

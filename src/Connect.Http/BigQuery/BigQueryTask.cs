@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Millrace.Client;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -12,10 +13,10 @@ namespace Millrace.Connect.Http.BigQuery;
 /// for its first row of a transaction, before a refusal and before the commit. If they have changed under gathered
 /// rows, those are dropped and their records are read again.
 /// </summary>
-internal sealed class BigQueryTask : ISinkTask
+internal sealed class BigQueryTask : ITableSinkTask
 {
     /// <summary>A request may have 10 MB, and escaping can double the rows.</summary>
-    private const int MaxBytes = 4 << 20;
+    public const int MaxBytes = 4 << 20;
 
     /// <summary>A transaction may change 100 tables, and its text may have 1 MB.</summary>
     private const int MaxTables = 20;
@@ -29,6 +30,7 @@ internal sealed class BigQueryTask : ISinkTask
     private readonly BigQueryApi _api;
     private readonly Tables _tables;
     private readonly OffsetTable _offsets;
+    private readonly TableName? _copy;
     private readonly long _threshold;
     private readonly Dictionary<TableName, Pending> _pending = [];
     private readonly Dictionary<TopicPartition, long> _next = [];
@@ -40,15 +42,24 @@ internal sealed class BigQueryTask : ISinkTask
     /// <summary>The last batch, through which a commit refuses records.</summary>
     private SinkBatch? _batch;
 
-    public BigQueryTask(SinkContext context)
+    /// <param name="copy">A new table to which all records are appended, because each has another key.</param>
+    public BigQueryTask(SinkContext context, TableName? copy = null)
     {
+        _copy = copy;
         (_context, _settings, _api) = (context, new BigQuerySettings(context.Config), new BigQueryApi(context.Config));
         (_tables, _offsets) = (new Tables(_settings, _api, context.Log), new OffsetTable(_api, _settings.OffsetsTable));
-        _threshold = context.Config[BigQueryProperties.MergeRecordsThreshold] is var count and > 0 ? count
-            : long.MaxValue;
+        _threshold = context.Config[BigQueryProperties.MergeRecordsThreshold] is var count and > 0 && copy is null
+            ? count : long.MaxValue;
     }
 
     public IOriginStore Origins => _offsets;
+
+    public ISinkTables? Tables => _settings.Deletes && _context.Config[BigQueryProperties.AutoCreateTables]
+        && _context.Config[BigQueryProperties.AllowNewBigQueryFields]
+        ? new PipelineTables(_settings, _api, _offsets, _context) : null;
+
+    public async Task<string?> TableIdAsync(string topic, CancellationToken cancellation) =>
+        (await _api.TableAsync(_tables.NameOf(topic), cancellation))?["creationTime"]?.ToString();
 
     /// <summary>A query costs money, so only the next commit notices offsets from the past.</summary>
     public async Task<bool> HasOffsetsAsync(CancellationToken cancellation) =>
@@ -103,7 +114,8 @@ internal sealed class BigQueryTask : ISinkTask
     }
 
     public Task SetOffsetsAsync(IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation) =>
-        _offsets.SetAsync(offsets, cancellation);
+        _settings.IsPipeline && SinkWriter.EndsPipeline(offsets)
+            ? _api.DeleteAsync(_settings.OffsetsTable, cancellation) : _offsets.SetAsync(offsets, cancellation);
 
     public ValueTask DisposeAsync()
     {
@@ -119,7 +131,7 @@ internal sealed class BigQueryTask : ISinkTask
         }
         catch (FieldException)
         {
-            var name = _tables.NameOf(record.Topic);
+            var name = _copy ?? _tables.NameOf(record.Topic);
             if (_pending.ContainsKey(name))
                 await RequireColumnsAsync(name, cancellation);
             var hasRow = !_settings.Upserts || record.Kind == ChangeKind.Upsert;
@@ -138,7 +150,7 @@ internal sealed class BigQueryTask : ISinkTask
         var kind = _settings.Upserts ? record.Kind : record.IsTombstone ? ChangeKind.Skip : ChangeKind.Upsert;
         if (kind == ChangeKind.Skip || (kind != ChangeKind.Upsert && !_settings.Deletes))
             return;
-        var (name, isDelete) = (_tables.NameOf(record.Topic), kind == ChangeKind.Delete);
+        var (name, isDelete) = (_copy ?? _tables.NameOf(record.Topic), kind == ChangeKind.Delete);
         if (!_pending.ContainsKey(name))
             await _tables.RefreshAsync(name, cancellation);
         var encoder = await _tables.FindAsync(name, cancellation);
@@ -171,8 +183,9 @@ internal sealed class BigQueryTask : ISinkTask
         if (row.Length > MaxBytes)
             throw new FormatException($"the row has {row.Length} bytes as JSON, and the limit is {MaxBytes}");
 
-        // A keyed row keeps its record in memory, so the record's size counts too.
-        var size = key is null ? row.Length : Math.Max(row.Length, record.Raw.ValueBytes.Length / 4);
+        // A keyed row keeps its record in memory, which is mostly its schema. Those may have 64 MiB.
+        var size = key is null || _copy is not null ? row.Length
+            : Math.Max(row.Length, record.Raw.ValueBytes.Length / 16);
         if (_bytes + size > MaxBytes || _partitions.Count >= MaxPartitions)
             await CommitAsync(cancellation);
         if (!_pending.TryGetValue(name, out var pending))
@@ -180,7 +193,7 @@ internal sealed class BigQueryTask : ISinkTask
         _bytes += size;
         if (encoder.Partition is { } partition)
             _partitions.Add((name, partition));
-        if (key is null)
+        if (key is null || _copy is not null)
             pending.Appended.Add(row);
         else
             pending.Keyed[key] = (record, row, keepsStored);

@@ -23,6 +23,7 @@ internal sealed class Column
             var other => other,
         };
         (IsRepeated, IsRequired) = ((string?)field?["mode"] == "REPEATED", (string?)field?["mode"] == "REQUIRED");
+        RepeatsKey = (string?)field?["description"] == KeyFilter.Description;
         var (precision, scale) = (Number("precision"), Number("scale"));
         var logical = Type switch
         {
@@ -65,6 +66,9 @@ internal sealed class Column
     public bool IsRepeated { get; }
 
     public bool IsRequired { get; }
+
+    /// <summary>See <see cref="KeyFilter"/>.</summary>
+    public bool RepeatsKey { get; }
 
     public DataType Logical { get; }
 

@@ -37,13 +37,16 @@ internal sealed class OffsetTable(BigQueryApi api, TableName name) : IOriginStor
         await api.QueryAsync(
             await StoreAsync(offsets.Select(pair => (pair.Key, pair.Value)), keeps: false, cancellation), cancellation);
 
+    public Script RequireOwner(Script script, IEnumerable<TopicPartition> partitions) =>
+        script.RequireOwner(name, string.Join(',', partitions), _owner);
+
     /// <summary>Runs statements in one transaction with the offsets of all of the task's partitions.</summary>
     public async Task CommitAsync(
         IReadOnlyList<(TopicPartition Id, long? Next)> offsets, Action<Script> write, CancellationToken cancellation)
     {
         var (script, owner) = (new Script().Add("BEGIN TRANSACTION"), $"{Guid.NewGuid()}");
         if (offsets.Count > 0)
-            script.RequireOwner(name, string.Join(',', offsets.Select(offset => offset.Id)), _owner)
+            RequireOwner(script, offsets.Select(offset => offset.Id))
                 .Merge(name, Columns, "source", Rows(offsets, owner, keeps: false));
         write(script);
         await api.QueryAsync(script.Add("COMMIT TRANSACTION"), cancellation);

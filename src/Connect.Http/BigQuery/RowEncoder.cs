@@ -21,12 +21,11 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partit
         new Field("partition", Schema.Int64), new Field("offset", Schema.Int64),
         new Field("insertTime", Schema.Int64.Named("org.apache.kafka.connect.data.Timestamp")));
 
-    private static readonly Schema JsonNumber = Schema.Double with { IsInferred = true };
     private readonly Cells _cells = new(settings.Config.AllowedLosses);
     private readonly JsonOutput _output = new();
     private readonly Dictionary<Column, ConditionalWeakTable<Schema, int[]>> _places = [];
     private readonly Column? _partitionedBy = table.Fields.ElementAtOrDefault(table.IndexOf(partitioning?.Field ?? ""));
-    private readonly bool _emptiesNulls = settings.Config.AllowedLosses.HasFlag(Loss.Truncation);
+    private readonly bool _emptiesNulls = settings.EmptiesNullArrays;
 
     /// <summary>The struct of the current record in which a null array is refused.</summary>
     private Struct? _sourceRow;
@@ -144,7 +143,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partit
             else if (record.Fields[i].IsRepeated && value == _sourceRow && places[i] >= 0
                 && value.Values[places[i]].IsNull)
                 throw new FieldException(record.Fields[i].Name, "BigQuery stores null in a REPEATED column as an "
-                    + $"empty array; add truncation to {Losses.Property} to accept that");
+                    + $"empty array; set {BigQueryProperties.EmptyNullArrays}=true to accept that");
             else if (places[i] >= 0)
                 Cell(record.Fields[i], fields[places[i]].Schema, value.Values[places[i]]);
             else if (isPartial)
@@ -222,7 +221,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partit
         while (reader.Read())
         {
             if (reader.TokenType == JsonTokenType.Number && !reader.TryGetInt64(out _) && !reader.TryGetUInt64(out _))
-                _cells.RequireDouble(JsonNumber, Value.OfJson(reader.ValueSpan.ToArray()));
+                _cells.RequireDouble(Cells.JsonNumber, Value.OfJson(reader.ValueSpan.ToArray()));
         }
         return text;
     }

@@ -3,8 +3,8 @@ using System.Text;
 namespace Millrace.Connect.Http.BigQuery;
 
 /// <summary>
-/// Builds a GoogleSQL script. Values never enter its text: the rows of a statement are one STRING parameter, a JSON
-/// array of the arrays that <see cref="RowEncoder"/> writes.
+/// Builds a GoogleSQL script. The rows of a statement are one STRING parameter, a JSON array of the arrays that
+/// <see cref="RowEncoder"/> writes. Only <see cref="KeyFilter"/> puts values into its text.
 /// </summary>
 internal sealed class Script
 {
@@ -28,9 +28,14 @@ internal sealed class Script
     public Script Insert(TableName name, Column table, IEnumerable<byte[]> rows) =>
         Add($"INSERT INTO {Quote(name)} ({Names(table)}) SELECT {Values(table)} FROM {Source(table, rows)}");
 
+    public Script Overwrite(TableName name, Column table, TableName source) => Add("BEGIN TRANSACTION")
+        .Add($"DELETE FROM {Quote(name)} WHERE TRUE")
+        .Add($"INSERT INTO {Quote(name)} ({Names(table)}) SELECT {Names(table)} FROM {Quote(source)}")
+        .Add("COMMIT TRANSACTION");
+
     /// <param name="rows">At most one for each key.</param>
     public Script Merge(TableName name, Column table, string key, IEnumerable<byte[]> rows) =>
-        Add($"MERGE {Quote(name)} AS _t USING {Source(table, rows)} ON {SameKey(table, key)}"
+        Add($"MERGE {Quote(name)} AS _t USING {Source(table, rows)} ON {SameKey(table, key, rows)}"
             + " WHEN MATCHED AND _s.op = 'd' THEN DELETE WHEN MATCHED THEN UPDATE SET "
             + List(table, (column, i) => $"{Quote(column.Name)} = "
                 + $"IF(SUBSTR(_s.kept, {i + 1}, 1) = '1', _t.{Quote(column.Name)}, _s.c{i})")
@@ -39,11 +44,11 @@ internal sealed class Script
     /// <summary>For each row whose key is stored, selects its op and the stored values as JSON.</summary>
     public Script Lookup(TableName name, Column table, string key, IEnumerable<byte[]> rows) => Add("SELECT _s.op, "
         + List(table, (column, _) => $"TO_JSON_STRING(_t.{Quote(column.Name)})")
-        + $" FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key)}");
+        + $" FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key, rows)}");
 
     /// <summary>Selects the op of each row whose key is stored. It reads only the key's column.</summary>
     public Script Existing(TableName name, Column table, string key, IEnumerable<byte[]> rows) =>
-        Add($"SELECT _s.op FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key)}");
+        Add($"SELECT _s.op FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key, rows)}");
 
     /// <summary>Fails the script, and so its transaction, unless the owner still has all of the partitions.</summary>
     /// <param name="sources">The partitions, separated by commas.</param>
@@ -58,11 +63,12 @@ internal sealed class Script
 
     private static string Values(Column table) => List(table, (_, i) => $"_s.c{i}");
 
-    private static string SameKey(Column table, string key)
+    private static string SameKey(Column table, string key, IEnumerable<byte[]> rows)
     {
         var at = table.IndexOf(key);
         return string.Join(" AND ",
-            Leaves(table.Fields[at]).Select(path => $"_t.{Quote(table.Fields[at].Name)}{path} = _s.c{at}{path}"));
+            Leaves(table.Fields[at]).Select(path => $"_t.{Quote(table.Fields[at].Name)}{path} = _s.c{at}{path}")
+                .Concat(KeyFilter.Of(table, at, rows)));
 
         static IEnumerable<string> Leaves(Column column) => column.Type != "RECORD" ? [""]
             : column.Fields.SelectMany(field => Leaves(field).Select(path => $".{Quote(field.Name)}{path}"));

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Base;
+using Millrace.Connect.Config;
+using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -12,6 +14,25 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
     private readonly Dictionary<TableName, RowEncoder?> _encoders = [];
     private readonly Dictionary<TableName, JsonNode?> _schemas = [];
     private readonly NewColumns _columns = new(settings);
+
+    /// <summary>Gives a new table the partitions and clusters of the properties.</summary>
+    /// <param name="byIngestion">Whether it has partitions by default, which split the clusters of a key.</param>
+    public static void Arrange(JsonObject table, ConnectorConfig config, bool byIngestion)
+    {
+        var isPartitioned = byIngestion || config.Given.ContainsKey(BigQueryProperties.TimePartitioningType)
+            || config[BigQueryProperties.TimestampPartitionFieldName].Length > 0
+            || config[BigQueryProperties.PartitionExpirationMs] > 0;
+        if (isPartitioned && config[BigQueryProperties.TimePartitioningType] is var type and not "NONE")
+        {
+            var partitioning = table["timePartitioning"] = new JsonObject { ["type"] = type };
+            if (config[BigQueryProperties.TimestampPartitionFieldName] is { Length: > 0 } field)
+                partitioning["field"] = field;
+            if (config[BigQueryProperties.PartitionExpirationMs] is var expiration and > 0)
+                partitioning["expirationMs"] = $"{expiration}";
+        }
+        if (config[BigQueryProperties.ClusteringPartitionFieldNames] is { Count: > 0 } fields)
+            table["clustering"] = new JsonObject { ["fields"] = new JsonArray([.. fields.Select(f => (JsonNode)f)]) };
+    }
 
     public TableName NameOf(string topic) =>
         _names.TryGetValue(topic, out var name) ? name : _names[topic] = settings.TableOf(topic);
@@ -30,16 +51,7 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
         var table = new JsonObject { ["schema"] = new JsonObject() };
         if (!_columns.Add(table["schema"]!, row.Schema, row.Values, isInferred: false))
             throw new FormatException($"the record has no field from which table {name} could be created");
-        if (config[BigQueryProperties.TimePartitioningType] is var type and not "NONE")
-        {
-            var partitioning = table["timePartitioning"] = new JsonObject { ["type"] = type };
-            if (config[BigQueryProperties.TimestampPartitionFieldName] is { Length: > 0 } field)
-                partitioning["field"] = field;
-            if (config[BigQueryProperties.PartitionExpirationMs] is var expiration and > 0)
-                partitioning["expirationMs"] = $"{expiration}";
-        }
-        if (config[BigQueryProperties.ClusteringPartitionFieldNames] is { Count: > 0 } fields)
-            table["clustering"] = new JsonObject { ["fields"] = new JsonArray([.. fields.Select(f => (JsonNode)f)]) };
+        Arrange(table, config, byIngestion: true);
         var encoder = Remember(name, await api.CreateAsync(name, table, cancellation));
         log.Info($"created table {name.ToString().As("table")}");
         return encoder;
@@ -104,7 +116,8 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
 
     private async Task<JsonObject> ReadAsync(TableName name, CancellationToken cancellation) =>
         await api.TableAsync(name, cancellation)
-        ?? throw new ConnectorException($"table {name} was deleted", "restart the connector");
+        ?? throw (settings.IsPipeline ? new SinkUnavailableException($"table {name} was deleted")
+            : (Exception)new ConnectorException($"table {name} was deleted", "restart the connector"));
 
     private RowEncoder Remember(TableName name, JsonObject table)
     {

@@ -32,6 +32,14 @@ internal sealed partial class BulkRequest(SearchClient client)
         Lines.Raw(orEqual ? ",\"version_type\":\"external_gte\"}}\n"u8 : ",\"version_type\":\"external\"}}\n"u8);
     }
 
+    /// <summary>Deletes the documents that have not changed since they were found.</summary>
+    public Task DeleteAsync(IEnumerable<Hit> hits, CancellationToken cancellation)
+    {
+        foreach (var hit in hits)
+            Add(deletes: true, hit.Index, hit.Id, hit.Version + 1, null, orEqual: false);
+        return SendAsync(cancellation);
+    }
+
     public void EndLine() => Lines.Raw((byte)'\n');
 
     public void Clear()

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Client;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Http.Search;
@@ -31,23 +32,14 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
     private bool _exists;
 
     /// <summary>Marks deletes, or a truncate that is complete.</summary>
-    public async Task MarkAsync(IReadOnlyList<DocumentChange> deletes, CancellationToken cancellation)
-    {
-        if (deletes.Count == 0)
-            return;
-        await EnsureAsync(cancellation);
-        var bulk = new BulkRequest(client);
+    public Task MarkAsync(IReadOnlyList<DocumentChange> deletes, CancellationToken cancellation) =>
+        deletes.Count == 0 ? Task.CompletedTask : WriteAsync(deletes.GroupBy(change => change.Record.Partition)
+            .Select(partition => (PartitionId(partition.Key), partition.Max(change => change.Record.Version)))
+            .Concat(deletes.Select(change => (IdOf(change), change.Record.Version))), cancellation);
 
-        // Both kinds are in one shard, which applies the actions of a request in order.
-        foreach (var (id, version) in deletes.GroupBy(change => PartitionId(change.Record))
-            .Select(partition => (partition.Key, partition.Max(change => change.Record.Version)))
-            .Concat(deletes.Select(change => (IdOf(change), change.Record.Version))))
-        {
-            bulk.Add(deletes: false, name, id, version, null);
-            bulk.Lines.Raw("{}\n"u8);
-        }
-        await bulk.SendAsync(cancellation);
-    }
+    /// <summary>Marks a copy of the whole table, which outdates all earlier records as a truncate does.</summary>
+    public Task MarkLoadAsync(TopicPartition partition, long version, CancellationToken cancellation) =>
+        WriteAsync([(PartitionId(partition), version), (TruncateId(partition), version)], cancellation);
 
     /// <summary>The origin of the topic that the index was written from; null if none is stored.</summary>
     public async Task<string?> ReadOriginAsync(string topic, CancellationToken cancellation)
@@ -65,7 +57,7 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
     }
 
     public async Task<bool> IsCompleteAsync(SinkRecord truncate, CancellationToken cancellation) =>
-        (await client.GetAsync(name, [TruncateId(truncate)], cancellation))[0]?.Version >= truncate.Version;
+        (await client.GetAsync(name, [TruncateId(truncate.Partition)], cancellation))[0]?.Version >= truncate.Version;
 
     /// <summary>Returns the upserts that a later delete or truncate has removed, each with its version.</summary>
     public async Task<List<(DocumentChange Change, long Version)>> OutdatedAsync(
@@ -74,7 +66,7 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
         var outdated = new List<(DocumentChange, long)>();
         var partitions = upserts.GroupBy(change => change.Record.Partition).Select(group => group.ToList()).ToList();
         var markers = await client.GetAsync(name, partitions.SelectMany(
-            all => new[] { PartitionId(all[0].Record), TruncateId(all[0].Record) }), cancellation);
+            all => new[] { PartitionId(all[0].Record.Partition), TruncateId(all[0].Record.Partition) }), cancellation);
         for (var i = 0; i < partitions.Count; i++)
         {
             var (highest, truncated) = (markers[2 * i]?.Version, markers[2 * i + 1]?.Version);
@@ -87,7 +79,7 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
         return outdated;
     }
 
-    private async Task EnsureAsync(CancellationToken cancellation)
+    public async Task EnsureAsync(CancellationToken cancellation)
     {
         for (var attempt = 0; !_exists; attempt++)
         {
@@ -104,14 +96,28 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
         }
     }
 
+    /// <summary>All markers are in one shard, which applies the actions of a request in order.</summary>
+    private async Task WriteAsync(IEnumerable<(string Id, long Version)> markers, CancellationToken cancellation)
+    {
+        await EnsureAsync(cancellation);
+        var bulk = new BulkRequest(client);
+        foreach (var (id, version) in markers)
+        {
+            bulk.Add(deletes: false, name, id, version, null);
+            bulk.Lines.Raw("{}\n"u8);
+        }
+        await bulk.SendAsync(cancellation);
+    }
+
     private string OriginId(string topic) => $"{uuid}+{topic}+origin";
 
-    private string PartitionId(SinkRecord record) => $"{uuid}/{record.Partition}";
+    private string PartitionId(TopicPartition partition) => $"{uuid}/{partition}";
 
-    private string TruncateId(SinkRecord record) => $"{PartitionId(record)}/truncate";
+    private string TruncateId(TopicPartition partition) => $"{PartitionId(partition)}/truncate";
 
     /// <summary>The hash keeps the id short, and leaves no trace of a deleted key in clear.</summary>
-    private string IdOf(DocumentChange change) => change.Record.Kind == ChangeKind.Truncate ? TruncateId(change.Record)
+    private string IdOf(DocumentChange change) => change.Record.Kind == ChangeKind.Truncate
+        ? TruncateId(change.Record.Partition)
         : Convert.ToBase64String(
             SHA256.HashData(Encoding.UTF8.GetBytes($"{uuid}/{change.Record.Partition.Topic}/{change.Id}")), 0, 18);
 }

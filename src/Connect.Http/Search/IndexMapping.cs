@@ -15,25 +15,77 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
     private const int MaxSchemas = 1000;
     private readonly Loss _allowed = context.Config.AllowedLosses;
     private readonly string _path = $"{Uri.EscapeDataString(index)}/_mapping";
+    private readonly Dictionary<Schema, Mapped> _known = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>The fields of each schema whose mapping would drop a fraction.</summary>
-    private readonly Dictionary<Schema, List<WholeField>> _known = new(ReferenceEqualityComparer.Instance);
-
-    /// <summary>Maps the fields of a record that has a schema, and checks its values against the mapping.</summary>
-    /// <exception cref="SinkRecordException">The index would search a value as another.</exception>
-    public async ValueTask PrepareAsync(SinkRecord record, CancellationToken cancellation)
+    /// <summary>What the server gives text by itself.</summary>
+    public static JsonObject Text => new()
     {
-        if (record.Row is not { Schema: { IsInferred: false } schema })
-            return;
-        if (_known.TryGetValue(schema, out var fields) && RefusalOf(record, fields) is null)
-            return;
+        ["type"] = "text",
+        ["fields"] = JsonNode.Parse("""{"keyword":{"type":"keyword","ignore_above":256}}"""),
+    };
+
+    /// <summary>The dimensions of the vectors, which only a table's definition states.</summary>
+    public Dictionary<string, int> Vectors { get; init; } = [];
+
+    /// <summary>Maps and checks the fields of a record that has a schema. Returns it with its JSON as objects.
+    /// </summary>
+    /// <exception cref="SinkRecordException">The index would search a value as another.</exception>
+    public async ValueTask<SinkRecord> PrepareAsync(SinkRecord record, CancellationToken cancellation)
+    {
+        if (record.Row is not { Schema: { IsInferred: false } schema } row)
+            return record;
 
         // The name may be an alias that leads to another index now, so the mapping is also read before a refusal.
+        if (!_known.TryGetValue(schema, out var mapped) || RefusalOf(record, mapped.Whole) is not null)
+        {
+            await MapAsync(schema, cancellation);
+            mapped = _known[schema];
+            if (RefusalOf(record, mapped.Whole) is { } refusal)
+                throw refusal;
+        }
+        if (mapped.Objects.Count == 0)
+            return record;
+        var values = row.Values.ToArray();
+        foreach (var at in mapped.Objects)
+            values[at] = values[at].Kind == DataKind.String ? JsonObjects.Of(values[at]) : values[at];
+        return record with { Row = new Struct(schema, values) };
+    }
+
+    public async Task MapAsync(Schema schema, CancellationToken cancellation)
+    {
+        var mapped = new Mapped([], []);
+        try
+        {
+            var mapping = await ReadAsync(cancellation);
+            if (TakesFields(mapping) && await MapSpecialAsync(schema, mapping, cancellation))
+                mapping = await ReadAsync(cancellation);
+            foreach (var (at, field) in schema.Fields!.Index().Where(it => IsJson(it.Item)))
+            {
+                if (TakesObjects(Find(mapping, field)))
+                    mapped.Objects.Add(at);
+                else
+                    context.Found?.Invoke(JsonAsText(field.Name));
+            }
+            if (Missing(schema, mapping, [], mayAdd: true, mapped.Whole) is { } missing)
+                await client.SendAsync(HttpMethod.Put, _path, missing, cancellation);
+        }
+        catch (ConnectorException e)
+        {
+            context.Found?.Invoke(new Finding("mapping_not_set", $"index {index} guesses the types of new fields from "
+                + $"their first values, because {e.Problem}", "allow the user to read and change the mapping, or set "
+                + "schema.ignore=true")
+            { Severity = Severity.Hint });
+        }
         if (_known.Count >= MaxSchemas)
             _known.Clear();
-        if (RefusalOf(record, _known[schema] = await MapAsync(schema, cancellation)) is { } refusal)
-            throw refusal;
+        _known[schema] = mapped;
     }
+
+    private static JsonElement Find(JsonElement mapping, Field field) =>
+        field.Name.Split('.').Aggregate(mapping, (at, name) => Member(Member(at, "properties"), name));
+
+    private static bool TakesObjects(JsonElement field) => field.ValueKind == JsonValueKind.Object
+        && Member(field, "type").ToString() is "" or "object" or "nested" or "flat_object" or "flattened";
 
     private static JsonElement Member(JsonElement owner, string name) =>
         owner.ValueKind == JsonValueKind.Object && owner.TryGetProperty(name, out var member) ? member : default;
@@ -65,25 +117,40 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         return null;
     }
 
-    private async Task<List<WholeField>> MapAsync(Schema schema, CancellationToken cancellation)
+    private async Task<JsonElement> ReadAsync(CancellationToken cancellation) => Member((await client.SendAsync(
+        HttpMethod.Get, _path, null, cancellation)).EnumerateObject().FirstOrDefault().Value, "mappings");
+
+    /// <summary>Maps the fields whose types each product names differently. Returns whether there were any.</summary>
+    private async Task<bool> MapSpecialAsync(Schema schema, JsonElement mapping, CancellationToken cancellation)
     {
-        var fields = new List<WholeField>();
-        try
+        var hasMapped = false;
+        foreach (var field in schema.Fields!.Where(it => Find(mapping, it).ValueKind == JsonValueKind.Undefined))
         {
-            var indices = await client.SendAsync(HttpMethod.Get, _path, null, cancellation);
-            var mapping = Member(indices.EnumerateObject().FirstOrDefault().Value, "mappings");
-            if (Missing(schema, mapping, [], mayAdd: true, fields) is { } missing)
-                await client.SendAsync(HttpMethod.Put, _path, missing, cancellation);
+            foreach (var candidate in CandidatesOf(field))
+            {
+                var added = new JsonObject { ["properties"] = new JsonObject { [field.Name] = candidate } };
+                if (!await client.TryPutAsync(_path, added, cancellation))
+                    continue;
+                hasMapped = true;
+                break;
+            }
         }
-        catch (ConnectorException e)
-        {
-            context.Found?.Invoke(new Finding("mapping_not_set", $"index {index} guesses the types of new fields from "
-                + $"their first values, because {e.Problem}", "allow the user to read and change the mapping, or set "
-                + "schema.ignore=true")
-            { Severity = Severity.Hint });
-        }
-        return fields;
+        return hasMapped;
     }
+
+    /// <summary>
+    /// OpenSearch's mapping and Elasticsearch's. A flat field counts once however many names its objects have, and
+    /// their types cannot conflict. Distances are Euclidean, because a cosine refuses the vector of zeros.
+    /// </summary>
+    private JsonObject[] CandidatesOf(Field field) => Vectors.TryGetValue(field.Name, out var dimensions) ?
+    [
+        new() { ["type"] = "knn_vector", ["dimension"] = dimensions },
+        new() { ["type"] = "dense_vector", ["dims"] = dimensions, ["index"] = true, ["similarity"] = "l2_norm" },
+    ]
+    : IsJson(field) ? [new() { ["type"] = "flat_object" }, new() { ["type"] = "flattened" }] : [];
+
+    private bool IsJson(Field field) =>
+        field.Schema.Logical.Kind == LogicalKind.Json && context.Config[SearchProperties.JsonObjects];
 
     /// <summary>Returns the mapping of the fields that a struct's mapping lacks; null if there are none.</summary>
     private JsonObject? Missing(Schema schema, JsonElement mapping, string[] path, bool mayAdd, List<WholeField> fields)
@@ -92,8 +159,10 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         mayAdd &= TakesFields(mapping);
         foreach (var field in schema.Fields!.Where(field => !field.Schema.IsInferred))
         {
+            if (path is [] && field.Name == DocumentShape.IdField)
+                continue;
             var element = ElementOf(field.Schema);
-            var mapped = field.Name.Split('.').Aggregate(mapping, (at, name) => Member(Member(at, "properties"), name));
+            var mapped = Find(mapping, field);
             var type = Member(mapped, "type").ToString();
             if (field.Schema.Logical.Kind == LogicalKind.Vector && (type == "double" || (type == "" && mayAdd)))
                 context.Found?.Invoke(UnsearchableVector(field.Name));
@@ -113,7 +182,11 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         return missing.Count == 0 ? null : new JsonObject { ["properties"] = missing };
     }
 
-    /// <summary>A vector's mapping has a dimension and a measure of distance, which no record states.</summary>
+    private Finding JsonAsText(string field) => new("json_as_text",
+        $"index {index} does not map {field} as an object, so it gets that JSON as text",
+        "write to a new index that maps it as flattened in Elasticsearch, or as flat_object in OpenSearch")
+    { Severity = Severity.Hint };
+
     private Finding UnsearchableVector(string field) => new("vector_as_numbers",
         $"index {index} maps the vector {field} as plain numbers, which no vector search can use",
         "write to a new index that maps it as dense_vector in Elasticsearch, or as knn_vector in OpenSearch")
@@ -133,11 +206,7 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp
             when schema.Logical.Subtype != "IsoDate" =>
             new() { ["type"] = "date", ["ignore_malformed"] = _allowed.HasFlag(Loss.Infinity) },
-        _ => new()
-        {
-            ["type"] = "text",
-            ["fields"] = JsonNode.Parse("""{"keyword":{"type":"keyword","ignore_above":256}}"""),
-        },
+        _ => Text,
     };
 
     /// <summary>
@@ -156,6 +225,10 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
                 $"write to a new index, or add rounding to {Losses.Property}")
             { Severity = Severity.Hint });
     }
+
+    /// <param name="Whole">The fields whose mapping would drop a fraction.</param>
+    /// <param name="Objects">The places of the JSON fields that are mapped as objects.</param>
+    private sealed record Mapped(List<WholeField> Whole, List<int> Objects);
 
     private sealed record WholeField(string[] Path, DataType From, DataType To);
 }

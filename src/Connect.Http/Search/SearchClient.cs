@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -14,13 +15,21 @@ using Millrace.Schemas.Data;
 namespace Millrace.Connect.Http.Search;
 
 /// <summary>A stored document.</summary>
-internal sealed record StoredDocument(long Version, Dictionary<string, Value>? Members);
+internal sealed record StoredDocument(long Version, Dictionary<string, Value>? Members, JsonElement Response);
+
+/// <summary>A document that a scan has found.</summary>
+internal readonly record struct Hit(string Index, string Id, long Version);
 
 /// <summary>The requests that OpenSearch and Elasticsearch have in common, to one node.</summary>
 internal sealed class SearchClient : IDisposable
 {
+    public const string NoIndex = "index_not_found_exception";
+
+    /// <summary>The member of a mapping's _meta that stands for the UUID, which Elastic Serverless hides.</summary>
+    public const string IdMeta = "millrace_id";
     private const int MaxResponseBytes = 512 << 20;
     private readonly HttpClient _http;
+    private readonly AmazonLogin? _amazon;
     private bool _refusesVectorOption;
 
     /// <summary>Takes a random node, so that a task that starts again after a failure gets to another.</summary>
@@ -28,6 +37,7 @@ internal sealed class SearchClient : IDisposable
     {
         var config = settings.Config;
         _http = NewClient(config);
+        _amazon = AmazonLogin.Of(settings);
         _http.BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)];
         var login = $"{config[SearchProperties.Username]}:{config[SearchProperties.Password]}";
         _http.DefaultRequestHeaders.Authorization =
@@ -44,7 +54,8 @@ internal sealed class SearchClient : IDisposable
     {
         var problem = $"the search server responded with {status}: {ReasonOf(holder)}";
         return status is 408 or 429 or >= 500
-            || TypeOf(holder) is "index_closed_exception" or "cluster_block_exception"
+            || TypeOf(holder) is "index_closed_exception" or "cluster_block_exception" or NoIndex
+                or "snapshot_in_progress_exception"
             ? new SinkUnavailableException(problem)
             : new ConnectorException(problem, status is 401 or 403
                 ? "check the login, and its privileges on the topics' indices and on deleted.index"
@@ -79,8 +90,8 @@ internal sealed class SearchClient : IDisposable
             {
                 null when document.GetProperty("found").GetBoolean() => new StoredDocument(
                     document.GetProperty("_version").GetInt64(), document.TryGetProperty("_source", out var source)
-                        ? Documents.Members(JsonMarshal.GetRawUtf8Value(source).ToArray()) : null),
-                null or "index_not_found_exception" => null,
+                        ? Documents.Members(JsonMarshal.GetRawUtf8Value(source).ToArray()) : null, document),
+                null or NoIndex => null,
                 var type => throw Failure(type == "security_exception" ? 403 : 503, document),
             }));
         }
@@ -96,32 +107,92 @@ internal sealed class SearchClient : IDisposable
             ? found : new JsonObject();
     }
 
-    /// <summary>The UUIDs of the indices that a name or alias stands for.</summary>
+    /// <summary>Sends a definition that only some servers know, and returns whether this one takes it.</summary>
+    public async Task<bool> TryPutAsync(string path, JsonNode body, CancellationToken cancellation)
+    {
+        try
+        {
+            await SendAsync(HttpMethod.Put, path, body, cancellation);
+            return true;
+        }
+        catch (ConnectorException)
+        {
+            return false;
+        }
+    }
+
+    public async Task SetMetaAsync(string index, string name, JsonNode value, CancellationToken cancellation)
+    {
+        // A request replaces all of _meta, and must repeat that a mapping is disabled.
+        var mapping = await MappingAsync(index, cancellation);
+        var change = new JsonObject(mapping.AsObject().Where(it => it.Key is "_meta" or "enabled")
+            .Select(it => KeyValuePair.Create(it.Key, it.Value?.DeepClone())));
+        (change["_meta"] ??= new JsonObject())[name] = value;
+        await SendAsync(HttpMethod.Put, $"{Uri.EscapeDataString(index)}/_mapping", change, cancellation);
+    }
+
+    /// <summary>The UUIDs of the indices that a name or alias stands for. One that has none yet is empty.</summary>
     public async Task<List<string>> UuidsAsync(string index, CancellationToken cancellation)
     {
-        var response = await SendAsync(HttpMethod.Get, $"{Uri.EscapeDataString(index)}/_settings/index.uuid", null,
-            cancellation, "index_not_found_exception");
-        return TypeOf(response) is not null ? [] : [.. response.EnumerateObject().Select(
-            one => one.Value.GetProperty("settings").GetProperty("index").GetProperty("uuid").GetString()!)];
+        var uuids = await ReadAsync("_settings/index.uuid", it => it?["settings"]?["index"]?["uuid"]);
+        if (uuids is [] or ["", ..])
+            uuids = await ReadAsync("_mapping", it => it?["mappings"]?["_meta"]?[IdMeta]);
+        return uuids ?? [];
+
+        async Task<List<string>?> ReadAsync(string part, Func<JsonNode?, JsonNode?> idOf) =>
+            await SendAsync(HttpMethod.Get, $"{Uri.EscapeDataString(index)}/{part}", null, cancellation, NoIndex)
+                is var response && TypeOf(response) is null
+                ? [.. JsonObject.Create(response)!.Select(one => $"{idOf(one.Value)}")] : null;
     }
 
     /// <summary>Creates an index unless it exists, and returns its UUID.</summary>
     public async Task<string> EnsureAsync(string index, object? definition, CancellationToken cancellation)
     {
-        if (await UuidsAsync(index, cancellation) is [_, ..] uuids)
-            return uuids.Min(StringComparer.Ordinal)!;
-        await SendAsync(
-            HttpMethod.Put, Uri.EscapeDataString(index), definition, cancellation, "resource_already_exists_exception");
-        return (await UuidsAsync(index, cancellation)).FirstOrDefault()
-            ?? throw new SinkUnavailableException($"index {index} is not ready");
+        var uuids = await UuidsAsync(index, cancellation);
+        if (uuids is [])
+        {
+            await SendAsync(HttpMethod.Put, Uri.EscapeDataString(index), definition, cancellation,
+                "resource_already_exists_exception");
+            uuids = await UuidsAsync(index, cancellation);
+        }
+        if (uuids.Contains(""))
+        {
+            await SetMetaAsync(index, IdMeta, $"{Guid.NewGuid():N}", cancellation);
+            uuids = await UuidsAsync(index, cancellation);
+        }
+        return uuids.Min(StringComparer.Ordinal) is { Length: > 0 } uuid ? uuid
+            : throw new SinkUnavailableException($"index {index} is not ready");
     }
 
-    /// <summary>Sends a refresh, count or search, whose result is wrong if a shard has failed.</summary>
-    public async Task<JsonElement> QueryAsync(string path, object? body, CancellationToken cancellation)
+    /// <summary>Makes all writes visible, and counts the documents.</summary>
+    public async Task<long> CountAsync(string index, CancellationToken cancellation)
     {
-        var response = await SendAsync(HttpMethod.Post, path, body, cancellation, "search_phase_execution_exception");
-        return TypeOf(response) is null && response.GetProperty("_shards").GetProperty("failed").GetInt32() == 0
-            ? response : throw new SinkUnavailableException("not all shards of the index have responded");
+        var path = Uri.EscapeDataString(index);
+        await QueryAsync($"{path}/_refresh", null, cancellation);
+        return (await QueryAsync($"{path}/_count", null, cancellation)).GetProperty("count").GetInt64();
+    }
+
+    /// <summary>Lists the documents that the index has now, in pages.</summary>
+    public async IAsyncEnumerable<List<Hit>> ScanAsync(
+        string index, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var path = Uri.EscapeDataString(index);
+        await QueryAsync($"{path}/_refresh", null, cancellation);
+        var page = await QueryAsync($"{path}/_search?scroll=2m&allow_partial_search_results=false",
+            new { size = 5000, version = true, _source = false, sort = "_doc" }, cancellation);
+        while (page.GetProperty("hits").GetProperty("hits") is var hits && hits.GetArrayLength() > 0)
+        {
+            yield return [.. hits.EnumerateArray().Select(hit => new Hit(
+                $"{hit.GetProperty("_index")}", $"{hit.GetProperty("_id")}", hit.GetProperty("_version").GetInt64()))];
+            page = await QueryAsync(
+                "_search/scroll", new { scroll = "2m", scroll_id = page.GetProperty("_scroll_id") }, cancellation);
+        }
+
+        // A node allows only some hundred open scrolls. One that cannot be closed expires.
+        if (!page.TryGetProperty("_scroll_id", out var id))
+            yield break;
+        Task closing = SendAsync(HttpMethod.Delete, "_search/scroll", new { scroll_id = id }, cancellation);
+        await closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Dispose() => _http.Dispose();
@@ -152,6 +223,14 @@ internal sealed class SearchClient : IDisposable
         }
     }
 
+    /// <summary>Sends a refresh, count or search, whose result is wrong if a shard has failed.</summary>
+    private async Task<JsonElement> QueryAsync(string path, object? body, CancellationToken cancellation)
+    {
+        var response = await SendAsync(HttpMethod.Post, path, body, cancellation, "search_phase_execution_exception");
+        return TypeOf(response) is null && response.GetProperty("_shards").GetProperty("failed").GetInt32() == 0
+            ? response : throw new SinkUnavailableException("not all shards of the index have responded");
+    }
+
     private async Task<JsonElement> MultiGetAsync(
         string index, string[] ids, bool withVectors, CancellationToken cancellation)
     {
@@ -173,6 +252,8 @@ internal sealed class SearchClient : IDisposable
         using var request = new HttpRequestMessage(method, new Uri("./" + path, UriKind.Relative));
         if (!body.IsEmpty)
             request.Content = new ReadOnlyMemoryContent(body) { Headers = { ContentType = new(type) } };
+        if (_amazon is not null)
+            await _amazon.SignAsync(request, new Uri(_http.BaseAddress!, request.RequestUri!), cancellation);
         try
         {
             using var response = await _http.SendAsync(request, cancellation);

@@ -34,9 +34,9 @@ internal static class SearchOriginals
         .Unsupported("set HTTPS_PROXY or HTTP_PROXY in the server's environment", "proxy.host")
         .Harmless("it needs proxy.host", "proxy.port=8080", "proxy.username", "proxy.password")
         .Unsupported("log in with connection.username, connection.api.key or a certificate",
-            "kerberos.user.principal", "kerberos.keytab.path", "aws.access_key_id", "aws.secret_access_key",
-            "aws.sts.role.arn")
-        .Harmless("requests are not signed", "aws.region", "aws.service.signing.name", "aws.sts.role.session.name",
+            "kerberos.user.principal", "kerberos.keytab.path")
+        .Unsupported("name the role in the AWS profile of the server's user", "aws.sts.role.arn")
+        .Harmless("it needs aws.sts.role.arn", "aws.sts.role.session.name",
             "aws.sts.role.session.duration=3600", "aws.sts.role.external.id")
         .Harmless("the scheme of connection.url decides", "elastic.security.protocol")
         .Unsupported($"give a file as {Elastic}keystore.location or {Elastic}truststore.location",

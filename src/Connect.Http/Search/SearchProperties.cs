@@ -27,6 +27,16 @@ internal static class SearchProperties
     public static readonly PasswordSetting Password = new(All, "connection.password", "", "The user's password.");
     public static readonly PasswordSetting ApiKey = new(All, "connection.api.key", "",
         "An encoded Elasticsearch API key, in place of a user.");
+    public static readonly StringSetting AwsRegion = new(All, "aws.region", "",
+        "The region of a domain of Amazon OpenSearch Service. Without another login, requests are then signed.");
+    public static readonly StringSetting AwsService = new(All, "aws.service.signing.name", "",
+        "The service in signatures, which is es.");
+    public static readonly StringSetting AwsAccessKey = new(All, "aws.access_key_id", "",
+        "The access key; if it is empty, the AWS SDK's default credential chain is used.");
+    public static readonly PasswordSetting AwsSecretKey = new(All, "aws.secret_access_key", "",
+        "The secret of the access key.");
+    public static readonly PasswordSetting AwsSessionToken = new(All, "aws.session_token", "",
+        "The token of a temporary access key.");
     public static readonly PathSetting TruststoreLocation = new(All, "elastic.https.ssl.truststore.location", "",
         "A file of the authorities to trust; the system's if empty.")
     { Aliases = [AivenTls + "truststore.location"] };
@@ -57,6 +67,11 @@ internal static class SearchProperties
         "Leaves it to the server to map new fields. Otherwise the records' schemas give their types.");
     public static readonly ListSetting TopicSchemaIgnore = new(All, "topic.schema.ignore", "",
         "The topics to which schema.ignore=true applies.");
+    public static readonly BoolSetting JsonObjects = new(All, "json.objects", false,
+        "Writes JSON columns as searchable objects, unless the index has mapped them as text.");
+    public static readonly BoolSetting Managed = new(All, "index.managed", false,
+        "For a pipeline: maps indices from the tables' definitions, rebuilds them behind aliases, and stores its "
+        + "position in deleted.index.");
     public static readonly StringSetting WriteMethod = new(All, "write.method", "insert",
         "insert replaces a document; upsert keeps the fields that the record does not have.",
         Among("insert", "upsert"))

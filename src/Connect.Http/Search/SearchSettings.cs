@@ -8,7 +8,7 @@ namespace Millrace.Connect.Http.Search;
 /// <summary>Decides which document of which index a record changes.</summary>
 internal sealed class SearchSettings
 {
-    private const int MaxIdBytes = 512;
+    public const int MaxIdBytes = 512;
     private readonly Dictionary<string, string> _indices = [];
     private readonly HashSet<string> _mapped = [];
     private readonly HashSet<string> _keyless;
@@ -41,6 +41,9 @@ internal sealed class SearchSettings
     public IReadOnlyList<Uri> Nodes { get; }
 
     public bool Merges => Config[SearchProperties.WriteMethod] == "upsert";
+
+    /// <summary>Whether each topic has an index of its own, with a document for each key.</summary>
+    public bool HasOwnIndices => !_ignoresKeys && _keyless.Count == 0 && _mapped.All(OwnsIndex);
 
     public static bool IsId(string id) => id.Length > 0 && Encoding.UTF8.GetByteCount(id) <= MaxIdBytes;
 

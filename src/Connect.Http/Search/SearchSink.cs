@@ -5,7 +5,7 @@ using Millrace.Connect.Sinks;
 namespace Millrace.Connect.Http.Search;
 
 /// <summary>The sink for OpenSearch and Elasticsearch.</summary>
-public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : ISink
+public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : ISink
 {
     public IEnumerable<ConfigDefinition> Properties => SearchProperties.Of(flavor);
 
@@ -14,7 +14,7 @@ public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : I
     public IReadOnlyDictionary<string, string> Translate(
         IReadOnlyDictionary<string, string> given, ConfigReport report) => SearchOriginals.Translate(given, report);
 
-    public void Check(ConnectorConfig config, ConfigReport report) => _ = new SearchSettings(config);
+    public void Check(ConnectorConfig config, ConfigReport report) => AmazonLogin.Check(new(config), report);
 
     public IEnumerable<string> Hosts(ConnectorConfig config) => new SearchSettings(config).Nodes.Select(n => n.IdnHost);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
@@ -21,30 +22,26 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
     public async Task<List<string?[]>?> SqlAsync(
         string sql, CancellationToken cancellation, bool usesDefaultRole = false, string[]? columns = null)
     {
-        var request = new JsonObject { ["statement"] = sql, ["timeout"] = 120 };
-        if (!usesDefaultRole && settings.Config[SnowflakeProperties.RoleName] is { Length: > 0 } role)
-            request["role"] = SnowflakeSettings.Resolve(role);
-        var reply =
-            await AccountAsync(HttpMethod.Post, "/api/v2/statements", WarehouseHttp.Body(request), cancellation);
-        var path = "/api/v2/statements/" + Uri.EscapeDataString($"{reply.Json?["statementHandle"]}");
-        while (reply.Status == 202)
-        {
-            await Task.Delay(PollInterval, cancellation);
-            reply = await AccountAsync(HttpMethod.Get, path, null, cancellation);
-        }
-        if (reply.Status == 422 && $"{reply.Json?["code"]}" is "002003" or "002043")
+        if (await SubmitAsync(sql, usesDefaultRole, cancellation) is not { } first)
             return null;
-        var pages = new List<JsonObject> { Checked(reply, $"run {sql}") };
-        var count = pages[0]["resultSetMetaData"]?["partitionInfo"]?.AsArray().Count ?? 1;
-        while (pages.Count < count)
-            pages.Add(Checked(
-                await AccountAsync(HttpMethod.Get, $"{path}?partition={pages.Count}", null, cancellation),
-                    $"run {sql}"));
-        var rows = pages.SelectMany(page => page["data"]?.AsArray() ?? [])
-            .Select(row => row!.AsArray().Select(cell => cell?.ToString()).ToArray());
-        var names = (pages[0]["resultSetMetaData"]?["rowType"]?.AsArray() ?? []).Select(c => $"{c!["name"]}").ToList();
+        var rows = await PagesAsync(first, cancellation).ToListAsync(cancellation);
+        var names = (first["resultSetMetaData"]?["rowType"]?.AsArray() ?? []).Select(c => $"{c!["name"]}").ToList();
         return [.. rows.Select(row => columns?.Select(c => row.ElementAtOrDefault(names.IndexOf(c))).ToArray() ?? row)];
     }
+
+    /// <summary>Runs a statement whose tables must exist, and streams its rows.</summary>
+    public async IAsyncEnumerable<string?[]> RowsAsync(
+        string sql, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var first = await SubmitAsync(sql, usesDefaultRole: false, cancellation)
+            ?? throw new SinkUnavailableException($"Snowflake could not {ActionOf(sql)}: an object does not exist");
+        await foreach (var row in PagesAsync(first, cancellation))
+            yield return row;
+    }
+
+    /// <summary>Returns the first value of <see cref="RowsAsync"/>, which for an update counts its rows.</summary>
+    public async Task<string?> RunAsync(string sql, CancellationToken cancellation) =>
+        (await RowsAsync(sql, cancellation).FirstOrDefaultAsync(cancellation))?[0];
 
     /// <summary>Opens a channel, which invalidates the continuation token of its earlier client.</summary>
     public async Task<JsonObject> OpenAsync(string table, string channel, CancellationToken cancellation) => Checked(
@@ -53,12 +50,13 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
 
     /// <summary>Sends rows, which are not yet durable on return. Returns the next continuation token.</summary>
     public async Task<string> AppendAsync(
-        string table, string channel, string continuation, string offsetToken, byte[] rows,
-            CancellationToken cancellation)
+        string table, string channel, string continuation, (string First, string Last) tokens, byte[] rows,
+        CancellationToken cancellation)
     {
         var reply = await IngestAsync(HttpMethod.Post, $"data/{PipeOf(table)}/channels/{channel}/rows"
             + $"?continuationToken={Uri.EscapeDataString(continuation)}"
-            + $"&offsetToken={Uri.EscapeDataString(offsetToken)}",
+            + $"&startOffsetToken={Uri.EscapeDataString(tokens.First)}"
+            + $"&endOffsetToken={Uri.EscapeDataString(tokens.Last)}",
             WarehouseHttp.Body(rows, "application/x-ndjson"), cancellation);
         return reply.Status == 404 ? throw new SinkUnavailableException($"channel {channel} was dropped")
             : $"{Checked(reply, $"append rows to table {table}")["next_continuation_token"]}";
@@ -117,6 +115,43 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
         : new ConnectorException($"Snowflake refused to {action}: {reply.Problem}", reply.Status == 401
             ? "check snowflake.user.name, and that the user has the public key (ALTER USER ... SET RSA_PUBLIC_KEY)"
             : "check that the role has USAGE on the database and schema, CREATE TABLE, and the tables' OWNERSHIP");
+
+    /// <summary>A statement's literals may be keys, so a message has only its beginning.</summary>
+    private static string ActionOf(string sql) => $"run {string.Concat(sql.TakeWhile(c => c != '\'').Take(300))}";
+
+    /// <summary>Returns the first part of the result; null if an object does not exist or is not visible.</summary>
+    private async Task<JsonObject?> SubmitAsync(string sql, bool usesDefaultRole, CancellationToken cancellation)
+    {
+        var request = new JsonObject { ["statement"] = sql, ["timeout"] = settings.Merges ? 600 : 120 };
+        if (settings.Merges && !usesDefaultRole)
+            request["warehouse"] = SnowflakeSettings.Resolve(settings.Config[SnowflakeProperties.Warehouse]);
+        if (!usesDefaultRole && settings.Config[SnowflakeProperties.RoleName] is { Length: > 0 } role)
+            request["role"] = SnowflakeSettings.Resolve(role);
+        var reply =
+            await AccountAsync(HttpMethod.Post, "/api/v2/statements", WarehouseHttp.Body(request), cancellation);
+        var path = "/api/v2/statements/" + Uri.EscapeDataString($"{reply.Json?["statementHandle"]}");
+        while (reply.Status == 202)
+        {
+            await Task.Delay(PollInterval, cancellation);
+            reply = await AccountAsync(HttpMethod.Get, path, null, cancellation);
+        }
+        if (reply.Status == 422 && $"{reply.Json?["code"]}" is "002003" or "002043")
+            return null;
+        return Checked(reply, ActionOf(sql));
+    }
+
+    private async IAsyncEnumerable<string?[]> PagesAsync(
+        JsonObject first, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var path = "/api/v2/statements/" + Uri.EscapeDataString($"{first["statementHandle"]}");
+        for (var i = 0; i == 0 || i < first["resultSetMetaData"]?["partitionInfo"]?.AsArray().Count; i++)
+        {
+            var page = i == 0 ? first : Checked(
+                await AccountAsync(HttpMethod.Get, $"{path}?partition={i}", null, cancellation), "return a result");
+            foreach (var row in page["data"]?.AsArray() ?? [])
+                yield return [.. row!.AsArray().Select(cell => cell?.ToString())];
+        }
+    }
 
     /// <summary>Every table has a default pipe, which matches a row's members to the columns by name.</summary>
     private string PipeOf(string table) =>

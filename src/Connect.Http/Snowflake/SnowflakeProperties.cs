@@ -27,6 +27,12 @@ internal static class SnowflakeProperties
     { Required = true };
     public static readonly StringSetting RoleName = new(All, "snowflake.role.name", "",
         "The role that creates tables and columns.");
+    public static readonly StringSetting Warehouse = new(All, "snowflake.merge.warehouse", "",
+        "For a pipeline: the warehouse that merges its changes into tables. Without one, each change is a row.");
+    public static readonly LongSetting MergeIntervalMs = new(All, "snowflake.merge.interval.ms", 60_000,
+        "How long changes are gathered for one merge.", ConfigRule.AtLeast(0));
+    public static readonly LongSetting CommitTimeoutMs = new(All, "snowflake.commit.timeout.ms", 120_000,
+        "How long a channel's committed token may stand still before that is reported.", ConfigRule.AtLeast(1));
     public static readonly StringSetting Authenticator = new(All, "snowflake.authenticator", "snowflake_jwt",
         "A key pair, or OAuth.", ConfigRule.Among("snowflake_jwt", "oauth"));
     public static readonly PasswordSetting PrivateKey = new(All, "snowflake.private.key", "",

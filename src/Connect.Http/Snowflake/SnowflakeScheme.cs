@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Pipelines.Products;
 
 namespace Millrace.Connect.Http.Snowflake;
@@ -5,12 +6,23 @@ namespace Millrace.Connect.Http.Snowflake;
 /// <summary>Snowflake as a pipeline's target. The password is the user's private key.</summary>
 public sealed class SnowflakeScheme() : TargetScheme("snowflake")
 {
+    internal static TargetLimits Declared { get; } = new("Snowflake")
+    {
+        Visibility = "each table, once a minute, with a warehouse",
+        Swap = "one statement replaces the rows",
+        StandIn = "a stand-in",
+        MaxDigits = SnowflakeTable.MaxDigits,
+        Years = (1, 9999),
+        MaxRowBytes = Channel.MaxBytes,
+        Alters = Alterations.All,
+    };
+
+    internal override TargetLimits Limits => Declared;
+
     internal override UrlForm Form =>
         new("USER@HOST/DATABASE/SCHEMA", 443) { Path = "[^/]+/[^/]+", Tls = null, Others = OtherParameters.OfSink };
 
     internal override IReadOnlyList<string> PasswordProperties => ["snowflake.private.key"];
-
-    internal override int? MaxDigits => 38;
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
     {
@@ -21,9 +33,12 @@ public sealed class SnowflakeScheme() : TargetScheme("snowflake")
         ["snowflake.schema.name"] = url.Database.Split('/')[1],
     };
 
-    internal override IEnumerable<Finding> CaveatsFor(SourceScheme source) =>
+    internal override IEnumerable<Finding> CaveatsOf(ConnectorConfig sink) =>
     [
-        new("target_appends", "Snowflake gets a row for each change, and not the tables' present rows",
-            "derive those with a dynamic table or a MERGE task"),
+        new SnowflakeSettings(sink).Merges
+            ? new("target_merges", $"changes are merged every {sink[SnowflakeProperties.MergeIntervalMs] / 1000.0} s, "
+                + "and each merge wakes the warehouse", $"to spend less, raise {SnowflakeProperties.MergeIntervalMs}")
+            : new("target_appends", "Snowflake gets a row for each change, and not the tables' present rows",
+                $"for tables that equal the source, create the pipeline with ?{SnowflakeProperties.Warehouse}=NAME"),
     ];
 }

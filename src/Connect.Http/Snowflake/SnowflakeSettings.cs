@@ -4,6 +4,8 @@ using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Http.Snowflake;
 
@@ -22,6 +24,13 @@ internal sealed class SnowflakeSettings(ConnectorConfig config, bool isClassic =
     public string QualifiedSchema => $"{Quote(Database)}.{Quote(Schema)}";
 
     public bool Schematizes { get; } = config[SnowflakeProperties.EnableSchematization];
+
+    /// <summary>Whether the tables equal their source, rather than list its changes.</summary>
+    public bool Merges => config[SnowflakeProperties.Warehouse].Length > 0;
+
+    public string OffsetsTable => $"_MILLRACE_OFFSETS_{config.Name}";
+
+    public bool IsPipeline => new PipelineSettings(config.Given).Capture is not null;
 
     public bool IsClassic => isClassic;
 
@@ -56,6 +65,12 @@ internal sealed class SnowflakeSettings(ConnectorConfig config, bool isClassic =
 
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
+    public static string Literal(string text) => "'"
+        + string.Concat(text.Select(c => c is '\'' or '\\' || char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}")) + "'";
+
+    public static string Checked(string name) => name.Length is > 0 and <= 255 && !name.Any(char.IsControl) ? name
+        : throw new FieldException(name, "a name in Snowflake has 1 to 255 characters, and no control character");
+
     /// <summary>Returns the stored name of an identifier: as it is if it is quoted, and else in upper case.</summary>
     public static string Resolve(string name) => name is ['"', .. var inner, '"']
         ? inner.Replace("\"\"", "\"", StringComparison.Ordinal) : name.ToUpperInvariant();
@@ -67,10 +82,15 @@ internal sealed class SnowflakeSettings(ConnectorConfig config, bool isClassic =
         foreach (var key in needed.Where(key => config[key].Length == 0))
             report.Add(
                 key, null, $"is required with snowflake.authenticator={config[SnowflakeProperties.Authenticator]}");
+        if (!Merges && config.Given.ContainsKey(SnowflakeProperties.MergeIntervalMs))
+            report.Warn(SnowflakeProperties.MergeIntervalMs, $"it needs {SnowflakeProperties.Warehouse}");
         report.Check(() => _ = Mappings());
     }
 
     public string Qualified(string table) => $"{QualifiedSchema}.{Quote(table)}";
+
+    public SinkTargetName TargetOf(string topic) =>
+        new(TableOf(topic), MappedTableOf(topic) ?? topic) { Address = $"{Url} {QualifiedSchema}" };
 
     public string ColumnOf(string field) => config[SnowflakeProperties.Normalize] ? Resolve(field) : field;
 

@@ -5,7 +5,8 @@ using Millrace.Connect.Sinks;
 namespace Millrace.Connect.Http.Snowflake;
 
 /// <summary>
-/// The sink for Snowflake, under the names of Snowflake's connector. It appends a row for each record.
+/// The sink for Snowflake, under the names of Snowflake's connector. It appends a row for each record, or merges
+/// a pipeline's changes.
 /// </summary>
 /// <param name="isClassic">Whether the defaults are those of SnowflakeSinkConnector, up to version 3.</param>
 public sealed class SnowflakeSink(bool isClassic) : ISink
@@ -42,7 +43,7 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
     public IEnumerable<string> Hosts(ConnectorConfig config) => new SnowflakeSettings(config) is var settings
         && settings.UsesOAuth ? [settings.Url.IdnHost, settings.TokenUrl.IdnHost] : [settings.Url.IdnHost];
 
-    public bool IsKeyed(ConnectorConfig config) => false;
+    public bool IsKeyed(ConnectorConfig config) => new SnowflakeSettings(config).Merges;
 
     public bool UsesVersions(ConnectorConfig config) => true;
 
@@ -60,6 +61,9 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
             && current != SnowflakeSettings.Resolve(role))
             findings.Add(Hint("default_role", $"rows are streamed under the user's default role, {current}, and not "
                 + $"under {role}", $"ALTER USER {config[SnowflakeProperties.UserName]} SET DEFAULT_ROLE = {role};"));
+        if (settings.Merges && await api.RunAsync("SELECT CURRENT_WAREHOUSE()", cancellation) is null)
+            findings.Add(new Finding("warehouse_missing", $"warehouse {config[SnowflakeProperties.Warehouse]} does not "
+                + "exist, or the role may not use it", "create it, and GRANT USAGE ON WAREHOUSE to the role"));
         var logging = settings.KnownTopics.Count == 0 ? null
             : await api.SqlAsync($"SHOW TABLES IN SCHEMA {schema}", cancellation, columns: ["name", "error_logging"]);
         foreach (var table in settings.KnownTopics.Select(settings.TableOf).Distinct())
@@ -77,7 +81,13 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
     }
 
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
-        Task.FromResult<ISinkTask>(new SnowflakeTask(context, isClassic));
+        Task.FromResult<ISinkTask>(!IsKeyed(context.Config) ? new SnowflakeTask(context, isClassic)
+            : new SnowflakeSettings(context.Config).IsPipeline ? new MergeTask(context)
+            : throw new ConnectorException($"{SnowflakeProperties.Warehouse} is only for pipelines",
+                "remove it, or use millrace replicate"));
+
+    public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
+        Task.FromResult<ISinkReader?>(IsKeyed(config) ? new SnowflakeReader(new SnowflakeSettings(config)) : null);
 
     private static Finding Hint(string name, string problem, string cure) =>
         new(name, problem, cure) { Severity = Severity.Hint };

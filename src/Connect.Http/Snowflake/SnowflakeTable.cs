@@ -18,7 +18,7 @@ internal sealed class SnowflakeTable
     public const int MaxDigits = 38;
 
     /// <summary>The default length of a VARCHAR, which no row of a request reaches.</summary>
-    private const int MaxLength = 16_777_216;
+    public const int MaxLength = 16_777_216;
     private readonly Dictionary<string, Column> _columns = new(StringComparer.OrdinalIgnoreCase);
     private readonly Column[] _required;
     private readonly HashSet<Column> _written = [];
@@ -113,7 +113,7 @@ internal sealed class SnowflakeTable
         _ => null,
     };
 
-    private static DataType Parse(string name)
+    public static DataType Parse(string name)
     {
         var parts = name.Split(['(', ',', ')', ' ']);
         var type = parts[0] switch

@@ -18,10 +18,6 @@ namespace Millrace.Connect.Http.Snowflake;
 /// </summary>
 internal sealed class SnowflakeTask : ISinkTask
 {
-    /// <summary>The limit of the rows in one request.</summary>
-    private const int MaxBytes = 4_000_000;
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan CommitTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan DescribeInterval = TimeSpan.FromSeconds(10);
     private readonly SinkContext _context;
     private readonly SnowflakeSettings _settings;
@@ -46,11 +42,7 @@ internal sealed class SnowflakeTask : ISinkTask
     }
 
     public SinkTargetName TargetOf(string topic, Struct? source) =>
-        new(_settings.TableOf(topic), _settings.MappedTableOf(topic) ?? topic)
-        {
-            Address = $"{_settings.Url} {_settings.QualifiedSchema}",
-            AppliesTruncates = false,
-        };
+        _settings.TargetOf(topic) with { AppliesTruncates = false };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
@@ -71,7 +63,7 @@ internal sealed class SnowflakeTask : ISinkTask
         }
         foreach (var range in batch.Ranges)
             _next[range.Partition] = range.To;
-        await SendAsync(_channels.Values, cancellation);
+        await SendAsync(cancellation);
     }
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>?> FlushAsync(
@@ -126,13 +118,10 @@ internal sealed class SnowflakeTask : ISinkTask
         return ValueTask.CompletedTask;
     }
 
-    private static string Checked(string name) => name.Length is > 0 and <= 255 && !name.Any(char.IsControl) ? name
-        : throw new FieldException(name, "a name in Snowflake has 1 to 255 characters, and no control character");
-
     private async ValueTask AddAsync(SinkRecord record, CancellationToken cancellation)
     {
         if (!_names.TryGetValue(record.Topic, out var name))
-            _names[record.Topic] = name = Checked(_settings.TableOf(record.Topic));
+            _names[record.Topic] = name = SnowflakeSettings.Checked(_settings.TableOf(record.Topic));
         var cells = _rows.CellsOf(record);
         if (!_tables.TryGetValue(name, out var table) || Stopwatch.GetElapsedTime(table.DescribedAt) > DescribeInterval
             || cells.Exists(cell => !cell.Value.IsNull && !table.Has(cell.Name)))
@@ -164,12 +153,8 @@ internal sealed class SnowflakeTask : ISinkTask
             await AddAsync(record, cancellation);
             return;
         }
-        if (_line.Length > MaxBytes)
-            throw new FormatException($"the row has {_line.Length} bytes as JSON, and the limit is {MaxBytes}");
-        if (channel.Unsent.Count + _line.Length > MaxBytes)
-            await SendAsync([channel], cancellation);
-        channel.Unsent.AddRange(_line.Written);
-        channel.Last = record.Version;
+        Channel.RequireSize(_line);
+        await channel.AddAsync(_api, _line, record.Version, cancellation);
     }
 
     /// <summary>Creates the table, or the columns that the record needs.</summary>
@@ -178,9 +163,13 @@ internal sealed class SnowflakeTask : ISinkTask
     {
         var (qualified, isInferred) = (_settings.Qualified(name), record.ValueSchema?.IsInferred != false);
         var table = await DescribeAsync();
+        if (_settings.IsPipeline && table?.Has(SnowflakeRows.Metadata) == false && await _api.SqlAsync(
+            $"DESCRIBE TABLE {_settings.Qualified(_settings.OffsetsTable)}", cancellation) is not null)
+            throw new ConnectorException($"table {qualified} is a merged table, which cannot become a list of changes",
+                $"give {SnowflakeProperties.Warehouse} again");
         var missing = cells.Where(cell => table?.Has(cell.Name) != true && !(isInferred && cell.Value.IsNull))
             .DistinctBy(cell => cell.Name, StringComparer.OrdinalIgnoreCase)
-            .Select(cell => SnowflakeSettings.Quote(Checked(cell.Name)) + " "
+            .Select(cell => SnowflakeSettings.Quote(SnowflakeSettings.Checked(cell.Name)) + " "
                 + (cell.Name == SnowflakeRows.Content ? "VARIANT" : SnowflakeTable.TypeOf(cell.Schema))).ToList();
         if (table is null)
         {
@@ -229,24 +218,18 @@ internal sealed class SnowflakeTask : ISinkTask
         return true;
     }
 
-    private async Task SendAsync(IEnumerable<Channel> channels, CancellationToken cancellation)
+    private async Task SendAsync(CancellationToken cancellation)
     {
-        foreach (var channel in channels.Where(channel => channel.Unsent.Count > 0))
-        {
-            channel.Continuation = await _api.AppendAsync(
-                channel.Table, channel.Name, channel.Continuation, channel.OffsetToken, [.. channel.Unsent],
-                cancellation);
-            channel.Unsent.Clear();
-            channel.Unsent.TrimExcess();
-        }
+        foreach (var channel in _channels.Values)
+            await channel.SendAsync(_api, cancellation);
     }
 
     /// <summary>Waits until Snowflake has committed all rows.</summary>
     private async Task DrainAsync(CancellationToken cancellation)
     {
-        await SendAsync(_channels.Values, cancellation);
+        await SendAsync(cancellation);
         for (_awaited = null, _polledAt = 0; !await PollAsync(cancellation);)
-            await Task.Delay(PollInterval, cancellation);
+            await Task.Delay(Channel.PollInterval, cancellation);
     }
 
     /// <summary>Asks whether the awaited rows are committed. Later rows wait for the next round.</summary>
@@ -254,7 +237,7 @@ internal sealed class SnowflakeTask : ISinkTask
     {
         var (offsets, tokens, at) = _awaited ??=
             (new(_next), [.. _channels.Values.Select(channel => (channel, channel.Last))], Stopwatch.GetTimestamp());
-        if (Stopwatch.GetElapsedTime(_polledAt) >= PollInterval)
+        if (Stopwatch.GetElapsedTime(_polledAt) >= Channel.PollInterval)
         {
             _polledAt = Stopwatch.GetTimestamp();
             foreach (var table in tokens.Where(IsBehind).Select(sent => sent.Channel).GroupBy(channel => channel.Table))
@@ -265,8 +248,10 @@ internal sealed class SnowflakeTask : ISinkTask
             }
         }
         if (tokens.Find(IsBehind).Channel is { } late)
-            return Stopwatch.GetElapsedTime(at) < CommitTimeout ? false : throw new SinkUnavailableException(
-                $"Snowflake has not committed the rows of channel {late.Name} within {CommitTimeout.TotalSeconds} s");
+        {
+            late.RequireProgress(at);
+            return false;
+        }
         (_durable, _awaited) = (offsets, null);
         return true;
 

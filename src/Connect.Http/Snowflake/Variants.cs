@@ -12,6 +12,10 @@ internal sealed class Variants(SnowflakeSettings settings, Cells cells)
 {
     private readonly bool _writesTimes = settings.Config[SnowflakeProperties.TimeFormat] == "text";
 
+    /// <summary>A VARIANT has a double for a number with an exponent or with more digits than a NUMBER.</summary>
+    public static bool IsDouble(ReadOnlySpan<byte> number) => number.ContainsAny("eE"u8)
+        || number.Length - number.Count((byte)'.') - number.Count((byte)'-') > SnowflakeTable.MaxDigits;
+
     /// <summary>Decimals are numbers, and unchanged fields are left out.</summary>
     public void Write(Schema? schema, Value value, JsonOutput output)
     {
@@ -58,14 +62,11 @@ internal sealed class Variants(SnowflakeSettings settings, Cells cells)
             .ToString(isTime ? "HH:mm:ss.fff'Z'" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A VARIANT has a double for a number with an exponent or with more digits than a NUMBER.</summary>
     private void Number(Schema? schema, Value value, JsonOutput output)
     {
         var start = output.Length;
         Logical.WriteJson(schema, value, output);
-        var text = output.Written[start..];
-        var digits = text.Length - text.Count((byte)'.') - text.Count((byte)'-');
-        if (digits > SnowflakeTable.MaxDigits || text.ContainsAny("eE"u8))
+        if (IsDouble(output.Written[start..]))
             cells.RequireDouble(schema, value);
     }
 

@@ -18,6 +18,8 @@ internal sealed class Cells(Loss allowed)
 
     public static DataType Double { get; } = new(LogicalKind.Float) { Bits = 64 };
 
+    public static Schema JsonNumber { get; } = Schema.Double with { IsInferred = true };
+
     /// <param name="digits">The digits of a second's fraction that the column keeps.</param>
     public static DataType TimeType(LogicalKind kind, int digits) => new(kind)
     {

@@ -9,22 +9,42 @@ namespace Millrace.Connect.Jdbc.Checking;
 internal sealed record CheckedPair(TableResult Result, CheckedTable Source, CheckedTable Target, bool SortsAlike);
 
 /// <summary>
-/// Finds suspects in two live databases. Each computes a checksum for a range of keys, and only a range that differs
+/// Reads a table in two live databases. Each computes a checksum for a range of keys, and only a range that differs
 /// is read row by row. Owned by one task.
 /// </summary>
-internal sealed class ChecksumRanges(VerificationPass pass)
+internal sealed class ChecksumRanges(CheckedPair table, RowLookups<CheckedRow, CheckedRow?> rows, VerificationPass pass)
+    : IRowLookup<CheckedRow, CheckedRow?>
 {
     private const int RangeRows = 10_000;
     private const int KeysAtOnce = 500;
     private const int MaxSuspects = 20_000;
 
-    /// <summary>One round could be misled by a value that has changed and changed back.</summary>
-    private Comparison Comparison => field ??= new(RecheckAsync) { SteadyRounds = 2 };
+    public TableResult Result => table.Result;
 
-    public Task SettleAsync(CancellationToken cancellation) => Comparison.SettleAsync(cancellation);
+    public string IdOf(CheckedRow key) => key.Id;
+
+    public string SubjectOf(CheckedRow key) => $"key {string.Join(", ", key.Key)} of table {Result.Name}";
+
+    public string? DifferenceOf(CheckedRow? own, CheckedRow? copy) =>
+        Comparison.DifferenceOf(own, copy, table.Source.Differences);
+
+    public async Task<List<RowPair<CheckedRow?>>> ReadAsync(
+        IReadOnlyList<CheckedRow> keys, CancellationToken cancellation)
+    {
+        var pairs = new List<RowPair<CheckedRow?>>();
+        foreach (var some in keys.Chunk(KeysAtOnce))
+        {
+            var wanted = Array.ConvertAll(some, row => row.Key);
+            var copies = await table.Target.FindAsync(wanted, cancellation);
+            var originals = await table.Source.FindAsync(wanted, cancellation);
+            foreach (var row in some)
+                pairs.Add(new(originals.GetValueOrDefault(row.Id), copies.GetValueOrDefault(row.Id)));
+        }
+        return pairs;
+    }
 
     /// <summary>The ranges cover all keys of the target too, in whatever order it has them.</summary>
-    public async Task CompareAsync(CheckedPair table, CancellationToken cancellation)
+    public async Task CompareAsync(CancellationToken cancellation)
     {
         string[]? after = null;
         do
@@ -37,25 +57,16 @@ internal sealed class ChecksumRanges(VerificationPass pass)
             await pass.RestAsync(cancellation);
             if (sums[0] != sums[1])
             {
-                await CompareRowsAsync(table, range, ofSource: true, cancellation);
-                await CompareRowsAsync(table, range, ofSource: false, cancellation);
+                await CompareRowsAsync(range, ofSource: true, cancellation);
+                await CompareRowsAsync(range, ofSource: false, cancellation);
             }
             after = range.UpTo;
         }
         while (after is not null);
     }
 
-    private static string? DifferenceOf(CheckedPair table, CheckedRow? own, CheckedRow? copy) => (own, copy) switch
-    {
-        (null, null) => null,
-        (null, _) => Comparison.Extra,
-        (_, null) => Comparison.Missing,
-        _ => Comparison.DifferenceIn(table.Source.Differences(own, copy)),
-    };
-
     /// <summary>Looks one side's rows up in the other. Of the target's, only those without a match count.</summary>
-    private async Task CompareRowsAsync(
-        CheckedPair table, KeyRange range, bool ofSource, CancellationToken cancellation)
+    private async Task CompareRowsAsync(KeyRange range, bool ofSource, CancellationToken cancellation)
     {
         var (side, other) = ofSource ? (table.Source, table.Target) : (table.Target, table.Source);
         while (await side.PageAsync(range, KeysAtOnce, cancellation) is [.., var last] page)
@@ -64,47 +75,15 @@ internal sealed class ChecksumRanges(VerificationPass pass)
             foreach (var row in page)
             {
                 var match = matches.GetValueOrDefault(row.Id);
-                if (match is null || (ofSource && side.Differences(row, match).Any()))
-                    Comparison.Add(new SuspectRow(table, row) { Rows = ofSource ? (row, match) : (null, row) });
+                if (ofSource || match is null)
+                    rows.Compare(this, row, ofSource ? new(row, match) : new(null, row));
             }
             await pass.RestAsync(cancellation);
-            if (Comparison.Count >= MaxSuspects)
-                await SettleAsync(cancellation);
+            if (rows.Count >= MaxSuspects)
+                await rows.SettleAsync(cancellation);
             if (page.Count < KeysAtOnce)
                 return;
             range = range with { After = last.Key };
         }
-    }
-
-    /// <summary>The target is right if it has the source's row from before the wait, or that from after it.</summary>
-    private async Task RecheckAsync(IReadOnlyList<Suspect> suspects, CancellationToken cancellation)
-    {
-        await pass.CatchUpAsync(cancellation);
-        var byTable = suspects.Cast<SuspectRow>().GroupBy(row => row.Table);
-        foreach (var some in byTable.SelectMany(rows => rows.Chunk(KeysAtOnce)))
-        {
-            var (table, keys) = (some[0].Pair, Array.ConvertAll(some, row => row.Key));
-            var copies = await table.Target.FindAsync(keys, cancellation);
-            var originals = await table.Source.FindAsync(keys, cancellation);
-            foreach (var row in some)
-            {
-                var (own, copy) = (originals.GetValueOrDefault(row.Id), copies.GetValueOrDefault(row.Id));
-                var hasEarlierRow = DifferenceOf(table, row.Rows.Own, copy) is null;
-                row.Difference = hasEarlierRow ? null : DifferenceOf(table, own, copy);
-                row.HasChanged = own?.Checksum != row.Rows.Own?.Checksum || copy?.Checksum != row.Rows.Copy?.Checksum;
-                row.Rows = (own, copy);
-            }
-        }
-    }
-
-    private sealed class SuspectRow(CheckedPair pair, CheckedRow row)
-        : Suspect(pair.Result, row.Id, $"key {string.Join(", ", row.Key)} of table {pair.Result.Name}")
-    {
-        public CheckedPair Pair => pair;
-
-        public string[] Key => row.Key;
-
-        /// <summary>As they were last read; null where there is none.</summary>
-        public (CheckedRow? Own, CheckedRow? Copy) Rows { get; set; }
     }
 }

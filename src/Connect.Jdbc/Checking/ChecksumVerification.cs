@@ -36,7 +36,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
         await source.OpenAsync(cancellation);
         if (target.Settings.Url.Product == Product.MySql)
             await target.QueryAsync(ChecksumSql.Of(target).Settings, cancellation);
-        var ranges = new ChecksumRanges(pass);
+        using var rows = new RowLookups<CheckedRow, CheckedRow?>(pass.CatchUpAsync);
         foreach (var table in tables)
         {
             var result = pass.ResultOf(table.Table.Names.FullName);
@@ -45,8 +45,8 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
                 if (table.Creation?.Table.IsUnlogged == true)
                     result.Lines.Add($"note: {result.Name} is unlogged, so its rows are not compared");
                 else if (await PairAsync(table, result, cancellation) is { } pair)
-                    await (table.Key.Count > 0 ? ranges.CompareAsync(pair, cancellation)
-                        : new KeylessComparison(pair, pass).RunAsync(cancellation));
+                    await (table.Key.Count > 0 ? new ChecksumRanges(pair, rows, pass).CompareAsync(cancellation)
+                        : new ChecksumBuckets(pair, pass).CompareAsync(cancellation));
             }
             catch (ConnectorException refused) when (refused == _denied && table.Key.Count > 0
                 && table.Creation?.Table.HasRowSecurity == true)
@@ -60,7 +60,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
                 result.AddProblem($"{result.Name}: not compared: {refused.Problem}");
             }
         }
-        await ranges.SettleAsync(cancellation);
+        await rows.SettleAsync(cancellation);
         if (_incomparable.Count > 0)
             pass.Notes.Add($"note: checksums cannot compare {string.Join(", ", _incomparable)}, so each row is read");
         return _unread;

@@ -249,7 +249,7 @@ internal sealed class JdbcSettings
         var key = JdbcProperties.MigrationsEnabled;
         if (!FollowsMigrations)
         {
-            if (AppliesDrops)
+            if (AppliesDrops && !IsPipeline)
                 report.Warn(JdbcProperties.MigrationsDropEnabled, $"{key.Name} is false");
             if (!RunsSourceCode)
                 report.Warn(JdbcProperties.MigrationsCodeEnabled, $"{key.Name} is false");

@@ -47,6 +47,8 @@ internal sealed class DefinedTypes(
         }
         foreach (var table in tables.Where(it => it.Former?.DomainRules is [_, ..] || it.Wanted.DomainRules is [_, ..]))
             await LoosenAsync(table, cancellation);
+        foreach (var table in tables.Where(it => it.Former is not null))
+            await LoosenUnusedAsync(table, cancellation);
     }
 
     /// <summary>Runs once the tables have their rows.</summary>
@@ -135,6 +137,24 @@ internal sealed class DefinedTypes(
         await RunAsync(
             table, [.. UsedObjects.Rename(kind, name, $"{UsedObjects.SchemaOf(name)}.{SetAside}{oid}")], cancellation);
         return true;
+    }
+
+    /// <summary>A domain can be created before its first column, and no table then shows its former rules.</summary>
+    private async Task LoosenUnusedAsync(TypedTable table, CancellationToken cancellation)
+    {
+        var added = (table.Wanted.Uses ?? []).Where(used => used.Kind != UsedKind.Sequence).Select(used => used.Name)
+            .Except((table.Former?.Uses ?? []).Select(used => used.Name));
+        foreach (var domain in added)
+        {
+            var checks = await _catalog.QueryAsync($"""
+                SELECT quote_ident(conname), pg_get_constraintdef(oid) FROM pg_constraint
+                WHERE contype = 'c' AND contypid = to_regtype({database.Dialect.Literal(domain)})
+                  AND NOT EXISTS (SELECT FROM pg_attribute WHERE atttypid = contypid)
+                """, cancellation);
+            var wanted = RulesOf(table.Wanted).Where(rule => rule.Domain == domain).Select(rule => rule.Add);
+            var dropped = checks.ExceptBy(wanted, check => $"ADD CONSTRAINT {check[0]} {check[1]}");
+            await RunAsync(table, [.. dropped.Select(it => Altered(domain, $"DROP CONSTRAINT {it[0]}"))], cancellation);
+        }
     }
 
     /// <summary>Drops the rules that the source has dropped, and those that its old rows may violate.</summary>

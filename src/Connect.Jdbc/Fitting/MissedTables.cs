@@ -37,7 +37,7 @@ internal sealed class MissedTables(
             var isForeign = move.Before is null || foreign.Remove(move.Before.FullName);
             if (isForeign)
                 foreign.Add(move.After?.FullName);
-            if (at < done || move.Before is not { } before)
+            if (at < done || move.Before is not { } before || await HasSuccessorAsync(before, order, cancellation))
                 continue;
             await editor.AtomicallyAsync(async () =>
             {
@@ -69,6 +69,11 @@ internal sealed class MissedTables(
                 SHA256.HashData(Encoding.UTF8.GetBytes(marks.LastOrDefault() + move.ToJson()))));
         return marks;
     }
+
+    /// <summary>A capture from the past reports the replacement of a table that the target has followed.</summary>
+    private async Task<bool> HasSuccessorAsync(TableDefinition old, CopyOrder order, CancellationToken cancellation) =>
+        await _followed.FindAsync(nameOf(old.Schema, old.Name), cancellation) is { Source.Id: { } id } && id != old.Id
+        && order.Tables.Any(it => it.Creation?.Table is { } now && (now.FullName, now.Id) == (old.FullName, id));
 
     /// <param name="after">Null if the table is dropped.</param>
     private async Task MoveAsync(

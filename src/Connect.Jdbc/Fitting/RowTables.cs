@@ -17,15 +17,15 @@ internal static class RowTables
         return table.Creation?.Table ?? new(table.Table.Names.Schema, table.Table.Names.Name, [.. columns], table.Key);
     }
 
-    /// <summary>A sink that follows no migrations has no way to get consent, so it keeps a dropped column.</summary>
+    /// <summary>A sink that follows no migrations keeps a dropped column, unless it may drop data.</summary>
     /// <param name="former">See <see cref="Lineage"/>.</param>
     public static Migration MigrationOf(
         Database database, TableDefinition former, TableDefinition source, Table? existing)
     {
         var present = (existing?.Columns ?? []).Select(column => column.Name).ToHashSet();
+        var drops = database.Settings.FollowsMigrations || database.Settings.AppliesDrops;
         var columns = former.Columns.Where(column => former.Key.Contains(column.Name)
-            || (present.Contains(database.Folded(column.Name))
-                && (database.Settings.FollowsMigrations || source.Find(column.Id) is not null)));
+            || (present.Contains(database.Folded(column.Name)) && (drops || source.Find(column.Id) is not null)));
         return new(database.Dialect.Product, existing is null ? null : former with { Columns = [.. columns] }, source);
     }
 }

@@ -139,7 +139,7 @@ internal sealed class TableDifference
 
     public List<MigrationStep> Steps(Migration migration)
     {
-        var columns = migration.Before?.Columns.Select(it => new Column(it.Name, it.Type, _dialect.Parse(it.Type)));
+        var columns = migration.Before?.Columns.Select(it => new Column(it, it.Type, _dialect.Parse(it.Type)));
         var existing = columns is null ? null : new Table(Name, [.. columns]) { Version = "" };
         MigrationPlan plan = Wanted.Options is null ? new PostgresPlan(migration, Name, existing, _dialect)
             : new MySqlPlan(migration, Name, existing, _dialect);

@@ -93,9 +93,9 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     protected string TypeOf(ColumnDefinition column, TableDefinition table) => IsSameProduct ? column.Type
         : CopiedColumns.TypeOf(migration.Product, table with { Parts = null }, column, dialect)?.Type ?? column.Type;
 
-    /// <summary>The statement with a line for each column and key.</summary>
-    protected string CreateTable(IEnumerable<string> lines) =>
-        $"CREATE TABLE {dialect.Quote(name)} (\n  {string.Join(",\n  ", lines)}\n)";
+    /// <summary>A column with only its name and its type in the target.</summary>
+    protected ColumnDefinition Bare(ColumnDefinition column) =>
+        new(column.Id, column.Name, TypeOf(column, migration.Table));
 
     protected static string? ColumnsNamed(List<ColumnDefinition> columns) =>
         columns.Count == 0 ? null : $"column {string.Join(", ", columns.Select(column => column.Name))}";

@@ -35,11 +35,12 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     protected override IEnumerable<MigrationStep> Create()
     {
         var table = Migration.Table;
-        var columns = table.Columns.Where(IsCopied).Select(column => Definition(column, column.NotNull));
-        string[] key = table.Key.Count > 0 ? [$"PRIMARY KEY ({KeyColumns})"] : [];
-        yield return new MigrationStep(Replayed ?? (IsWhole
-            ? $"{CreateTable(columns.Concat(table.AllParts.Select(it => it.Sql)))}{table.Options}\n{table.PartitionKey}"
-            : CreateTable(columns.Concat(key)) + TypeMapping.TableOptions(Dialect)).TrimEnd());
+        var columns = table.Columns.Where(IsCopied).Select(column => InTarget(column, column.NotNull));
+
+        // A whole definition has its key among its parts.
+        var created = IsWhole ? table with { Key = [] }
+            : new(table.Schema, table.Name, [.. columns], table.Key) { Options = TypeMapping.TableOptions(Dialect) };
+        yield return new MigrationStep(Replayed ?? Dialect.CreateTable(Name, created, isIndented: true));
     }
 
     protected override IEnumerable<MigrationStep> Drop() =>
@@ -104,10 +105,9 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
         return old.Name == now.Name ? null : $"RENAME COLUMN {Dialect.Quote(old.Name)} TO {Dialect.Quote(now.Name)}";
     }
 
-    private string Definition(ColumnDefinition column, bool isRequired)
-    {
-        var nulls = isRequired || Migration.Table.Key.Contains(column.Name) ? "NOT NULL" : "NULL";
-        var clause = IsWhole ? column.Clause : $"{TypeOf(column, Migration.Table)} {nulls}";
-        return $"{Dialect.Quote(column.Name)} {clause}";
-    }
+    private string Definition(ColumnDefinition column, bool isRequired) =>
+        Dialect.Declare(InTarget(column, isRequired));
+
+    private ColumnDefinition InTarget(ColumnDefinition column, bool isRequired) =>
+        IsWhole ? column : Bare(column) with { NotNull = isRequired || Migration.Table.Key.Contains(column.Name) };
 }

@@ -23,12 +23,13 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         var table = Migration.Table;
         var links = table.AllParts.Where(part => HasParts && part.Kind == PartDefinition.Inherit).ToList();
         var inherited = table.Columns.Where(column => column.IsInherited && links.Count > 0).ToList();
-        var columns = table.Columns.Where(IsCopied).Except(inherited)
-            .Select(column => Definition(column, IsSameProduct ? column.Default : null)
-                + (column.NotNull ? " NOT NULL" : ""));
-        var create = CreateTable(columns) + (HasParts && table.PartitionKey is { } key ? $" PARTITION BY {key}" : "");
-        if (links.Count > 0)
-            create += $" INHERITS ({string.Join(", ", links.Select(link => link.Name))})";
+        var columns = table.Columns.Where(IsCopied).Except(inherited).Select(InTarget);
+        var created = new TableDefinition(table.Schema, table.Name, [.. columns], Key: [])
+        {
+            Parts = links,
+            PartitionKey = HasParts ? table.PartitionKey : null,
+        };
+        var create = Dialect.CreateTable(Name, created, isIndented: true);
         var needsKey = table.Key.Count > 0 && !(HasParts && table.KeyPart is { IsRequired: true });
         return
         [
@@ -167,7 +168,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     private IEnumerable<MigrationStep> Added(ColumnDefinition column)
     {
         var fill = IsSameProduct && column.Fill is { } text ? Dialect.Literal(text) : null;
-        yield return Altered($"ADD COLUMN {Definition(column, fill)}");
+        yield return new(Dialect.AddColumn(Name, InTarget(column) with { Default = fill, NotNull = false }));
         if (IsSameProduct && (column.Default is not null || fill is not null))
             yield return WithDefault(column);
         if (IsSameProduct && column.NotNull)
@@ -180,9 +181,8 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} {action}") with { IsOptional = true };
     }
 
-    private string Definition(ColumnDefinition column, string? standard) =>
-        $"{Dialect.Quote(column.Name)} {TypeOf(column, Migration.Table)}{CollationOf(column)}"
-        + (column.Generated is { } clause ? $" {clause}" : standard is null ? "" : $" DEFAULT {standard}");
+    private ColumnDefinition InTarget(ColumnDefinition column) =>
+        IsSameProduct ? column with { Clause = null } : Bare(column) with { NotNull = column.NotNull };
 
     private string CollationOf(ColumnDefinition column) =>
         IsSameProduct && column.Collation is { } collation ? $" COLLATE {collation}" : "";

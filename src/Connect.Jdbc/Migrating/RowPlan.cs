@@ -41,6 +41,9 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
         // Neither product can alter a column of the primary key.
         if (Migration.ChangesKey || Retyped.Any(column => Migration.Table.Key.Contains(column.Field)))
             return [Drop().Single() with { Drops = "the table, which follows again with its new key" }, .. Create()];
+        var removed = Dropped.Select(it => ColumnOf(it.Name)).Concat(Retyped.Select(it => it.Stored.Name)).ToList();
+        if (database.Settings.IsPipeline && Existing!.Columns.Any(it => it.PlacesRows && removed.Contains(it.Name)))
+            return [Drop().Single() with { Drops = "the table, which follows again with other keys" }, .. Create()];
         MigrationStep[] renamed = Existing!.Name == Name ? [] : [new(Dialect.RenameTable(Existing.Name, Name.Name))];
         return
         [

@@ -245,11 +245,10 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     private string Matching(TableName name) =>
         $"table_schema = {SchemaOf(name)} AND table_name = {Dialect.Literal(name.Name)}";
 
-    private Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!))
+    private Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!), collation: row[5])
     {
         IsComputed = row[3]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
         KeepsType = row[1] == "bigint",
-        Collation = row[5],
         ComparesLoosely = row[1] is "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext"
             && row[5] is not ("utf8mb4_0900_bin" or "utf8mb4_nopad_bin"),
     };

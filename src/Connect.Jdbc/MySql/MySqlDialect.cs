@@ -5,6 +5,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.MySql;
@@ -27,8 +28,6 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     private const int DeletesAtOnce = 500;
 
     public override string Product => isMariaDb ? "MariaDB" : "MySQL";
-
-    protected override string TableOptions => " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4";
 
     public override string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
@@ -137,6 +136,9 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         { Kind: LogicalKind.Geometry or LogicalKind.Vector } => $"HEX({stored}) = HEX({given})",
         _ => SameKey(column, stored, given),
     };
+
+    protected override string OptionsOf(TableDefinition table) =>
+        $"{table.Options ?? " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"}\n{table.PartitionKey}".TrimEnd();
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => name.Split(' ', '(')[0] switch
     {

@@ -273,13 +273,11 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             "b" => Dialect.Parse(row[4]!),
             var form => new DataType(form == "c" ? LogicalKind.Struct : LogicalKind.Other) { Label = row[4] },
         };
-        return new Column(row[0]!, isMoney ? "numeric::money" : row[1]!, logical)
+        return new Column(row[0]!, isMoney ? Column.Money : row[1]!, logical, collation: row[9])
         {
-            Declared = isMoney ? "numeric::money" : row[4]!,
             KeepsType = isMoney || row[6] == "t",
             IsComputed = row[7] == "t",
             IsIdentity = row[8] == "t",
-            Collation = row[9],
             ComparesLoosely = row[10] == "t",
         };
     }

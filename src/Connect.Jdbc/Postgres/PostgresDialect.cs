@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Postgres;
@@ -120,6 +121,17 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
                 + $"INSERT INTO {table} ({Quote(stored)}) OVERRIDING SYSTEM VALUE SELECT * FROM moved";
         }
     }
+
+    protected override string OptionsOf(TableDefinition table)
+    {
+        var parents = table.AllParts.Where(part => part.Kind == PartDefinition.Inherit).Select(it => it.Name).ToList();
+        return (table.PartitionKey is { } key ? $" PARTITION BY {key}" : "")
+            + (parents.Count > 0 ? $" INHERITS ({string.Join(", ", parents)})" : "");
+    }
+
+    protected override string RulesOf(ColumnDefinition column) =>
+        (column.Generated is { } clause ? $" {clause}" : column.Default is { } value ? $" DEFAULT {value}" : "")
+        + (column.NotNull ? " NOT NULL" : "");
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => PostgresTypes.Named(name, size, scale);
 

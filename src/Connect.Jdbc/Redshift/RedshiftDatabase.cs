@@ -30,10 +30,9 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     {
         var columns = await QueryAsync(VersionQuery(name), cancellation);
         return columns.Count == 0 ? null
-            : new Table(name, [.. columns.Select(row => new Column(row[0]!, row[1]!, Dialect.Parse(row[2]!)))])
-            {
-                Version = VersionOf(columns),
-            };
+            : new Table(name, [.. columns.Select(ColumnOf)]) { Version = VersionOf(columns) };
+
+        Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!)) { PlacesRows = row[3] == "t" };
     }
 
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation)
@@ -57,7 +56,8 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     /// <summary>Redshift folds even quoted names, unless enable_case_sensitive_identifier is on.</summary>
     protected override string VersionQuery(TableName name) => $"""
-        SELECT a.attname, format_type(a.atttypid, NULL), format_type(a.atttypid, a.atttypmod)
+        SELECT a.attname, format_type(a.atttypid, NULL), format_type(a.atttypid, a.atttypmod),
+          a.attisdistkey OR a.attsortkeyord <> 0
         FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
         WHERE LOWER(n.nspname) = LOWER({(name.Schema is null ? "current_schema()" : Dialect.Literal(name.Schema))})
           AND LOWER(c.relname) = LOWER({Dialect.Literal(name.Name)}) AND a.attnum > 0 AND NOT a.attisdropped
@@ -113,8 +113,11 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     {
         bool Says(params string[] words) =>
             words.Any(word => $"{error.MessageText} {error.Detail}".Contains(word, StringComparison.OrdinalIgnoreCase));
+
+        // The message of a serialization failure is only its number, and the driver may redact the detail.
         return error.SqlState is not ("XX000" or "42601") ? base.KindOf(error)
-            : Says("1023", "serializable isolation", "deadlock", "concurrent transaction", "disk full", "SlowDown",
+            : error.MessageText.Trim() == "1023" ? FailureKind.Transient
+            : Says("serializable isolation", "deadlock", "concurrent transaction", "disk full", "SlowDown",
                 "InternalError") ? FailureKind.Transient
             : Says("S3ServiceException", "not authorized", "IAM role") ? FailureKind.Fatal
             : Says("invalid digit", "invalid data", "invalid input", "overflow", "too long", "out of range",

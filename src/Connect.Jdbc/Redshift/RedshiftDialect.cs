@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Redshift;
@@ -15,7 +16,7 @@ namespace Millrace.Connect.Jdbc.Redshift;
 /// <param name="backslashEscapes">Whether a backslash in a literal is an escape character.</param>
 internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
 {
-    private const int MaxTextBytes = 65_535;
+    private const int MaxTextBytes = JdbcLimits.RedshiftTextBytes;
 
     public override string Product => "Redshift";
 
@@ -41,7 +42,8 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
         LogicalKind.Integer => field.Type.Bits switch { 64 => "bigint", 32 => "integer", _ => "smallint" },
         LogicalKind.Duration => "bigint",
         LogicalKind.Float => field.Type.Bits == 32 ? "real" : "double precision",
-        LogicalKind.Decimal when field.Schema.Type != "string" => DecimalType(field.Type, 38, 37, 18),
+        LogicalKind.Decimal when field.Schema.Type != "string" =>
+            DecimalType(field.Type, JdbcLimits.DecimalDigits, maxScale: 37, JdbcLimits.DefaultScale),
         LogicalKind.Bytes => "varbyte",
         LogicalKind.Date => "date",
         LogicalKind.Time => "time",
@@ -61,7 +63,7 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
         text.Contains('\0', StringComparison.Ordinal)
             ? throw new FormatException("Redshift cannot store the character NUL")
         : text.Length > MaxTextBytes / 3 && Encoding.UTF8.GetByteCount(text) > MaxTextBytes
-            ? throw new FormatException($"the value's text exceeds Redshift's limit of {MaxTextBytes} bytes")
+            ? throw new TooLargeException($"the value's text exceeds Redshift's limit of {MaxTextBytes} bytes")
         : column.Kind == LogicalKind.Boolean ? text.ToLowerInvariant() switch
         {
             "1" or "true" or "t" => "1",
@@ -105,6 +107,20 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
                 Operation.Truncate => $"DELETE FROM {table}", // TRUNCATE would commit
                 _ => $"{insert} WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {matches})",
             };
+    }
+
+    /// <summary>
+    /// Redshift would choose these keys among all columns, and cannot drop a column that it has chosen. One column of a
+    /// longer key may have too few values to spread the rows, and bytes can be neither kind of key.
+    /// </summary>
+    protected override string OptionsOf(TableDefinition table)
+    {
+        if (table.Key.Count == 0)
+            return "";
+        var sortable = table.Key.Where(name => Parse(table.Find(name)?.Type ?? "").Kind != LogicalKind.Bytes);
+        var key = string.Join(", ", sortable.Select(Quote));
+        return (table.Key.Count == 1 && key.Length > 0 ? $" DISTSTYLE KEY DISTKEY ({key})" : " DISTSTYLE EVEN")
+            + (key.Length > 0 ? $" SORTKEY ({key})" : "");
     }
 
     protected override DataType TypeNamed(string name, int? size, int? scale) => name switch

@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.Redshift;
 /// </summary>
 internal sealed class StagedFiles(JdbcSettings settings, S3Settings place, string owner) : IDisposable
 {
-    private readonly S3Store _bucket = new(place, new SinkStoreContext(settings.Context));
+    private readonly IObjectStore _bucket = S3Store.Open(place, new SinkStoreContext(settings.Context));
     private long _count;
 
     public Task CheckAsync(CancellationToken cancellation) => _bucket.CheckAsync(settings.StagingPrefix, cancellation);
@@ -21,9 +21,8 @@ internal sealed class StagedFiles(JdbcSettings settings, S3Settings place, strin
     {
         using var file = new MemoryStream();
         Write(step, file);
-        file.Position = 0;
         var key = $"{settings.StagingPrefix}/{owner}/{_count++}.json.gz";
-        await _bucket.PutAsync(key, file, cancellation);
+        await _bucket.PutAsync(key, new ArraySegment<byte>(file.GetBuffer(), 0, (int)file.Length), cancellation);
         return key;
     }
 

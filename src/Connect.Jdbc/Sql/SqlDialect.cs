@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
@@ -13,6 +14,10 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// </summary>
 internal abstract partial class SqlDialect
 {
+    private const int MaxSharedTypes = 1000;
+
+    private readonly ConcurrentDictionary<string, DataType> _types = [];
+
     /// <summary>The years 1 to 9999, as <see cref="Temporal.Seconds"/>.</summary>
     public static (long Min, long Max) FourDigitYears => (-62_135_596_800, 253_402_300_799);
 
@@ -20,11 +25,6 @@ internal abstract partial class SqlDialect
 
     /// <summary>Whether a name that is not quoted means its lower-case form.</summary>
     public virtual bool FoldsNames => false;
-
-    protected virtual string AddKeyword => "ADD COLUMN";
-
-    /// <summary>What follows the columns of CREATE TABLE.</summary>
-    protected virtual string TableOptions => "";
 
     public abstract string Quote(string name);
 
@@ -46,9 +46,13 @@ internal abstract partial class SqlDialect
     /// <summary>The values of a type, as the catalog or <see cref="TypeOf"/> names it.</summary>
     public DataType Parse(string declared)
     {
+        if (_types.TryGetValue(declared, out var shared))
+            return shared;
+        if (_types.Count >= MaxSharedTypes)
+            _types.Clear();
         var sizes = Sizes().Match(declared);
         var name = sizes.Success ? declared.Remove(sizes.Index, sizes.Length) : declared;
-        return TypeNamed(name, Size(1), Size(2)) with { Label = declared };
+        return _types[declared] = TypeNamed(name, Size(1), Size(2)) with { Label = declared };
 
         int? Size(int at) =>
             int.TryParse(sizes.Groups[at].ValueSpan, CultureInfo.InvariantCulture, out var size) ? size : null;
@@ -80,28 +84,6 @@ internal abstract partial class SqlDialect
         : row.Layout.Columns.Take(row.Layout.Keys.Count)
             .Select((column, i) => SameKey(column, Quote(column.Name), row.ConstantAt(i, this))));
 
-    public string CreateTable(TableName table, IReadOnlyList<(string Name, RecordField Field)> columns, ValueText text)
-    {
-        var keys = string.Join(", ", columns.Where(column => column.Field.IsKey).Select(key => Quote(key.Name)));
-        var definitions = columns.Select(column => Definition(column.Name, column.Field, text, isNewTable: true));
-        return $"CREATE TABLE {Quote(table)} ({string.Join(", ", definitions)}"
-            + (keys.Length > 0 ? $", PRIMARY KEY ({keys}))" : ")") + TableOptions;
-    }
-
-    /// <summary>The column is nullable, and the rows that exist get its default, as they did in the source.</summary>
-    public virtual string AddColumn(TableName table, string name, RecordField field, ValueText text) =>
-        $"ALTER TABLE {Quote(table)} {AddKeyword} {Definition(name, field, text, isNewTable: false)}";
-
-    public virtual string RenameTable(TableName table, string name) =>
-        $"ALTER TABLE {Quote(table)} RENAME TO {Quote(name)}";
-
-    public virtual string RenameColumn(TableName table, string column, string name) =>
-        $"ALTER TABLE {Quote(table)} RENAME COLUMN {Quote(column)} TO {Quote(name)}";
-
-    /// <summary>The statement after which rows need no value for a column; null if the product has none.</summary>
-    public virtual string? DropNotNull(TableName table, Column column) =>
-        $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} DROP NOT NULL";
-
     /// <param name="name">The type's name without its sizes.</param>
     /// <param name="size">The first number in its parentheses.</param>
     /// <param name="scale">The second.</param>
@@ -129,30 +111,6 @@ internal abstract partial class SqlDialect
     /// <summary>Returns a number's text, which is then safe to write without quotation marks.</summary>
     protected static string Number(string text) =>
         Numeral().IsMatch(text) ? text : throw new FormatException("the value is not a finite number");
-
-    protected virtual string Default(Column column, string text) => $"({Constant(column, text)})";
-
-    private string Definition(string name, RecordField field, ValueText text, bool isNewTable)
-    {
-        var type = TypeOf(field);
-        if (!field.IsKey && field.HasStandInDefault)
-            return $"{Quote(name)} {type} NULL"; // also in a new table, which may still get records without the field
-        var isRequired = isNewTable && (field.IsKey || field.Schema is { Optional: false, IsInferred: false });
-        var definition = $"{Quote(name)} {type} {(isRequired ? "NOT NULL" : "NULL")}";
-        if (field.IsKey || field.Schema.Default is not { } json || field.Schema.Type is "struct" or "array" or "map")
-            return definition;
-        var column = new Column(name, type.Split('(', ' ')[0], Parse(type));
-        try
-        {
-            return text.Of(field.Schema, Value.OfJson(json), column.Logical) is { } value
-                && (value.Length > 0 || column.Kind == LogicalKind.String)
-                ? $"{definition} DEFAULT {Default(column, value)}" : definition;
-        }
-        catch (FormatException)
-        {
-            return definition; // the product has no such value, as MySQL has no infinite date
-        }
-    }
 
     [GeneratedRegex(@"\(([0-9]+)(?:,(-?[0-9]+))?\)")]
     private static partial Regex Sizes();

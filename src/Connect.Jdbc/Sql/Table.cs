@@ -12,7 +12,7 @@ internal sealed record Reaction(string Name, bool SeesEachRow)
     public bool IsForeignKey => Name.StartsWith("foreign key", StringComparison.Ordinal);
 }
 
-/// <summary>A target table, as the database's catalog described it.</summary>
+/// <summary>What a session needs to write a target's table: its columns' writers, its keys and rights.</summary>
 internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
 {
     /// <summary>Changes with the names and types of the columns, and with the keys.</summary>

@@ -164,7 +164,7 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
         if (to.Kind == LogicalKind.Boolean)
             Fit.Require(from, value, to, allowed);
         else if (to.Kind == LogicalKind.String && text.Length > to.Length)
-            Require(from, to, Fit.Check(DataType.Of(null), Value.Of(text), to));
+            Require(from, to, Fit.Check(DataType.Of(null), Value.Of(dialect.Adjust(to, text)), to));
         else if (to is { Kind: LogicalKind.Json, Element: { } number } && LongNumber().IsMatch(text))
             Require(from, to, LossOfNumbers(text, number));
         else if (to is { Kind: not (LogicalKind.Json or LogicalKind.Array), Element: { } element }

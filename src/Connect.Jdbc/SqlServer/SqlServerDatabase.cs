@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.SqlServer;
 /// </summary>
 internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServerDriver driver) : Database(settings)
 {
-    private readonly SqlServerDialect _dialect = new(settings.InsertsIdentities);
+    private readonly SqlServerDialect _dialect = new(settings.InsertsIdentities || settings.IsPipeline);
 
     public override SqlDialect Dialect => _dialect;
 
@@ -159,12 +159,11 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
             "time" or "datetime2" or "datetimeoffset" => $"{type}({row[4]})",
             _ => type,
         };
-        return new Column(row[0]!, type, Dialect.Parse(declared))
+        return new Column(row[0]!, type, Dialect.Parse(declared), collation: row[7])
         {
             KeepsType = type is "money" or "smallmoney",
             IsComputed = row[5] == "1" || type == "timestamp",
             IsIdentity = row[6] == "1",
-            Collation = row[7],
         };
     }
 

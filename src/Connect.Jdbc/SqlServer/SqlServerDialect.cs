@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.SqlServer;
@@ -44,7 +45,8 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         LogicalKind.Integer => field.Type.Bits switch { 64 => "bigint", 32 => "int", _ => "smallint" },
         LogicalKind.Duration => "bigint",
         LogicalKind.Float => field.Type.Bits == 32 ? "real" : "float",
-        LogicalKind.Decimal when field.Schema.Type != "string" => DecimalType(field.Type, 38, 38, 18),
+        LogicalKind.Decimal when field.Schema.Type != "string" =>
+            DecimalType(field.Type, JdbcLimits.DecimalDigits, maxScale: 38, JdbcLimits.DefaultScale),
         LogicalKind.Bytes or LogicalKind.Bits => field.IsKey ? "varbinary(255)" : "varbinary(max)",
         LogicalKind.Date => "date",
         LogicalKind.Time => "time(7)",
@@ -98,9 +100,8 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
     public override string DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} {column.Declared} NULL";
 
-    public override string AddColumn(TableName table, string name, RecordField field, ValueText text) =>
-        base.AddColumn(table, name, field, text) is var sql
-        && sql.EndsWith(')') ? sql + " WITH VALUES" : sql; // only a default ends so; without this, old rows stay null
+    public override string AddColumn(TableName table, ColumnDefinition column) =>
+        base.AddColumn(table, column) + (column.Default is null ? "" : " WITH VALUES");
 
     public override string RenameTable(TableName table, string name) =>
         $"EXEC sp_rename {Literal(Quote(table))}, {Literal(name)}";

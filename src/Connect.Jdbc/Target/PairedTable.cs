@@ -79,7 +79,7 @@ internal sealed record PairedTable(
     private static Column ColumnOf(ColumnDefinition column, SqlDialect dialect) =>
         (column.BaseType ?? column.Type) switch
         {
-            "money" => new Column(column.Name, "numeric::money", new DataType(LogicalKind.Decimal)),
+            "money" => new Column(column.Name, Column.Money, new DataType(LogicalKind.Decimal)),
             var type => new Column(column.Name, type, dialect.Parse(type)),
         };
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Target;
@@ -22,8 +23,8 @@ internal sealed class PipelineStore(Database database)
     /// <summary>A part fits Redshift's longest text, whatever its characters.</summary>
     private const int PartChars = 16_000;
 
-    private TableName Table =>
-        new(database.Settings.Driver.DefaultSchema ?? database.SchemaOfStore, "millrace_pipelines");
+    public TableName Table => new(database.Settings.Driver.DefaultSchema ?? database.SchemaOfStore,
+        $"{PipelineSettings.OwnPrefixOf(database.Settings.Connector)}_pipelines");
 
     private SqlDialect Dialect => database.Dialect;
 

@@ -32,7 +32,7 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
     /// <summary>Returns null if checksums cannot tell which rows are equal.</summary>
     public async Task<List<DifferingRange>?> RunAsync(CancellationToken cancellation)
     {
-        if (table.Columns.Any(column => column.Mapped?.IsComparable == false))
+        if (!order.View.RunsQueries || table.Columns.Any(column => column.Mapped?.IsComparable == false))
             return null;
         await loaders.ForEachAsync(await RangesAsync(cancellation),
             (range, token) => loaders.UseAsync(it => CompareAsync(range, it.Database, token), token), cancellation);

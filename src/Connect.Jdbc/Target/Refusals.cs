@@ -5,10 +5,12 @@ using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.SqlServer;
 using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
@@ -35,6 +37,12 @@ internal sealed class Refusals(Database database, bool isCopying)
             { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };
         var column = refusal.Field ?? (failure is null ? null : await ColumnsAsync(record, refusal, cancellation));
         var problem = Problem(table, KeyOf(record), column, drift?.Message ?? failure?.Message ?? refusal.Message);
+        if (refusal.InnerException is TooLargeException)
+            return new(table.FullName, problem, refusal)
+            {
+                Remedy = "shorten the value in the source and resync the table, or run 'millrace pipeline alter "
+                    + $"{database.Settings.Connector} --exclude-columns {NameList.Argument($"{table.Name}.{column}")}'",
+            };
         if (drift is null && await CastAsync(table, record, column, refusal, cancellation) is { } option)
             return new(table.FullName, problem, refusal)
             { Remedy = $"run 'millrace pipeline alter {database.Settings.Connector} {option}'" };
@@ -58,6 +66,10 @@ internal sealed class Refusals(Database database, bool isCopying)
     private static string Problem(JournalTable table, string? key, string? column, string reason) =>
         $"the target refuses {(key is null ? "a row" : $"the row with key {Shortened(key)}")} of table {table.FullName}"
         + (column is { Length: > 0 } ? $", column {column}" : "") + $": {Shortened(reason).ReplaceLineEndings(" ")}";
+
+    private static bool CanCutDigit(SinkRecord record, string? column) =>
+        record.Row?.Schema.Fields?.FirstOrDefault(it => it.Name == column) is { } field
+        && record.Key.Struct?.Schema.IndexOf(field.Name) < 0 && new SqlServerScheme().HasSeventhDigit(field.Schema);
 
     private static string Shortened(string text) => text.Length > MaxShownChars ? text[..MaxShownChars] + "..." : text;
 
@@ -87,6 +99,8 @@ internal sealed class Refusals(Database database, bool isCopying)
         JournalTable table, SinkRecord record, string? name, Exception refusal, CancellationToken cancellation)
     {
         var failure = database.FailureOf(refusal);
+        if (refusal.InnerException is ConversionException { Loss: Loss.Rounding } && CanCutDigit(record, name))
+            return "--time-digits 6";
         var isOfConstraint = refusal.InnerException is DbException { SqlState: ['2', '3', ..] };
         if (name is null || (isOfConstraint && failure?.ViolatesNotNull != true) || record.Row is not { } row
             || CastColumns.SourceOf(database) is null)

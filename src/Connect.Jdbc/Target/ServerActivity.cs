@@ -8,6 +8,9 @@ internal static class ServerActivity
 {
     private const string Working = "the target runs a statement";
 
+    /// <summary>A distant target is mostly between two statements, so one that has just ended counts as work.</summary>
+    private const int RecentSeconds = 2;
+
     /// <summary>How long a call counts as work in a product whose sessions the pipeline cannot see.</summary>
     private static readonly TimeSpan UnseenTimeout = TimeSpan.FromHours(1);
 
@@ -20,7 +23,9 @@ internal static class ServerActivity
         {
             Product.Postgres => await OfPostgresAsync(observer, string.Join(", ", owners), cancellation),
             Product.MySql => await OfMySqlAsync(
-                observer, string.Join(", ", owners.Select(owner => $"IS_USED_LOCK({owner})")), cancellation),
+                observer, string.Join(", ", owners.Select(owner => $"IS_USED_LOCK({owner})")),
+                isWriting: sessions.Any(it => it.IsInTransaction || it.BusyFor?.TotalSeconds > RecentSeconds),
+                cancellation),
             _ => sessions.Any(session => session.BusyFor < UnseenTimeout) ? "the target has not answered yet" : null,
         };
     }
@@ -32,8 +37,9 @@ internal static class ServerActivity
                     FROM pg_stat_activity b WHERE b.pid = ANY (pg_blocking_pids(a.pid))),
               (SELECT min(relation::regclass::text) FROM pg_locks l
                WHERE l.pid = a.pid AND (NOT granted OR locktype = 'tuple')), wait_event
-            FROM pg_stat_activity a WHERE application_name IN ({owners}) AND state = 'active'
-              AND wait_event_type IS DISTINCT FROM 'Client' ORDER BY 1
+            FROM pg_stat_activity a WHERE application_name IN ({owners})
+              AND (state = 'active' AND wait_event_type IS DISTINCT FROM 'Client'
+                OR xact_start IS NOT NULL AND state_change > now() - interval '{RecentSeconds} s') ORDER BY 1
             """, cancellation);
         return found switch
         {
@@ -44,11 +50,14 @@ internal static class ServerActivity
         };
     }
 
-    private static async Task<string?> OfMySqlAsync(Database observer, string ids, CancellationToken cancellation)
+    private static async Task<string?> OfMySqlAsync(
+        Database observer, string ids, bool isWriting, CancellationToken cancellation)
     {
-        var states = await observer.QueryAsync("SELECT state FROM information_schema.processlist "
-            + $"WHERE id IN ({ids}) AND command <> 'Sleep' AND state NOT LIKE '% client' AND state NOT LIKE '% net'",
-            cancellation);
+        var states = await observer.QueryAsync($"""
+            SELECT IF(command = 'Sleep', 'one of many', state) FROM information_schema.processlist WHERE id IN ({ids})
+              AND (command <> 'Sleep' AND state NOT LIKE '% client' AND state NOT LIKE '% net'
+                OR {isWriting} AND time < {RecentSeconds}) ORDER BY time DESC
+            """, cancellation);
         if (states is not [[var state], ..])
             return null;
         try

@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -87,17 +88,13 @@ internal sealed class Stage
     {
         var (dialect, key) = (database.Dialect, layout.Columns[..layout.Keys.Count]);
         var name = NameOf(database, $"{Guid.NewGuid():N}");
-        var isMySql = database.Settings.Url.Product == Product.MySql;
-        var columns = layout.Table.Columns.Where(column => !column.IsComputed).Select(Definition);
-
-        // MySQL indexes only a prefix of a text or blob, which need not be unique.
-        var index = isMySql && key.Any(IsLong)
-            ? $"KEY ({string.Join(", ", key.Select(it => dialect.Quote(it.Name) + (IsLong(it) ? "(50)" : "")))})"
-            : $"PRIMARY KEY ({dialect.Quote(key)})";
-        if (key.Length == 0) // A server may require a primary key, and PostgreSQL needs none.
-            index = isMySql ? "millrace_row bigint AUTO_INCREMENT PRIMARY KEY" : "CHECK (true)";
-        await database.QueryAsync($"CREATE TABLE {dialect.Quote(name)} ({string.Join(", ", columns)}, "
-            + $"{Replaces} smallint NULL, {index}){(isMySql ? " ENGINE=InnoDB" : "")}", cancellation);
+        var columns = layout.Table.Columns.Where(column => !column.IsComputed)
+            .Select(column => column.Definition with { NotNull = key.Contains(column) })
+            .Append(new ColumnDefinition(0, Replaces, "smallint"));
+        var stage = new TableDefinition(name.Schema ?? "", name.Name, [.. columns], [.. key.Select(it => it.Name)]);
+        if (database.Settings.Url.Product == Product.MySql)
+            stage = WithMySqlKey(stage, key, dialect) with { Options = " ENGINE=InnoDB" };
+        await database.QueryAsync(dialect.CreateTable(name, stage), cancellation);
 
         // Default privileges may open it to roles from which the original hides its rows.
         if (database.Settings.Url.Product == Product.Postgres)
@@ -105,12 +102,19 @@ internal sealed class Stage
         var table = await database.DescribeAsync(name, cancellation)
             ?? throw new SinkUnavailableException($"another session has dropped table {name}");
         return new StagedTable(table, layout.Table, key);
+    }
 
-        // PostgreSQL's money is declared as the cast with which it is written.
-        string Definition(Column column) =>
-            $"{dialect.Quote(column.Name)} {(column.Declared == "numeric::money" ? "money" : column.Declared)}"
-            + (column.Collation is { } collation ? $" COLLATE {collation}" : "")
-            + (key.Contains(column) ? " NOT NULL" : " NULL");
+    /// <summary>A server may require a primary key. It indexes only a prefix of a text, which need not be unique.
+    /// </summary>
+    private static TableDefinition WithMySqlKey(TableDefinition stage, Column[] key, SqlDialect dialect)
+    {
+        if (key.Length == 0)
+        {
+            var counter = new ColumnDefinition(0, "millrace_row", "bigint") { Clause = "bigint AUTO_INCREMENT" };
+            return stage with { Columns = [.. stage.Columns, counter], Key = [counter.Name] };
+        }
+        var prefixes = string.Join(", ", key.Select(it => dialect.Quote(it.Name) + (IsLong(it) ? "(50)" : "")));
+        return key.Any(IsLong) ? stage with { Key = [], Parts = [new("", "INDEX", "", $"KEY ({prefixes})")] } : stage;
     }
 
     private static bool IsLong(Column column) => column.Type.EndsWith("text", StringComparison.Ordinal)

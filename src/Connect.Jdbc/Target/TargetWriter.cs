@@ -189,6 +189,8 @@ internal sealed class TargetWriter
             }
             if (_rows.Convert(table, change) is not { } record)
                 continue;
+            if (record.Kind == ChangeKind.Truncate)
+                Context.RequireConsentToTruncate(table);
             if (!_rows.HasRoomFor(record))
                 await _rows.FlushAsync(cancellation);
             _rows.Add(table, record);

@@ -1,16 +1,28 @@
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Values;
 
-/// <summary>A column of a target table, as the database's catalog describes it.</summary>
+/// <summary>How the values of a target's column are written and compared.</summary>
+/// <param name="Definition">Its name, collation and type, which for a domain is the base type.</param>
 /// <param name="Type">The type's name without length, precision or domain.</param>
 /// <param name="Logical">The values that the column holds.</param>
-internal sealed record Column(string Name, string Type, DataType Logical)
+internal sealed record Column(ColumnDefinition Definition, string Type, DataType Logical)
 {
+    /// <summary>The <see cref="Type"/> of PostgreSQL's money, which is written as a number.</summary>
+    public const string Money = "numeric::money";
+
+    public Column(string name, string type, DataType logical, string? collation = null)
+        : this(new ColumnDefinition(0, name, logical.Label ?? type) { Collation = collation }, type, logical)
+    {
+    }
+
+    public string Name => Definition.Name;
+
     public LogicalKind Kind => Logical.Kind;
 
-    /// <summary>The type as it is declared.</summary>
-    public string Declared { get; init; } = Logical.Label ?? Type;
+    /// <summary>The type with its sizes, as a cast names it.</summary>
+    public string Declared => Type == Money ? Money : Definition.Type;
 
     /// <summary>The database computes the column, so a record's field is not written to it.</summary>
     public bool IsComputed { get; init; }
@@ -18,13 +30,16 @@ internal sealed record Column(string Name, string Type, DataType Logical)
     /// <summary>An identity column that an UPDATE cannot set.</summary>
     public bool IsIdentity { get; init; }
 
+    /// <summary>Redshift: a sort or distribution key, which cannot be dropped.</summary>
+    public bool PlacesRows { get; init; }
+
     /// <summary>The type means more than its limits, as a domain does, so a wider one must not replace it.</summary>
     public bool KeepsType { get; init; }
 
     /// <summary>Texts that differ, as in case or in trailing spaces, can be equal in this column.</summary>
     public bool ComparesLoosely { get; init; }
 
-    public string? Collation { get; init; }
+    public string? Collation => Definition.Collation;
 
     /// <summary>Set for a writer in a pipeline between two products.</summary>
     public ColumnOrigin? Origin { get; init; }

@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// Reads tables of documents back for <c>connector verify</c>. It expects the document's own fields, and not those that
 /// the writer makes of them: the key replaces no field, text is not read as a number, and other columns are NULL.
 /// </summary>
-internal sealed class DocumentReader(Database database) : ISinkReader
+internal sealed class DocumentReader(Database database) : IRowRemover
 {
     private readonly JdbcReader _rows = new(database);
     private readonly JdbcSettings _settings = database.Settings;
@@ -40,12 +40,25 @@ internal sealed class DocumentReader(Database database) : ISinkReader
         var found = await _rows.ReadAsync(records, cancellation);
         _stored.Clear();
         _stored.UnionWith(found.SelectMany(row => row?.Keys ?? []));
+        _stored.Remove(ISinkReader.RowKey);
         return [.. found.Zip(records, (row, record) => row?.ToDictionary(it => it.Key,
             it => NeedsSameText(record.Row, it.Key, it.Value) ? StoredValue.Of(it.Value.Value) : it.Value))];
     }
 
     public Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
         _rows.CountAsync(topic, cancellation);
+
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
+        _rows.KeysAsync(topic, cancellation);
+
+    public void IncludeNamedTables() => _rows.IncludeNamedTables();
+
+    public Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        _rows.RemoveAsync(topic, keys, cancellation);
+
+    public Task<List<byte[]>> ReadWholeAsync(
+        string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        _rows.ReadWholeAsync(topic, keys, cancellation);
 
     public ValueTask DisposeAsync() => _rows.DisposeAsync();
 

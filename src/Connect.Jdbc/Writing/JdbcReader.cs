@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
@@ -11,14 +13,23 @@ namespace Millrace.Connect.Jdbc.Writing;
 
 /// <summary>Reads tables back for <c>connector verify</c>. Only the search for a row uses the writer's conversions.
 /// </summary>
-internal sealed class JdbcReader(Database database) : ISinkReader
+internal sealed class JdbcReader(Database database) : IRowRemover
 {
     private const int RowsAtOnce = 100;
+
+    /// <summary>Each page skips the rows before it, so the extra rows of a larger table are only counted.</summary>
+    private const int KeysPerPage = 200_000, MaxListedKeys = 5_000_000;
+
     private readonly JdbcSettings _settings = database.Settings;
     private readonly Tables _tables = new(database, _ => { }, mayChange: false);
 
     /// <summary>The tables of the records read so far, by topic, if the events name the tables.</summary>
     private readonly Dictionary<string, HashSet<TableName>> _tablesOf = [];
+
+    /// <summary>A layout with the key columns of each table that has been read.</summary>
+    private readonly Dictionary<TableName, Layout> _layouts = [];
+    private (string Topic, TableName Table, long Rows)? _counted;
+    private bool _hasTablePerTopic = database.Settings.Names.IsPerTopic;
 
     public Value KeyOf(SinkRecord record)
     {
@@ -78,6 +89,7 @@ internal sealed class JdbcReader(Database database) : ISinkReader
             .SelectMany(same => same.Chunk(RowsAtOnce)))
         {
             var layout = some[0].Row.Layout;
+            _layouts[layout.Table.Name] = layout;
             StoredColumn[] columns =
                 [.. layout.Columns.Select(it => new StoredColumn(_settings.Url.Product, it.Declared))];
             var select = string.Join(", ", columns.Zip(layout.Columns,
@@ -93,7 +105,7 @@ internal sealed class JdbcReader(Database database) : ISinkReader
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {
-        HashSet<TableName> names = _settings.Names.IsPerTopic ? [_tables.NameOf(topic, null)] : TablesOf(topic);
+        HashSet<TableName> names = _hasTablePerTopic ? [_tables.NameOf(topic, null)] : TablesOf(topic);
         var isShared = _tablesOf.Any(other => other.Key != topic && other.Value.Overlaps(names));
         if (names.Count == 0 || isShared || _settings.Mode != InsertMode.Upsert || !_settings.Deletes)
             return null;
@@ -105,13 +117,77 @@ internal sealed class JdbcReader(Database database) : ISinkReader
             var rows = await database.QueryAsync($"SELECT COUNT(*) FROM {database.Dialect.Quote(name)}", cancellation);
             count += long.Parse(rows[0][0]!, CultureInfo.InvariantCulture);
         }
+        _counted = names.Count == 1 && count <= MaxListedKeys ? (topic, names.First(), count) : null;
         return count;
     }
 
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
+        _counted is var (counted, table, rows) && counted == topic && _layouts.TryGetValue(table, out var layout)
+            ? KeysAsync(layout, rows, cancellation) : null;
+
+    public void IncludeNamedTables() => _hasTablePerTopic |= !_settings.Names.UsesSource;
+
+    public async Task<List<byte[]>> ReadWholeAsync(
+        string topic, IReadOnlyList<string> keys, CancellationToken cancellation)
+    {
+        var (product, columns) = (_settings.Url.Product, LayoutOf(topic).Table.Columns);
+        var texts = columns.Select(
+            column => new StoredColumn(product, column.Declared).Expression(database.Dialect.Quote(column.Name)));
+        var select = $"{StoredColumn.SettingsOf(product)}SELECT {string.Join(", ", texts)} {FromRows(topic, keys)}";
+        return (await database.ReadValuesAsync(select, cancellation)).ConvertAll(
+            row => JsonSerializer.SerializeToUtf8Bytes(columns.Select(column => column.Name).Zip(row).ToDictionary()));
+    }
+
+    public Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
+        database.QueryAsync(
+            $"{StoredColumn.SettingsOf(_settings.Url.Product)}DELETE {FromRows(topic, keys)}", cancellation);
+
     public ValueTask DisposeAsync() => database.DisposeAsync();
+
+    private Layout LayoutOf(string topic) =>
+        _layouts[_hasTablePerTopic ? _tables.NameOf(topic, null) : TablesOf(topic).Single()];
+
+    private string FromRows(string topic, IReadOnlyList<string> keys)
+    {
+        var layout = LayoutOf(topic);
+        var (product, dialect) = (_settings.Url.Product, database.Dialect);
+        var parts = layout.Columns.Take(layout.Keys.Count)
+            .Select(column => new StoredColumn(product, column.Declared).Expression(dialect.Quote(column.Name)));
+        var text = $"CONCAT({string.Join(", ', ', ", parts)}, '')";
+
+        // A collation could take the keys of other rows for these.
+        var exact = product switch
+        {
+            Product.Postgres => $"{text} COLLATE \"C\"",
+            Product.MySql => $"CAST({text} AS BINARY)",
+            Product.SqlServer => $"{text} COLLATE Latin1_General_BIN2",
+            _ => string.Join(" || ', ' || ", parts),
+        };
+        return $"FROM {dialect.RowsOf(layout.Table)} "
+            + $"WHERE {exact} IN ({string.Join(", ", keys.Select(dialect.Literal))})";
+    }
 
     private HashSet<TableName> TablesOf(string topic) =>
         _tablesOf.TryGetValue(topic, out var names) ? names : _tablesOf[topic] = [];
+
+    private async IAsyncEnumerable<string> KeysAsync(
+        Layout layout, long rows, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var (product, dialect) = (_settings.Url.Product, database.Dialect);
+        var key = layout.Columns.Where((_, i) => layout.Fields[i].IsKey).ToList();
+        var texts = key.Select((column, i) =>
+            $"{new StoredColumn(product, column.Declared).Expression(dialect.Quote(column.Name))} AS millrace_{i}");
+        var query = $"{StoredColumn.SettingsOf(product)}SELECT {string.Join(", ", texts)} "
+            + $"FROM {dialect.RowsOf(layout.Table)} "
+            + $"ORDER BY {string.Join(", ", key.Select(column => dialect.Quote(column.Name)))}";
+        for (var skipped = 0; skipped < rows; skipped += KeysPerPage)
+        {
+            var page = product == Product.SqlServer ? $"OFFSET {skipped} ROWS FETCH NEXT {KeysPerPage} ROWS ONLY"
+                : $"LIMIT {KeysPerPage} OFFSET {skipped}";
+            foreach (var row in await database.ReadValuesAsync($"{query} {page}", cancellation))
+                yield return string.Join(", ", row);
+        }
+    }
 
     /// <summary>A key that the database cannot parse fails its statement. Its record then counts as missing.</summary>
     private async Task<List<string?[]>> QueryAsync(string[] selects, CancellationToken cancellation)
@@ -143,6 +219,8 @@ internal sealed class JdbcReader(Database database) : ISinkReader
             else if (texts[i] is { } text)
                 fields[field.Name] = columns[i].Read(text) with { Zone = _settings.Zone };
         }
+        fields[ISinkReader.RowKey] =
+            StoredValue.Of(Value.Of(string.Join(", ", texts.Where((_, i) => row.Layout.Fields[i].IsKey))));
         return fields;
     }
 

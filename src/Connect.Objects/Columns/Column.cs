@@ -38,8 +38,21 @@ internal sealed record Column(string Name, DataType Type, params Column[] Childr
     /// <param name="hint">The index to try first.</param>
     public int IndexOfField(string name, int hint = 0)
     {
-        if (MappedIds is null || !MappedIds.TryGetValue(name, out var id))
-            return IndexOf(name, hint);
+        if (MappedIds is not null && MappedIds.TryGetValue(name, out var id))
+            return IndexOfId(id);
+        var index = IndexOf(name, hint);
+        if (index >= 0 || !IgnoresCase || MappedIds is null)
+            return index;
+        foreach (var (mappedName, mappedId) in MappedIds)
+        {
+            if (mappedName.Equals(name, StringComparison.OrdinalIgnoreCase))
+                return IndexOfId(mappedId);
+        }
+        return -1;
+    }
+
+    private int IndexOfId(int id)
+    {
         for (var i = 0; i < Children.Length; i++)
         {
             if (Children[i].Id == id)

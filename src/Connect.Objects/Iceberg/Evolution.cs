@@ -59,12 +59,8 @@ internal static class Evolution
 
     /// <summary>Makes the columns the table's schema. Returns false if its schema has changed meanwhile.</summary>
     public static Task<bool> CommitAsync(
-        RestCatalog catalog, Table table, Column columns, CancellationToken cancellation)
-    {
-        var lastId = table.LastColumnId;
-        var root = IcebergTypes.Numbered(columns, ref lastId);
-        return catalog.CommitAsync(table, Requirements(table), Updates(table, root, lastId), cancellation);
-    }
+        RestCatalog catalog, Table table, Column columns, CancellationToken cancellation) =>
+        catalog.CommitAsync(table, Requirements(table), Updates(table, table.With(columns)), cancellation);
 
     public static JsonArray Requirements(Table table) =>
     [
@@ -72,16 +68,21 @@ internal static class Evolution
         new JsonObject { ["type"] = "assert-last-assigned-field-id", ["last-assigned-field-id"] = table.LastColumnId },
     ];
 
-    public static JsonArray Updates(Table table, Column root, int lastId) =>
-    [
-        new JsonObject
+    /// <summary>The updates that give a table the schema that <see cref="Table.With"/> has given it.</summary>
+    public static JsonArray Updates(Table table, Table next)
+    {
+        if (next.SchemaId <= table.LastSchemaId)
+            return next.SchemaId == table.SchemaId ? [] : [Choice(next.SchemaId)];
+        var addition = new JsonObject
         {
             ["action"] = "add-schema",
-            ["schema"] = IcebergTypes.SchemaOf(root, table.LastSchemaId + 1, table.IdentifierIds),
-            ["last-column-id"] = lastId,
-        },
-        new JsonObject { ["action"] = "set-current-schema", ["schema-id"] = -1 },
-    ];
+            ["schema"] = next.Schema.DeepClone(),
+            ["last-column-id"] = next.LastColumnId,
+        };
+        return [addition, Choice(-1)];
+
+        static JsonObject Choice(int id) => new() { ["action"] = "set-current-schema", ["schema-id"] = id };
+    }
 
     private static bool IsFirstFraction(Column column, Schema? schema, Value value, bool isInferred) =>
         isInferred && column.Kind == LogicalKind.Integer && value.Kind == DataKind.Number

@@ -1,5 +1,8 @@
+using System.Runtime.CompilerServices;
 using Millrace.Connect.Config;
+using Millrace.Connect.Io;
 using Millrace.Connect.Objects.Columns;
+using Millrace.Connect.Objects.Formats;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Converters;
@@ -10,9 +13,12 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <summary>Reads upserted rows back from a record's first table, for verify.</summary>
 internal sealed class IcebergReader(ConnectorConfig config) : ISinkReader
 {
+    private readonly DigestStore _digests = new();
     private readonly RestCatalog _catalog = new(config);
     private readonly TableSettings _settings = new(config);
     private readonly Dictionary<string, RowIndex> _indexes = [];
+    private readonly RowCache _rows = new();
+    private (RowIndex? Index, long? Snapshot) _refreshed;
 
     /// <summary>A tombstone without a route has no row of its own: the delete event before it has.</summary>
     public Value KeyOf(SinkRecord record) => _settings.TablesOf(record) is not [var name, ..] ? default
@@ -29,37 +35,100 @@ internal sealed class IcebergReader(ConnectorConfig config) : ISinkReader
         {
             if (await _catalog.LoadAsync(same.Key, _settings.Branch(same.Key), cancellation) is not { } table)
                 continue;
-            if (!_indexes.TryGetValue(same.Key, out var index))
-                _indexes[same.Key] = index = RowIndex.Of(table, _settings.IdColumns(same.Key), records[same.First()]);
             using var files = new TableFiles(_catalog, table);
-            await index.RefreshAsync(await Manifests.ReadListAsync(table, files, cancellation), files, cancellation);
-            var keys = same.Select(i => (i, Key: OrNull(() => index.KeyOf(records[i])))).Where(k => k.Key is not null)
-                .ToList();
-            var stored = await index.ReadAsync(keys.Select(k => k.Key!.Value), table.Root, files, cancellation);
-            foreach (var (i, key) in keys)
-                rows[i] = stored.TryGetValue(key!.Value, out var cells)
-                    ? StoredCells.RowOf(table, cells, records[i].Row) : null;
+            var index = await IndexAsync(table, files, records[same.First()], cancellation);
+            var found = same.SelectMany(
+                i => OrNull(() => index.KeyOf(records[i])) is { } key ? index.Find(key).Take(1) : [],
+                (i, row) => (Record: i, row.File.Content.Path, row.Position));
+            var print = StoredCells.KeyPrinter(table, index.KeyColumns, table.Root);
+            foreach (var inFile in found.GroupBy(row => row.Path))
+            {
+                var stored = await _rows.ReadAsync(
+                    table, files, inFile.Key, [.. inFile.Select(row => row.Position)], cancellation);
+                foreach (var (i, _, position) in inFile)
+                {
+                    var row = StoredCells.RowOf(table, stored[position], records[i].Row);
+                    row[ISinkReader.RowKey] = StoredValue.Of(Value.Of(print(stored[position])));
+                    rows[i] = row;
+                }
+            }
         }
         return rows;
     }
 
-    public Task<long?> CountAsync(string topic, CancellationToken cancellation) => Task.FromResult(
-        _settings.HasTablesOfItsOwn ? _indexes.GetValueOrDefault(_settings.OfTopic(topic)[0])?.Count : null);
-
-    /// <summary>Counting would read all files, so a table with files counts, even if their rows are deleted.</summary>
-    public async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation)
+    public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {
-        var name = _settings.OfTopic(topic)[0];
-        if (await _catalog.LoadAsync(name, _settings.Branch(name), cancellation) is not { } table)
-            return false;
+        if (!_settings.HasTablesOfItsOwn || await LoadAsync(topic, cancellation) is not { } table)
+            return null;
         using var files = new TableFiles(_catalog, table);
-        return await Manifests.ReadListAsync(table, files, cancellation) is [_, ..];
+        var content = await TableContent.ReadAsync(table, files, cancellation);
+        if (!content.HasKnownDeletes)
+            return null;
+        var deleted = await content.ReadDeletesAsync(content.Files.Where(file => file.Content == 1), cancellation);
+        return content.Files.Where(file => file.Content == 0)
+            .Sum(file => file.Rows - (deleted.GetValueOrDefault(file.Path)?.Count ?? 0));
     }
+
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
+        _settings.HasTablesOfItsOwn && _indexes.TryGetValue(_settings.OfTopic(topic)[0], out var index)
+            ? KeysAsync(topic, index, cancellation) : null;
+
+    /// <summary>Any other table gets a column only with its first row.</summary>
+    public async Task<IReadOnlyList<string>> MissingColumnsAsync(
+        string topic, IReadOnlyList<string> fields, CancellationToken cancellation) =>
+        await LoadAsync(topic, cancellation) is { } table && table.Properties.ContainsKey(SourceColumns.DerivedProperty)
+            ? [.. fields.Where(field => table.Root.IndexOfField(field) < 0)] : [];
+
+    public async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation) =>
+        await CountAsync(topic, cancellation) is { } count ? count > 0
+            : await LoadAsync(topic, cancellation) is { Head: not null };
 
     public ValueTask DisposeAsync()
     {
         _catalog.Dispose();
+        _digests.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private async Task<Table?> LoadAsync(string topic, CancellationToken cancellation) =>
+        _settings.OfTopic(topic) is [var name, ..]
+            ? await _catalog.LoadAsync(name, _settings.Branch(name), cancellation) : null;
+
+    private async IAsyncEnumerable<string> KeysAsync(
+        string topic, RowIndex index, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (await LoadAsync(topic, cancellation) is not { } table || !index.IsFor(table))
+            yield break;
+        using var files = new TableFiles(_catalog, table);
+        var print = StoredCells.KeyPrinter(table, index.KeyColumns, index.KeyColumns);
+        foreach (var file in index.Files)
+        {
+            var keys = new List<string>();
+            var content = await files.GetAsync(file.Content.Path, cancellation);
+            await ParquetInput.ReadAsync(index.KeyColumns, content, (position, cells) =>
+            {
+                if (!file.Deleted.Contains(position))
+                    keys.Add(print(cells));
+            }, cancellation);
+            foreach (var key in keys)
+                yield return key;
+        }
+    }
+
+    private async Task<RowIndex> IndexAsync(
+        Table table, TableFiles files, SinkRecord record, CancellationToken cancellation)
+    {
+        if (!_indexes.TryGetValue(table.Name, out var index) || !index.IsFor(table))
+        {
+            index?.Clear();
+            var keys = new RowKeys(table, _settings.IdColumns(table.Name), record, Cells.Exact);
+            _indexes[table.Name] = index = new RowIndex(keys, _digests);
+        }
+        var snapshot = (long?)table.Head?["snapshot-id"];
+        if (_refreshed != (index, snapshot))
+            await index.RefreshAsync(await Manifests.ReadListAsync(table, files, cancellation), files, cancellation);
+        _refreshed = (index, snapshot);
+        return index;
     }
 
     private static T? OrNull<T>(Func<T> convert) where T : struct

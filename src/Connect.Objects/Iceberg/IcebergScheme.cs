@@ -5,6 +5,16 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <summary>A namespace of an Iceberg catalog as a pipeline's target.</summary>
 public sealed class IcebergScheme() : TargetScheme("iceberg")
 {
+    internal static TargetLimits Declared { get; } = new("Iceberg")
+    {
+        Visibility = "each table, once a minute",
+        Swap = "one commit for each table",
+        Alters = Alterations.All,
+        MaxTimeDigits = Columns.ColumnTypes.Timestamp.Scale,
+    };
+
+    internal override TargetLimits Limits => Declared;
+
     internal override UrlForm Form => new("[CLIENT:SECRET@]HOST[:PORT][/PATH]/NAMESPACE", 443)
     {
         Path = ".*[^/]",
@@ -13,10 +23,6 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
     };
 
     internal override IReadOnlyList<string> PasswordProperties => ["iceberg.catalog.credential"];
-
-    internal override int? MaxDigits => 38;
-
-    internal override bool HasOnlyMicroseconds => true;
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url)
     {

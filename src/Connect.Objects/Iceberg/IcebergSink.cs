@@ -24,7 +24,8 @@ public sealed class IcebergSink : ISink
             Catalog + "token-refresh-enabled", Catalog + "token-exchange-enabled")
         .Harmless("it is not needed here", "iceberg.catalog", Catalog + "io-impl", Catalog + "s3.path-style-access",
             "iceberg.hadoop.*", "iceberg.hadoop-conf-dir")
-        .Unsupported($"set {Tables}.upsert-mode-enabled=true, which applies Debezium's events without a transform",
+        .Unsupported($"set {Tables}.upsert-mode-enabled=true, which applies Debezium's events without a transform. "
+            + "A flattened row is a delete only with __deleted=true, as delete.tombstone.handling.mode=rewrite sets it",
             Tables + ".cdc-field");
 
     public bool Buffers => true;

@@ -2,7 +2,9 @@ using System.Diagnostics;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Config;
+using Millrace.Connect.Io;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -12,7 +14,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// Routes records to their tables, and commits all of them at an interval. Reading resumes at the consumer group's
 /// offsets, which advance only after every table's commit; each table skips the records that it already has.
 /// </summary>
-internal sealed class IcebergTask(SinkContext context) : ISinkTask
+internal sealed class IcebergTask(SinkContext context) : ITableSinkTask
 {
     private static readonly string[] AddressProperties =
     [
@@ -22,6 +24,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
 
     private readonly RestCatalog _catalog = new(context.Config);
     private readonly TableSettings _settings = new(context.Config);
+    private readonly DigestStore _digests = RowIndex.NewStoreForWriter();
     private readonly Dictionary<string, TableWriter> _writers = [];
 
     /// <summary>The dynamic tables that were missing since the last commit.</summary>
@@ -33,7 +36,8 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private bool _hasNotedTombstone;
     private bool _hasNotedUnrouted;
 
-    public bool SweepsKeys => true;
+    public ISinkTables? Tables =>
+        context.Config[IcebergProperties.Tables].Count == 1 ? new IcebergTables(_catalog, _settings, context) : null;
 
     public async Task<string?> TableIdAsync(string topic, CancellationToken cancellation) =>
         _settings.OfTopic(topic) is [var name, ..]
@@ -72,7 +76,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
                 foreach (var name in TablesOf(record))
                 {
                     if (await WriterOfAsync(name, cancellation) is { } writer)
-                        await writer.AddAsync(record, batch, cancellation);
+                        await writer.AddAsync(record, isNumbered: !batch.IsReplay, cancellation);
                     else
                         LeaveOut(record, "the route field names a table that does not exist");
                 }
@@ -121,6 +125,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     public ValueTask DisposeAsync()
     {
         _catalog.Dispose();
+        _digests.Dispose();
         return ValueTask.CompletedTask;
     }
 
@@ -165,7 +170,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             return writer;
         var table = await _catalog.LoadAsync(name, _settings.Branch(name), cancellation);
         if (table is not null || _settings.Creates || !_settings.IsDynamic)
-            return _writers[name] = new TableWriter(name, table, _catalog, _settings, context);
+            return _writers[name] = new TableWriter(name, table, _catalog, _settings, context) { Digests = _digests };
         _missing.Add(name);
         return null;
     }

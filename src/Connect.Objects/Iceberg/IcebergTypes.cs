@@ -38,8 +38,12 @@ internal static class IcebergTypes
         };
     }
 
-    public static JsonObject SchemaOf(Column root, int id, IEnumerable<int> identifiers)
+    /// <summary>Iceberg forbids floats as identifier fields, so a key with one is not declared.</summary>
+    public static JsonObject SchemaOf(Column root, int id, IEnumerable<int> key)
     {
+        var identifiers = key.ToList();
+        if (root.All.Any(column => column.Kind == LogicalKind.Float && identifiers.Contains(column.Id)))
+            identifiers.Clear();
         var schema = TypeOf(root).AsObject();
         schema["schema-id"] = id;
         schema["identifier-field-ids"] = new JsonArray([.. identifiers.Select(field => (JsonNode)field)]);

@@ -15,7 +15,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     public const string Prefix = "iceberg.catalog.";
     private const string Remedy = $"check {Prefix}uri, {Prefix}warehouse, the login and its permissions";
     private const string Delegation = "X-Iceberg-Access-Delegation";
-    private static readonly HttpOptions Options = new() { MaxResponseBytes = 256 << 20, FollowsRedirects = true };
+    private static readonly HttpOptions Options =
+        new() { MaxResponseBytes = 256 << 20, FollowsRedirects = true, Timeout = TimeSpan.FromSeconds(30) };
     private readonly HttpClient _http = config.Context.Http.Create(Options);
     private readonly string _uri = config[IcebergProperties.CatalogUri].TrimEnd('/') + "/v1/";
     private readonly RequestSigner? _signer = !Signs(config) ? null : new(config[IcebergProperties.RestSigningName],
@@ -72,6 +73,20 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         return await CallAsync(PathOf(table.Name), request, HttpStatusCode.Conflict, cancellation) is not null;
     }
 
+    /// <param name="purges">Whether the catalog deletes the table's files too, if it permits that.</param>
+    public async Task DropAsync(string name, bool purges, CancellationToken cancellation)
+    {
+        try
+        {
+            var path = PathOf(name) + (purges ? "?purgeRequested=true" : "");
+            await CallAsync(new Call(HttpMethod.Delete, path, null, HttpStatusCode.NotFound), cancellation);
+        }
+        catch (ConnectorException) when (purges)
+        {
+            await DropAsync(name, purges: false, cancellation);
+        }
+    }
+
     /// <summary>Removes those of the properties that a table has, if it exists.</summary>
     public async Task RemovePropertiesAsync(string name, IEnumerable<string> keys, CancellationToken cancellation)
     {
@@ -104,8 +119,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         if (_settings is not null)
             return;
         var warehouse = config[IcebergProperties.Warehouse];
-        var found = (await SendAsync(warehouse.Length == 0 ? "config"
-            : $"config?warehouse={Uri.EscapeDataString(warehouse)}", null, default, cancellation))!;
+        var path = warehouse.Length == 0 ? "config" : $"config?warehouse={Uri.EscapeDataString(warehouse)}";
+        var found = (await SendAsync(new Call(HttpMethod.Get, path, null, default), cancellation))!;
         var own = config.Family(Prefix).Where(p => p.Value.Length > 0)
             .Select(p => KeyValuePair.Create(p.Key[Prefix.Length..], p.Value));
         _settings = Texts(found["overrides"]).Concat(own).Concat(Texts(found["defaults"])).DistinctBy(p => p.Key)
@@ -120,25 +135,26 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private static string PathOf(string name) =>
         $"{NamespaceOf(name.Split('.')[..^1])}/tables/{Uri.EscapeDataString(name.Split('.')[^1])}";
 
-    private async Task<JsonNode?> CallAsync(
-        string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
+    private Task<JsonNode?> CallAsync(
+        string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation) =>
+        CallAsync(new Call(body is null ? HttpMethod.Get : HttpMethod.Post, path, body, expected), cancellation);
+
+    private async Task<JsonNode?> CallAsync(Call call, CancellationToken cancellation)
     {
         await ConnectAsync(cancellation);
         var prefix = Settings.GetValueOrDefault("prefix", "").Trim('/');
-        return await SendAsync(prefix.Length > 0 ? $"{prefix}/{path}" : path, body, expected, cancellation);
+        return await SendAsync(prefix.Length > 0 ? call with { Path = $"{prefix}/{call.Path}" } : call, cancellation);
     }
 
-    /// <param name="expected">The status for which the result is null.</param>
-    private async Task<JsonNode?> SendAsync(
-        string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
+    private async Task<JsonNode?> SendAsync(Call call, CancellationToken cancellation)
     {
         if (config[IcebergProperties.Credential].Length == 0)
-            return await SendOnceAsync(path, body, config[IcebergProperties.Token], expected, cancellation);
+            return await SendOnceAsync(call, config[IcebergProperties.Token], cancellation);
         if (Tokens.Current is { } known)
         {
             try
             {
-                return await SendOnceAsync(path, body, known, expected, cancellation);
+                return await SendOnceAsync(call, known, cancellation);
             }
             catch (ConnectorException e)
                 when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized })
@@ -147,13 +163,13 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
                 Tokens.Discard(known);
             }
         }
-        return await SendOnceAsync(path, body, await LogInAsync(cancellation), expected, cancellation);
+        return await SendOnceAsync(call, await LogInAsync(cancellation), cancellation);
     }
 
-    private async Task<JsonNode?> SendOnceAsync(
-        string path, JsonNode? body, string token, HttpStatusCode expected, CancellationToken cancellation)
+    private async Task<JsonNode?> SendOnceAsync(Call call, string token, CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, _uri + path);
+        var (method, path, body, expected) = call;
+        using var request = new HttpRequestMessage(method, _uri + path);
         request.Content =
             body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
         if (token.Length > 0)
@@ -207,7 +223,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         try
         {
             using var response = await _http.SendAsync(request, cancellation);
-            if (response.StatusCode == expected)
+            if (response.StatusCode == expected
+                || (request.Method == HttpMethod.Delete && response.IsSuccessStatusCode))
                 return null;
             var json = ObjectOrNull(await response.Content.ReadAsByteArrayAsync(cancellation));
             if (response.IsSuccessStatusCode && json is not null)
@@ -238,4 +255,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             return null;
         }
     }
+
+    /// <param name="Expected">The status for which the result is null.</param>
+    private sealed record Call(HttpMethod Method, string Path, JsonNode? Body, HttpStatusCode Expected);
 }

@@ -23,7 +23,8 @@ internal static class Retyping
         RestCatalog catalog, Table table, Column columns, CancellationToken cancellation)
     {
         var replaced = table.Root.Children.Where((old, i) => Changes(old, columns.Children[i])).ToList();
-        var neededIds = table.LayoutIds.Concat(table.Root.All.SelectMany(c => c.MappedIds?.Values ?? [])).ToHashSet();
+        var neededIds = table.LayoutIds.Concat(table.IdentifierIds)
+            .Concat(table.Root.All.SelectMany(c => c.MappedIds?.Values ?? [])).ToHashSet();
         if (!table.HasOneBranch || replaced.SelectMany(column => column.All).Any(c => neededIds.Contains(c.Id)))
             return false;
         using var files = new TableFiles(catalog, table);
@@ -54,7 +55,7 @@ internal static class Retyping
         var changes = content.Replace(all, added) with
         {
             Requirements = Evolution.Requirements(table),
-            Updates = Evolution.Updates(table, root, lastId),
+            Updates = Evolution.Updates(table, table.With(root)),
         };
         if (!await snapshot.CommitAsync(catalog, changes))
             await files.DeleteWrittenAsync(cancellation);

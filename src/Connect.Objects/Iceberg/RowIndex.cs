@@ -1,6 +1,5 @@
-using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using System.Security.Cryptography;
+using Millrace.Connect.Io;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Objects.Formats;
 using Millrace.Connect.Sinks;
@@ -13,7 +12,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// Knows the file and position of each key's rows, so that an upsert can use position deletes, which all readers
 /// understand. It learns only from committed snapshots, whoever wrote them. A key is 128 bits of a SHA-256.
 /// </summary>
-internal sealed class RowIndex(RowKeys keys)
+internal sealed class RowIndex(RowKeys keys, DigestStore store)
 {
     /// <summary>The paths of each manifest's files.</summary>
     private readonly Dictionary<string, string[]> _manifests = [];
@@ -21,18 +20,29 @@ internal sealed class RowIndex(RowKeys keys)
     /// <summary>The data files that each delete file has rows of.</summary>
     private readonly Dictionary<string, HashSet<string>> _deletes = [];
     private readonly Dictionary<string, IndexedFile> _files = [];
-    private readonly Dictionary<UInt128, (IndexedFile File, int Position)> _rows = [];
+    private readonly Dictionary<int, IndexedFile> _numbered = [];
 
     /// <summary>The earlier rows of keys that have several, as in a table that was appended to.</summary>
-    private readonly Dictionary<UInt128, List<(IndexedFile File, int Position)>> _duplicates = [];
+    private readonly Dictionary<UInt128, List<Place>> _duplicates = [];
     private readonly JsonOutput _json = new();
+    private DigestMap<Place> _rows = store.NewMap<Place>();
+    private int _lastNumber;
 
     public long Count => _files.Values.Sum(file => file.Content.Rows - file.Deleted.Count);
 
-    public IEnumerable<UInt128> Keys => _rows.Keys.Where(key => Find(key).Any());
+    public Column KeyColumns => keys.Columns;
 
-    public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record, Cells? cells = null) =>
-        new(new RowKeys(table, configured, record, cells ?? Cells.Exact));
+    public IEnumerable<IndexedFile> Files => _files.Values;
+
+    public IEnumerable<UInt128> Keys => _rows.Entries().Select(row => row.Key).Where(key => Find(key).Any());
+
+    /// <summary>A commit waits for the index, and keys on disk are slow, so they may take a quarter of the memory.
+    /// </summary>
+    public static DigestStore NewStoreForWriter()
+    {
+        const int BytesPerKey = 100;
+        return new(int.CreateSaturating(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerKey));
+    }
 
     /// <inheritdoc cref="RowKeys.CellsOf"/>
     public UInt128 KeyOf(SinkRecord record) => Hash(keys.CellsOf(record));
@@ -45,16 +55,19 @@ internal sealed class RowIndex(RowKeys keys)
 
     /// <summary>The live rows of a key, the newest first.</summary>
     public IEnumerable<(IndexedFile File, int Position)> Find(UInt128 hash) =>
-        !_rows.TryGetValue(hash, out var last) ? []
-        : (_duplicates.GetValueOrDefault(hash) ?? []).Prepend(last).Where(row => row.File.Has(row.Position));
+        _rows.Find(hash) is not { } last ? []
+        : (_duplicates.GetValueOrDefault(hash) ?? []).Prepend(last).Where(IsLive)
+            .Select(row => (_numbered[row.File], row.Position));
+
+    /// <summary>Returns the keys' space to the store. The index is not used afterwards.</summary>
+    public void Clear() => _rows.Clear();
 
     /// <summary>Reads the files that are new. If deleted rows have returned, as by a rollback, it reads all.</summary>
     public async Task RefreshAsync(List<Value> manifests, TableFiles files, CancellationToken cancellation)
     {
         var (added, removed) = await ReadManifestsAsync(manifests, files, cancellation);
         var earlier = Remove(removed);
-        var data = added.Where(file => file.Content == 0)
-            .Select(file => _files[file.Path] = new(file with { Entry = default })).ToList();
+        var data = added.Where(file => file.Content == 0).Select(Register).ToList();
         var unsure = earlier.Keys.Concat(data).Select(file => file.Content.Path).ToHashSet();
         foreach (var path in _deletes.Where(known => known.Value.Overlaps(unsure)).Select(known => known.Key)
             .Concat(added.Where(file => file.Content == 1).Select(file => file.Path)).ToList())
@@ -78,11 +91,8 @@ internal sealed class RowIndex(RowKeys keys)
                 (position, row) => Add(file, position, row), cancellation);
 
         // Deleted keys stay in the index until they are half of it.
-        foreach (var hash in _rows.Count > 2 * Count ? _rows.Keys.Where(it => !Find(it).Any()).ToList() : [])
-        {
-            _rows.Remove(hash);
-            _duplicates.Remove(hash);
-        }
+        if (_rows.Count > 2 * Count)
+            RemoveDeletedKeys();
     }
 
     /// <summary>Reads the columns of the keys' rows. Keys without a row are left out.</summary>
@@ -135,10 +145,7 @@ internal sealed class RowIndex(RowKeys keys)
         foreach (var path in paths)
         {
             if (_files.Remove(path, out var file))
-            {
-                file.IsRemoved = true;
-                file.Deleted = [];
-            }
+                _numbered.Remove(file.Number);
             if (_deletes.Remove(path, out var some))
                 targets.UnionWith(some);
         }
@@ -154,31 +161,50 @@ internal sealed class RowIndex(RowKeys keys)
         if (file.Deleted.Contains(position))
             return;
         var hash = Hash(row);
-        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, hash, out var isKnown);
-        if (isKnown && place.File.Has(place.Position))
-            (CollectionsMarshal.GetValueRefOrAddDefault(_duplicates, hash, out _) ??= []).Add(place);
-        place = (file, position);
+        if (_rows.Find(hash) is { } earlier && IsLive(earlier))
+            (CollectionsMarshal.GetValueRefOrAddDefault(_duplicates, hash, out _) ??= []).Add(earlier);
+        _rows.Set(hash, new Place(file.Number, position));
     }
+
+    private void RemoveDeletedKeys()
+    {
+        var live = store.NewMap<Place>();
+        foreach (var (hash, place) in _rows.Entries())
+        {
+            if (Find(hash).Any())
+                live.Set(hash, place);
+            else
+                _duplicates.Remove(hash);
+        }
+        _rows.Clear();
+        _rows = live;
+    }
+
+    private IndexedFile Register(ContentFile content)
+    {
+        var file = new IndexedFile(++_lastNumber, content with { Entry = default });
+        return _files[content.Path] = _numbered[file.Number] = file;
+    }
+
+    private bool IsLive(Place row) =>
+        _numbered.TryGetValue(row.File, out var file) && !file.Deleted.Contains(row.Position);
 
     private UInt128 Hash(Value cells)
     {
-        Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
         _json.Clear();
         cells.WriteJson(_json);
-        SHA256.HashData(_json.Written, digest);
-        return BinaryPrimitives.ReadUInt128LittleEndian(digest);
+        return DigestStore.DigestOf(_json.Written);
     }
+
+    private readonly record struct Place(int File, int Position);
 }
 
 /// <summary>A data file with the positions of its deleted rows.</summary>
-internal sealed class IndexedFile(ContentFile content)
+internal sealed class IndexedFile(int number, ContentFile content)
 {
+    public int Number => number;
+
     public ContentFile Content => content;
 
     public HashSet<int> Deleted { get; set; } = [];
-
-    /// <summary>Whether the file has left the table.</summary>
-    public bool IsRemoved { get; set; }
-
-    public bool Has(int position) => !IsRemoved && !Deleted.Contains(position);
 }

@@ -125,7 +125,7 @@ internal sealed class RowKeys
         }
         if (found is not null || !Columns.IgnoresCase)
             return found;
-        return owner?.Schema.Fields!.FirstOrDefault(f => f.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
+        return owner?.Schema.Fields!.FirstOrDefault(f => Columns.IndexOfField(f.Name) == Columns.IndexOf(column.Name))
             is { } field ? owner.Find(field.Name) : null;
     }
 }

@@ -130,6 +130,10 @@ internal sealed class Snapshot(Table table, TableFiles files, CancellationToken 
         Count(changes.Added, 1, "added-delete-files", "added-position-deletes");
         Count(changes.Removed, 0, "deleted-data-files", "deleted-records");
         Count(changes.Removed, 1, "removed-delete-files", "removed-position-deletes");
+
+        // A rollback keeps the table's properties, so only these show how far the rows have returned.
+        foreach (var (key, value) in changes.Properties)
+            summary[key] = value?.DeepClone();
         return summary;
 
         void Count(List<ContentFile> all, int content, string filesKey, string rowsKey)

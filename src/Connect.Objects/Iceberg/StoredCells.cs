@@ -32,6 +32,15 @@ internal static class StoredCells
         return row;
     }
 
+    /// <summary>Returns what prints a key, given the cells of some columns that include the key's.</summary>
+    public static Func<Value, string> KeyPrinter(Table table, Column key, Column read)
+    {
+        var parts = Array.ConvertAll(key.Children, column => (
+            Type: table.Schema["fields"]!.AsArray().First(field => (int)field!["id"]! == column.Id)!["type"]!,
+            At: Array.FindIndex(read.Children, other => other.Id == column.Id)));
+        return cells => string.Join(", ", parts.Select(part => Of(part.Type, cells.At(part.At)).Value.Text));
+    }
+
     /// <summary>Gives the members of stored structs the names that they have in the record's value.</summary>
     private static Value Named(Column column, Value stored, Value given) => column.Kind switch
     {

@@ -58,7 +58,10 @@ internal sealed class Table
 
     public int DefaultSpecId => (int)_metadata["default-spec-id"]!;
 
-    public IEnumerable<int> IdentifierIds => Schema["identifier-field-ids"]?.AsArray().Select(id => (int)id!) ?? [];
+    public IEnumerable<int> IdentifierIds => IdentifiersOf(Schema);
+
+    public IEnumerable<string> IdentifierNames =>
+        Root.Children.Where(column => IdentifierIds.Contains(column.Id)).Select(column => column.Name);
 
     /// <summary>The branch's reference; null if it has no snapshot yet.</summary>
     public JsonNode? Reference => _metadata["refs"]?[Branch];
@@ -75,26 +78,40 @@ internal sealed class Table
     /// <summary>Whether <see cref="Branch"/> exists, and no other branch does.</summary>
     public bool HasOneBranch => Reference is not null && References.Count(it => (string?)it["type"] == "branch") == 1;
 
-    /// <summary>The columns that identify rows, or that any of the table's partitions or sort orders have.</summary>
+    /// <summary>The columns that any of the table's partitions or sort orders have.</summary>
     public IEnumerable<int> LayoutIds => ((string[])["partition-specs", "sort-orders"])
         .SelectMany(list => _metadata[list]?.AsArray() ?? []).SelectMany(item => item!["fields"]?.AsArray() ?? [])
-        .Select(item => (int)item!["source-id"]!).Concat(IdentifierIds);
+        .Select(item => (int)item!["source-id"]!);
 
     private IEnumerable<JsonNode> References => _metadata["refs"]?.AsObject().Select(pair => pair.Value!) ?? [];
 
     /// <summary>Whether a record's fields have the same columns in another description of the table.</summary>
     public bool HasShapeOf(Table other) => SchemaId == other.SchemaId && Mapping == other.Mapping;
 
-    /// <summary>The table as it is once it has these columns.</summary>
-    public Table With(Column root)
+    /// <summary>The table as it is once it has these columns. Like a catalog, it reuses an equal schema.</summary>
+    /// <param name="identifiers">The names of its id columns; null keeps them.</param>
+    public Table With(Column columns, IEnumerable<string>? identifiers = null)
     {
+        var lastId = Math.Max(LastColumnId, columns.All.Max(column => column.Id));
+        var root = IcebergTypes.Numbered(columns, ref lastId);
+        var ids = identifiers?.Select(name => root.Children[root.IndexOf(name)].Id) ?? IdentifierIds;
+        var schema = IcebergTypes.SchemaOf(root, LastSchemaId + 1, ids);
         var metadata = _metadata.DeepClone();
-        metadata["current-schema-id"] = LastSchemaId + 1;
-        metadata["schemas"]!.AsArray().Add(IcebergTypes.SchemaOf(root, LastSchemaId + 1, IdentifierIds));
+        var schemas = metadata["schemas"]!.AsArray();
+        var equal = schemas.OfType<JsonNode>().Prepend(Schema).FirstOrDefault(known =>
+            JsonNode.DeepEquals(known["fields"], schema["fields"])
+            && IdentifiersOf(known).ToHashSet().SetEquals(IdentifiersOf(schema)));
+        if (equal is null)
+            schemas.Add(schema);
+        metadata["current-schema-id"] = (int)(equal ?? schema)["schema-id"]!;
+        metadata["last-column-id"] = lastId;
         return new Table(Name, Branch, new JsonObject { ["metadata"] = metadata }, root.IgnoresCase);
     }
 
     public PartitionSpec Spec(int id) => new(id, Find("partition-specs", "spec-id", id)["fields"]!.AsArray(), Root);
+
+    private static IEnumerable<int> IdentifiersOf(JsonNode schema) =>
+        schema["identifier-field-ids"]?.AsArray().Select(id => (int)id!) ?? [];
 
     /// <summary>The newest item is the usual one. The id of a schema that is not parsed is an int.</summary>
     private JsonNode Find(string list, string key, long id) => _metadata[list]!.AsArray()

@@ -5,7 +5,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <summary>Reads and writes a table's files by their s3:// locations.</summary>
 internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
 {
-    private readonly Dictionary<string, S3Store> _buckets = [];
+    private readonly Dictionary<string, IObjectStore> _buckets = [];
     private readonly List<string> _written = [];
 
     public string NewDataFile(string suffix = "") =>
@@ -47,13 +47,13 @@ internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
     private string Folder(string property, string name) =>
         table.Properties.GetValueOrDefault(property, $"{table.Location}/{name}").TrimEnd('/');
 
-    private S3Store Store(string location, out string key)
+    private IObjectStore Store(string location, out string key)
     {
         if (location.Split('/', 4) is not ["s3:" or "s3a:" or "s3n:", "", var bucket, var path])
             throw new ConnectorException($"table {table.Name} has files at {location}",
                 "use a table whose location is in S3 or a compatible store");
         key = path;
         return _buckets.TryGetValue(bucket, out var store) ? store
-            : _buckets[bucket] = new S3Store(TableStorage.Of(bucket, table.Config, catalog.Settings), catalog.Context);
+            : _buckets[bucket] = S3Store.Open(TableStorage.Of(bucket, table.Config, catalog.Settings), catalog.Context);
     }
 }

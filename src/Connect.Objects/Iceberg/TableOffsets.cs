@@ -15,9 +15,31 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
     private const string OriginPrefix = "millrace.origin.";
     private readonly Dictionary<TopicPartition, Mark> _marks = [];
 
+    /// <summary>A pipeline meets its own records with later times if its server has returned from the past.</summary>
+    public bool IsOfPipeline { get; init; }
+
     public static string KeyOf(string connector, TopicPartition id) => $"{Prefix}{connector}.{id}";
 
     public static string OriginKeyOf(string connector, TopicPartition id) => $"{OriginPrefix}{connector}.{id}";
+
+    public static string TextOf(long next, long time) => $"{next},{time}";
+
+    public static IEnumerable<string> KeysOf(string connector, Table table) =>
+        table.Properties.Keys.Where(key => key.StartsWith($"{Prefix}{connector}.", StringComparison.Ordinal));
+
+    /// <summary>The next version by the snapshots that lead to a table's present rows; null if they have expired.
+    /// </summary>
+    public static long? NextOfHead(Table table, string key)
+    {
+        var snapshots = table.Snapshots.ToDictionary(snapshot => (long)snapshot["snapshot-id"]!);
+        for (var id = (long?)table.Head?["snapshot-id"]; id is not null && snapshots.Remove(id.Value, out var it);)
+        {
+            if ((string?)it["summary"]?[key] is { } text)
+                return new Mark(text).Next;
+            id = (long?)it["parent-snapshot-id"];
+        }
+        return table.Properties.ContainsKey(key) ? null : 0;
+    }
 
     /// <summary>Whether the table already has a record.</summary>
     /// <exception cref="ConnectorException">The stored offset is a position in another topic of that name.</exception>
@@ -33,7 +55,8 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
         if (record.Version < mark.Next && record.Raw.Timestamp.ToUnixTimeMilliseconds() > mark.Time)
             throw new ConnectorException(
                 $"table {table?.Name} has a later offset than {record.Id}, but cannot have that record, which is newer",
-                "if the topic was created again, raise version.epoch");
+                IsOfPipeline ? $"run 'millrace pipeline resync {connector}'"
+                    : "if the topic was created again, raise version.epoch");
         mark.Seen = Math.Max(mark.Seen, record.Raw.Timestamp.ToUnixTimeMilliseconds());
         return record.Version < mark.Next;
     }
@@ -101,7 +124,7 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
 
         public bool IsChanged { get; set; }
 
-        public override string ToString() => $"{Next},{Time}";
+        public override string ToString() => TextOf(Next, Time);
 
         private static long Part(string? text, int index) => text is null ? 0
             : text.Split(',') is [_, _] parts && long.TryParse(parts[index], out var number) ? number

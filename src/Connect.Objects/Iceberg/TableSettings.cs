@@ -85,10 +85,9 @@ internal sealed class TableSettings(ConnectorConfig config)
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     /// <summary>The request that creates a table for a record's columns. All but the id columns are optional.</summary>
-    public JsonObject Creation(string table, Column columns, SinkRecord record)
+    public JsonObject Creation(string table, Column columns, IReadOnlyList<string> key)
     {
-        var ids = IdColumns(table) is { Count: > 0 } given ? given
-            : Upserts ? KeyFields.ColumnsOf(record, columns) : [];
+        var ids = IdColumns(table) is { Count: > 0 } given ? given : Upserts ? key : [];
         if (ids.FirstOrDefault(id => columns.IndexOf(id) < 0) is { } missing)
             throw new FieldException(missing, "the record lacks this id column");
         var lastId = 0;
@@ -98,8 +97,8 @@ internal sealed class TableSettings(ConnectorConfig config)
         var fields = PartitionSpec.FieldsOf(Of(table, IcebergProperties.DefaultPartitionBy), root);
         _ = new PartitionSpec(0, fields, root);
         var properties = new JsonObject { ["format-version"] = "2" };
-        foreach (var (key, value) in config.Family(Tables + ".auto-create-props."))
-            properties[key[(Tables + ".auto-create-props.").Length..]] = value;
+        foreach (var (name, value) in config.Family(Tables + ".auto-create-props."))
+            properties[name[(Tables + ".auto-create-props.").Length..]] = value;
         if (Maintains && !properties.ContainsKey(Expiry.MaxAge) && !properties.ContainsKey(Expiry.MinKept))
             AddRetention(properties);
         return new JsonObject

@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Connect.Io;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
@@ -22,7 +23,10 @@ internal sealed class TableWriter(
 
     /// <summary>More schemas and names than this are data, and are forgotten.</summary>
     private const int MaxRemembered = 1000;
-    private readonly TableOffsets _offsets = new(settings.Connector, table, context.Origins);
+    private readonly TableOffsets _offsets = new(settings.Connector, table, context.Origins)
+    {
+        IsOfPipeline = context.Config.All.ContainsKey("pipeline.source"),
+    };
     private readonly Maintenance _maintenance = new(name, settings.Branch(name), catalog, context.Log);
 
     /// <summary>The records' schemas that need no change of the table's.</summary>
@@ -34,25 +38,30 @@ internal sealed class TableWriter(
     private bool _isShapeStale;
     private bool _isIndexStale = true;
 
+    /// <summary>Holds the index of the table's keys.</summary>
+    public required DigestStore Digests { get; init; }
+
+    /// <summary>Receives the keys that a load writes.</summary>
+    public CopiedKeys? Copied { get; init; }
+
     /// <summary>Adds a record, or throws what the runtime takes for poison and adds nothing.</summary>
-    public async ValueTask AddAsync(SinkRecord record, SinkBatch batch, CancellationToken cancellation)
+    /// <param name="isNumbered">Whether its offset counts. That of a dead letter or a loaded row does not.</param>
+    public async ValueTask AddAsync(SinkRecord record, bool isNumbered, CancellationToken cancellation)
     {
-        if (!batch.IsReplay && _offsets.Has(record))
+        if (isNumbered && _offsets.Has(record))
             return;
         if (_isShapeStale && _shape is not null)
             Adopt(await ReloadAsync(0, cancellation));
 
         // Another task may have created the table, with rows that this record removes.
         _shape ??= await catalog.LoadAsync(name, settings.Branch(name), cancellation);
-        if (record.Kind == ChangeKind.Truncate && batch.Copied is { IsEmpty: false } kept)
-            await SweepAsync(kept, cancellation);
-        else if (settings.Upserts && record.Kind != ChangeKind.Upsert)
+        if (settings.Upserts && record.Kind != ChangeKind.Upsert)
             await RemoveAsync(record, cancellation);
         else
             await WriteAsync(record, cancellation);
         if (record.Kind == ChangeKind.Upsert && _index is not null)
-            batch.Copied?.Add(BitConverter.GetBytes(_index.KeyOf(record)));
-        if (!batch.IsReplay && _shape is not null)
+            Copied?.Add(BitConverter.GetBytes(_index.KeyOf(record)));
+        if (isNumbered && _shape is not null)
             _offsets.Add(record);
     }
 
@@ -93,12 +102,31 @@ internal sealed class TableWriter(
         _isShapeStale = _shape is not null;
     }
 
-    private async Task SweepAsync(CopiedKeys kept, CancellationToken cancellation)
+    /// <summary>Ends a load: deletes the rows that it has not written, and commits.</summary>
+    public async Task SweepAsync(CopiedKeys copied, string topic, CancellationToken cancellation)
     {
-        var index = _index ?? throw new SinkUnavailableException($"the key of table {name} has changed");
-        await RefreshAsync(index, cancellation);
-        foreach (var key in index.Keys.Where(key => kept.IsExtra(BitConverter.GetBytes(key))))
-            _pending.Delete(key);
+        if (!copied.IsEmpty)
+        {
+            var index = _index ?? throw new SinkUnavailableException($"the key of table {name} has changed");
+            await RefreshAsync(index, cancellation);
+            foreach (var key in index.Keys.Where(key => copied.IsExtra(BitConverter.GetBytes(key))))
+                _pending.Delete(key);
+        }
+        else if (_shape is not null)
+        {
+            await TruncateAsync(topic, cancellation);
+        }
+        await CommitAsync(maintains: false, cancellation);
+        _index?.Clear();
+    }
+
+    private async Task TruncateAsync(string topic, CancellationToken cancellation)
+    {
+        if ((_offsets.OtherPendingTopic(topic)
+            ?? _offsets.OfOtherTopic(await ReloadAsync(0, cancellation), topic)) is { } other)
+            throw new FieldException(null, $"a truncate would empty table {name}, which also has the rows of "
+                + $"{other}. Give each topic a table of its own, or skip the record and delete its topic's rows");
+        _pending = new PendingRows { TruncatedBy = topic };
     }
 
     private async ValueTask RemoveAsync(SinkRecord record, CancellationToken cancellation)
@@ -107,12 +135,7 @@ internal sealed class TableWriter(
             return;
         if (record.Kind == ChangeKind.Truncate)
         {
-            var topic = record.Partition.Topic;
-            if ((_offsets.OtherPendingTopic(topic)
-                ?? _offsets.OfOtherTopic(await ReloadAsync(0, cancellation), topic)) is { } other)
-                throw new FieldException(null, $"a truncate would empty table {name}, which also has the rows of "
-                    + $"{other}. Give each topic a table of its own, or skip the record and delete its topic's rows");
-            _pending = new PendingRows { TruncatedBy = topic };
+            await TruncateAsync(record.Partition.Topic, cancellation);
             return;
         }
         var index = await IndexAsync(record, cancellation);
@@ -129,7 +152,7 @@ internal sealed class TableWriter(
 
         // A guessed type waits for a refusal, unless rounding is allowed and would hide that a column is too narrow.
         if (!_fitting.Contains(row.Schema))
-            await EvolveAsync(row, promotes: !row.Schema.IsInferred || settings.Rounds, cancellation);
+            await EvolveAsync(row, record, promotes: !row.Schema.IsInferred || settings.Rounds, cancellation);
         try
         {
             await BufferAsync(row, record, cancellation);
@@ -142,7 +165,7 @@ internal sealed class TableWriter(
                 await CommitAsync(maintains: false, cancellation);
                 Adopt(await ReloadAsync(0, cancellation));
             }
-            await EvolveAsync(row, promotes: true, cancellation);
+            await EvolveAsync(row, record, promotes: true, cancellation);
             if (_shape.HasShapeOf(refusing))
                 throw ReferenceEquals(Promoted(row), _shape.Root) ? refusal : new FieldException(refusal.Field,
                     $"{refusal.Message}. Widen the column"
@@ -173,7 +196,7 @@ internal sealed class TableWriter(
 
     private async ValueTask<RowIndex> IndexAsync(SinkRecord record, CancellationToken cancellation)
     {
-        _index ??= RowIndex.Of(_shape!, settings.IdColumns(name), record, settings.Cells);
+        _index ??= new RowIndex(new RowKeys(_shape!, settings.IdColumns(name), record, settings.Cells), Digests);
         if (_isIndexStale && PendingRows.LooksUp(record))
             await RefreshAsync(_index, cancellation);
         return _index;
@@ -194,12 +217,13 @@ internal sealed class TableWriter(
                 $"create it, or set {TableSettings.Tables}.auto-create-enabled=true");
         if (IcebergTypes.Known(NewColumns.Default.Of("", row.Schema, Value.Of(row))) is not { } columns)
             return;
-        await catalog.CreateAsync(name, settings.Creation(name, columns, record), cancellation);
+        await catalog.CreateAsync(
+            name, settings.Creation(name, columns, KeyFields.ColumnsOf(record, columns)), cancellation);
         _shape = await ReloadAsync(0, cancellation);
     }
 
     /// <summary>Adds and widens columns for a row, as far as the settings allow.</summary>
-    private async ValueTask EvolveAsync(Struct row, bool promotes, CancellationToken cancellation)
+    private async ValueTask EvolveAsync(Struct row, SinkRecord record, bool promotes, CancellationToken cancellation)
     {
         for (var attempt = 0; Evolved(row, promotes) is not null; attempt++)
         {
@@ -207,7 +231,9 @@ internal sealed class TableWriter(
             Adopt(await ReloadAsync(attempt, cancellation));
             if (Evolved(row, promotes) is not { } columns)
                 break;
-            if (!Retyping.Changes(_shape!.Root, columns))
+            if (columns.Children.Length > _shape!.Root.Children.Length)
+                context.BeforeNewColumn?.Invoke(record);
+            if (!Retyping.Changes(_shape.Root, columns))
                 await Evolution.CommitAsync(catalog, _shape, columns, cancellation);
             else if (await Retyping.TryAsync(catalog, _shape, columns, cancellation))
                 context.Log.Info($"rewrote table {name.As("table")} with doubles for a field with its first fraction");
@@ -272,7 +298,7 @@ internal sealed class TableWriter(
             if (!Evolution.HasSameCells(_shape.Root, current.Root))
                 _pending = new PendingRows();
             if (_index?.IsFor(current) == false || current.Mapping != _shape.Mapping)
-                _index = null;
+                Interlocked.Exchange(ref _index, null)?.Clear();
         }
         _shape = current;
         _isShapeStale = false;

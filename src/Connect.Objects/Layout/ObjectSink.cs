@@ -108,7 +108,10 @@ public abstract class ObjectSink(string compression) : ISink
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var store = await OpenStoreAsync(config, cancellation);
-        await store.CheckAsync(new Partitioner(config).Root, cancellation);
+        var root = new Partitioner(config).Root;
+        await store.CheckAsync(root, cancellation);
+        if (MayLackConditions(config))
+            await ConditionProbe.RunAsync(store, root, cancellation);
         return config[ObjectProperties.RotateScheduleIntervalMs] > 0 ? [] :
         [
             new Finding("no_rotation_schedule", "the last records of a quiet topic stay in memory until more arrive",
@@ -119,6 +122,9 @@ public abstract class ObjectSink(string compression) : ISink
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) => new ObjectTask(
         context, new ObjectFormat(context.Config, context.Config[_compression] == "gzip"),
         await OpenStoreAsync(context.Config, cancellation));
+
+    /// <summary>Whether the store is an unknown product, whose conditional writes the preflight tries.</summary>
+    private protected virtual bool MayLackConditions(ConnectorConfig config) => false;
 
     /// <exception cref="ConfigException">The store's properties do not fit together.</exception>
     private protected abstract void CheckStore(ConnectorConfig config);

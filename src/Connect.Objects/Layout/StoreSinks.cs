@@ -6,7 +6,11 @@ using Millrace.ObjectStores;
 namespace Millrace.Connect.Objects.Layout;
 
 /// <summary>Confluent's S3SinkConnector.</summary>
-public sealed class S3Sink() : BucketSink(new S3Kind(), "s3.compression.type");
+public sealed class S3Sink() : BucketSink(new S3Kind(), "s3.compression.type")
+{
+    private protected override bool MayLackConditions(ConnectorConfig config) =>
+        config[S3Properties.StoreUrl].Length > 0;
+}
 
 /// <summary>Confluent's AzureBlobStorageSinkConnector.</summary>
 public sealed class AzureBlobSink() : BucketSink(new AzureKind(), "az.compression.type");
@@ -20,7 +24,7 @@ public abstract class BucketSink(StoreKind kind, string compression) : ObjectSin
     private protected override IEnumerable<ConfigDefinition> StoreProperties => kind.Properties;
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) =>
-        kind.Hosts(config, new SinkStoreContext(config.Context));
+        kind.Hosts(config, config.Given.Keys, new SinkStoreContext(config.Context));
 
     private protected override void CheckStore(ConnectorConfig config) =>
         kind.Check(config, new SinkStoreContext(config.Context));

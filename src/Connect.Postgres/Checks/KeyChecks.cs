@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Checks;
 
@@ -25,7 +26,7 @@ internal static class KeyChecks
                 new Finding("message_key", $"{RecordKeys.Property} names {TableChecks.Names(unknown)}, which "
                     + $"{table.FullName} does not have", $"correct {RecordKeys.Property}"),
             ];
-        if (table.Columns.Where(c => !c.IsStreamable && key.Contains(c.Name)).ToList() is { Count: > 0 } generated)
+        if (table.Columns.Where(c => c.Catalog.IsUnsent && key.Contains(c.Name)).ToList() is { Count: > 0 } generated)
             return [Generated(table, generated)];
         if (key.Except(published ?? key).ToList() is { Count: > 0 } unpublished)
             return
@@ -64,7 +65,7 @@ internal static class KeyChecks
                 + $"replica identity of partition {names}, so deletes would carry no key", SetFull(holders));
     }
 
-    private static Finding Generated(TableDescription table, List<ColumnDescription> columns) => new("generated_key",
+    private static Finding Generated(TableDescription table, List<ColumnDefinition> columns) => new("generated_key",
         $"the key of {table.FullName} contains generated column {TableChecks.Names(columns.Select(c => c.Name))}, "
         + "which this server does not send, so different rows would get the same key",
         $"{SetFull([table])} and name the columns that it is computed from in "

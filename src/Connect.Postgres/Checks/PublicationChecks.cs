@@ -95,7 +95,7 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
         var keys = new RecordKeys(config);
         var listed = plan.After.Members.Where(m => m.Columns.Length > 0).Select(m => m.Relation).ToHashSet();
         var lacking = tables.Where(t => !listed.Contains(t.Oid) && t.Columns.Any(
-            c => c is { Generated: true, IsStreamable: true } && keys.Of(t).Contains(c.Name))).ToList();
+            c => c is { Generated: not null, Catalog.IsUnsent: false } && keys.Of(t).Contains(c.Name))).ToList();
         if (lacking.Count > 0)
             yield return new Finding("publication_generated_key", $"the key of {Names(lacking)} contains a generated "
                 + $"column, which publication {_name} leaves out, so different rows would get the same key",

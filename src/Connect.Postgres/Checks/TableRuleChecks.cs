@@ -18,7 +18,7 @@ internal static class TableRuleChecks
         const string Tables = "table names have the form schema.table";
         var capturedNames = captured.SelectMany(t => t.RuleNames);
         var typeNames = captured.SelectMany(t => t.Columns,
-            (table, column) => table.RuleNames.Select(name => $"{name}.{types.NameOf(column.TypeOid)}"));
+            (table, column) => table.RuleNames.Select(name => $"{name}.{types.NameOf(column.Catalog.TypeOid)}"));
         var usedKeys = captured.Select(filter.Keys.RuleOf).ToHashSet();
         return
         [

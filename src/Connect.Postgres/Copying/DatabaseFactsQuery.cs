@@ -31,10 +31,15 @@ internal static class DatabaseFactsQuery
           'labels', CASE typtype WHEN 'e' THEN
             ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder) END,
           'baseType', CASE typtype WHEN 'd' THEN format_type(typbasetype, typtypmod) END,
+          'isChecked', typnotnull OR EXISTS (SELECT FROM pg_constraint WHERE contypid = t.oid),
+          'rowType', (SELECT 'row(' || string_agg(
+              quote_ident(attname) || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attnum) || ')'
+            FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped),
           'collation', (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
             WHERE oid = typcollation AND collprovider <> 'd'))
         FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace
-        WHERE typtype IN ('e', 'd') AND t.oid >= 16384 AND nspname !~ '^pg_temp' ORDER BY t.oid
+        WHERE (typtype IN ('e', 'd') OR typrelid IN (SELECT oid FROM pg_class WHERE relkind = 'c'))
+          AND t.oid >= 16384 AND nspname !~ '^pg_temp' ORDER BY t.oid
         """;
 
     private const string Heirs = """

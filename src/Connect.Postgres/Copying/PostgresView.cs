@@ -77,9 +77,7 @@ internal sealed class PostgresView : IRawCopyView
         ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var read = await ReadOfAsync(table, cancellation);
-        var at = _snapshot.Position.OfRows() with { TransactionId = _snapshot.Position.TransactionId };
-        var events = new SnapshotEvents(
-            _context.Config, table.Names, read.Schema, WalSourceBlock.Of(_context.Config, at), _log);
+        var events = EventsOf(table, read);
         await foreach (var block in BlocksAsync(read, read.Columns, condition, cancellation))
         {
             for (var lines = block; !lines.IsEmpty;)
@@ -94,6 +92,27 @@ internal sealed class PostgresView : IRawCopyView
         }
         if (!events.IsEmpty)
             yield return events.Take();
+    }
+
+    public async IAsyncEnumerable<RowBatch> ReadRowsAsync(
+        ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var read = await ReadOfAsync(table, cancellation);
+        var events = EventsOf(table, read);
+        var rows = new BareRows(read.Schema, events);
+        await foreach (var block in BlocksAsync(read, read.Columns, condition, cancellation))
+        {
+            for (var lines = block; !lines.IsEmpty;)
+            {
+                var end = lines.Span.IndexOf((byte)'\n');
+                CopyText.Parse(lines[..end], events.Row);
+                await rows.AddAsync(cancellation);
+                lines = lines[(end + 1)..];
+                if (rows.IsFull)
+                    yield return rows.Take();
+            }
+        }
+        yield return rows.Take();
     }
 
     public bool CanCopy(ViewTable table) =>
@@ -135,6 +154,13 @@ internal sealed class PostgresView : IRawCopyView
             await reader.DisposeAsync();
         await _catalog.DisposeAsync();
         await _snapshot.DisposeAsync();
+    }
+
+    private SnapshotEvents EventsOf(ViewTable table, TableRead read)
+    {
+        var at = _snapshot.Position.OfRows() with { TransactionId = _snapshot.Position.TransactionId };
+        return new SnapshotEvents(
+            _context.Config, table.Names, read.Schema, WalSourceBlock.Of(_context.Config, at), _log);
     }
 
     private async Task<TableRead> ReadOfAsync(ViewTable table, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations;
 
@@ -18,11 +19,11 @@ internal static class ColumnNumbers
         var last = earlier?.LastNumber ?? 0;
         List<int> numbers =
         [
-            .. (earlier?.Columns ?? []).Select(column => column.Number)
+            .. (earlier?.State.Columns ?? []).Select(column => column.Id)
                 .Concat(Enumerable.Range(last + 1, Math.Max(later?.LastNumber - last ?? 0, 0) + sent.Count))
                 .Where(number => (later?.State.Find(number) ?? earlier?.State.Find(number))?.Generated is null),
         ];
-        var known = numbers.ConvertAll(number => new[] { At(earlier, number), At(later, number) });
+        var known = numbers.ConvertAll(number => new[] { earlier?.State.Find(number), later?.State.Find(number) });
 
         // best[i][j] is the score of the columns from i on, given the numbers from j on.
         var best = Enumerable.Range(0, sent.Count + 1).Select(_ => new int[numbers.Count + 1]).ToArray();
@@ -46,9 +47,6 @@ internal static class ColumnNumbers
         int Passed(int i, int j) => best[i][j + 1] - (known[j] is [not null, not null] ? sent.Count * 8 : 0);
     }
 
-    private static RelationColumn? At(TrackedTable? table, int number) => table?.Find(number) is { } column
-        ? new RelationColumn(table.State.Find(number)!.Name, column.TypeOid, column.TypMod, InIdentity: false) : null;
-
-    private static int Likeness(RelationColumn sent, RelationColumn? known) =>
-        (sent.Name == known?.Name ? 4 : 0) + (sent.TypeOid == known?.TypeOid ? 1 : 0);
+    private static int Likeness(RelationColumn sent, ColumnDefinition? known) =>
+        (sent.Name == known?.Name ? 4 : 0) + (sent.TypeOid == known?.Catalog.TypeOid ? 1 : 0);
 }

@@ -106,19 +106,16 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         var numbers = ColumnNumbers.Of(plain.ConvertAll(it => it.First), known, found);
         var columns = plain.Zip(numbers, (it, number) =>
         {
-            var likest = new[] { found, known }.FirstOrDefault(table =>
-                table?.Find(number)?.TypeOid == it.First.TypeOid);
-            var state = likest?.State.Find(number) ?? it.Second;
-            return (State: state with { Id = number, Name = it.Second.Name, Type = it.Second.Type },
-                Tracked: new TrackedColumn(number, it.First.TypeOid, it.First.TypMod, known?.Find(number)?.Stamp ?? 0));
+            var (old, now) = (known?.State.Find(number), found?.State.Find(number));
+            var likest = Array.Find([now, old], column => column?.Catalog.TypeOid == it.First.TypeOid) ?? it.Second;
+            var row = new CatalogRow(it.First.TypeOid, it.First.TypMod) { Stamp = old?.Catalog.Stamp ?? 0 };
+            return likest with { Id = number, Name = it.Second.Name, Type = it.Second.Type, Catalog = row };
         });
         var generated = (known?.State.Columns ?? [])
-            .Zip(known?.Columns ?? [], (state, it) => (State: state, Tracked: it))
-            .Where(it => it.State.Generated is not null && found?.Find(it.State.Id) is not null);
-        var all = columns.Concat(generated).OrderBy(it => it.State.Id).ToList();
+            .Where(it => it.Generated is not null && found?.State.Find(it.Id) is not null);
+        var all = columns.Concat(generated).OrderBy(it => it.Id).ToList();
         var table = (found ?? known)?.State ?? new TableDefinition(relation.Schema, relation.Name, [], []);
-        return new TrackedTable(relation.Id, table with { Columns = all.ConvertAll(it => it.State) },
-            all.ConvertAll(it => it.Tracked))
+        return new TrackedTable(relation.Id, table with { Columns = all })
         {
             Files = found?.Files ?? known?.Files,
             LastNumber = Math.Max(known?.LastNumber ?? 0, numbers.LastOrDefault()),
@@ -137,10 +134,10 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         if (known is null)
             return plain;
         if (column.Generated is not null)
-            return plain with { IsRewritten = HasNewExpression(column, known, seen) };
+            return plain with { IsRewritten = HasNewExpression(column, known) };
         if (seen.IsKeyAhead && seen.State.Key.Contains(column.Name))
             return plain with { IsRewritten = true };
-        var (old, now) = (known.Find(column.Id), seen.Find(column.Id)!);
+        var (old, now) = (known.State.Find(column.Id)?.Catalog, column.Catalog);
         var isUncertain = known.IsInferred || seen.IsInferred;
         var hasNewFiles = known.Files != seen.Files;
         if (old is not null)
@@ -158,10 +155,9 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
     }
 
     /// <summary>An expression's text also changes with the names in it, but then its catalog row stays.</summary>
-    private static bool HasNewExpression(ColumnDefinition column, TrackedTable known, TrackedTable seen) =>
+    private static bool HasNewExpression(ColumnDefinition column, TrackedTable known) =>
         known.State.Find(column.Id) is { Generated: { } former } old && former != column.Generated
-        && (old.Name, old.Type) == (column.Name, column.Type)
-        && known.Find(column.Id)!.Stamp != seen.Find(column.Id)!.Stamp;
+        && (old.Name, old.Type) == (column.Name, column.Type) && old.Catalog.Stamp != column.Catalog.Stamp;
 
     /// <summary>A table that has no key for a while keeps its old one in a plain sink's target.</summary>
     private static IReadOnlyList<string> KeyOf(TableDefinition? before, TableDefinition after) =>
@@ -175,8 +171,11 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
             && (one.DomainRules ?? []).SequenceEqual(other.DomainRules ?? [])
             && one.HasRowSecurity == other.HasRowSecurity;
 
+    private static IEnumerable<ColumnDefinition> PublishedColumns(TableDefinition table) =>
+        table.Columns.Select(column => column with { Catalog = CatalogRow.None });
+
     private static bool IsSame(TableDefinition one, TableDefinition other) => one.FullName == other.FullName
-        && one.Columns.SequenceEqual(other.Columns) && one.Key.SequenceEqual(other.Key)
+        && PublishedColumns(one).SequenceEqual(PublishedColumns(other)) && one.Key.SequenceEqual(other.Key)
         && HasSameDetails(one, other) && (one.Labels ?? []).SequenceEqual(other.Labels ?? [])
         && (one.KeyId is null || (one.KeyName is null) == (other.KeyName is null))
         && (one.KeyName is null || other.KeyName is null || one.KeyName == other.KeyName)

@@ -1,12 +1,20 @@
+using System.Text.Json.Serialization;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Migrations;
 
 /// <summary>A table as the catalog has it, or as the published migrations have left it. Immutable.</summary>
-/// <param name="State">Its columns have their attnum as id.</param>
-/// <param name="Columns">What else identifies each of those columns, in their order.</param>
-internal sealed record TrackedTable(uint Oid, TableDefinition State, IReadOnlyList<TrackedColumn> Columns)
+/// <param name="State">Its columns have their attnum as id, and their catalog rows.</param>
+internal sealed record TrackedTable(uint Oid, TableDefinition State)
 {
+    /// <summary>Only for the stored format, which has the columns' catalog rows beside the definition.</summary>
+    [JsonPropertyName("columns")]
+    public IEnumerable<StoredCatalogRow> StoredRows
+    {
+        get => State.Columns.Select(StoredCatalogRow.Of);
+        init => State = State with { Columns = [.. State.Columns.Zip(value, (column, row) => row.Into(column))] };
+    }
+
     /// <summary>The files of the table or its partitions, which change when its rows are rewritten.</summary>
     public string? Files { get; init; }
 
@@ -28,21 +36,23 @@ internal sealed record TrackedTable(uint Oid, TableDefinition State, IReadOnlyLi
     /// </summary>
     public bool IsKeyAhead { get; init; }
 
-    public TrackedColumn? Find(int number) => Columns.FirstOrDefault(column => column.Number == number);
-
     /// <summary>Whether rows with these columns have the table's name and shape.</summary>
     public bool Fits(string fullName, IEnumerable<(string Name, uint TypeOid, int TypMod)> columns) =>
         State.FullName == fullName && HasColumns(columns);
 
     /// <summary>Generated columns are left out, because only some servers send them.</summary>
     public bool HasColumns(IEnumerable<(string Name, uint TypeOid, int TypMod)> columns) =>
-        State.Columns.Zip(Columns).Where(it => it.First.Generated is null)
-            .Select(it => (it.First.Name, it.Second.TypeOid, it.Second.TypMod))
+        State.Columns.Where(it => it.Generated is null).Select(it => (it.Name, it.Catalog.TypeOid, it.Catalog.TypMod))
             .SequenceEqual(columns.Where(column => !IsGenerated(column.Name)));
 
     public bool IsGenerated(string column) => State.Columns.Any(it => it.Name == column && it.Generated is not null);
 }
 
-/// <param name="Number">The attnum, which is never reused within the table.</param>
-/// <param name="Stamp">The transaction that last changed the column's catalog row.</param>
-internal sealed record TrackedColumn(int Number, uint TypeOid, int TypMod, uint Stamp);
+internal sealed record StoredCatalogRow(int Number, uint TypeOid, int TypMod, uint Stamp)
+{
+    public static StoredCatalogRow Of(ColumnDefinition column) =>
+        new(column.Id, column.Catalog.TypeOid, column.Catalog.TypMod, column.Catalog.Stamp);
+
+    public ColumnDefinition Into(ColumnDefinition column) =>
+        column with { Catalog = new(TypeOid, TypMod) { Stamp = Stamp } };
+}

@@ -20,7 +20,7 @@ internal sealed class HistoryCheck(
     private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(10);
     private readonly string _slot = config[PostgresProperties.SlotName];
 
-    /// <summary>Returns null if the history is the same, or if <see cref="Gaps.OfSlot"/> has a gap to report.</summary>
+    /// <summary>Returns null if the history is the same, or if <see cref="Gaps.OfSlot"/> has a lasting gap.</summary>
     public async Task<Gap?> FindAsync(LsnPosition? stored, CancellationToken cancellation)
     {
         if (stored is not { SnapshotCompleted: true } || config[PostgresProperties.SnapshotMode] == "initial_only")
@@ -32,8 +32,9 @@ internal sealed class HistoryCheck(
         ReplicationSlot held;
         await using (var opening = await Opening.OpenAsync(endpoint, applicationName, cancellation))
         {
-            if (Gaps.OfSlot(stored, slot, opening.Server, _slot) is not null)
-                return null;
+            // New writes can bring a short WAL past the position before the caller looks at its end again.
+            if (Gaps.OfSlot(stored, slot, opening.Server, _slot) is { } lost)
+                return lost.Name == "server_behind" ? lost : null;
             if (mark.CommitMicros == HistoryMark.NewSlot && slot.ConfirmedFlush < mark.Lsn)
                 return Gaps.HistoryChanged($"replication slot {_slot} is older than the one created at {mark.Lsn}");
             var end = stored.On(opening.Server).End;

@@ -72,7 +72,7 @@ internal sealed class JournalSlot(
         var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
         if (journal.KnownGap is { } known)
             gaps.Insert(0, new Gap(known.Name, known.Missing) { NeedsSlot = true });
-        else if (Gaps.OfSlot(stored, slot, Server, _slot) is { } lost)
+        else if (Gaps.OfSlot(stored, slot, Server, _slot) is { } lost && gaps.TrueForAll(it => it.Name != lost.Name))
             gaps.Insert(0, WalLimit.Explain(lost, stored.BytesTo(new LsnPosition(Server.WalEnd)) ?? 0));
         foreach (var gap in gaps)
             context.Progress.Found(gap.Name);

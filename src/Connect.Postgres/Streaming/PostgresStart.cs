@@ -89,7 +89,10 @@ internal sealed class PostgresStart(
         if (!gaps.Exists(gap => gap.NeedsSlot) && await check.FindAsync(stored.Offset?.Wal, cancellation) is { } lost)
             gaps.Insert(0, lost);
         _replication = await Opening.OpenAsync(reads.Endpoint, ApplicationName, cancellation);
-        var slots = new SlotStart(sql, Connection, _config, context.Progress, context.Log);
+        var slots = new SlotStart(sql, Connection, _config, context.Progress, context.Log)
+        {
+            IsRestored = position => RestoredPosition.PassesGapsAsync(context, position, cancellation),
+        };
         if (context.Journal is { } journal)
         {
             var prepared = await new JournalSlot(context, journal, sql, publication, slots)
@@ -243,7 +246,7 @@ internal sealed class PostgresStart(
         var rows = new RowState(file, _config.Context.MasterKeys,
             $"{server.SystemId}/{_config[PostgresProperties.Database]}/{_slot}{tenure}", RowsStored);
         rows.Retain(publication.Tables.Where(t => reads.Filter.KeepsRows(t)).Select(t => t.Oid).ToHashSet());
-        var end = await ShapeQuery.EndAsync(sql, cancellation);
+        var end = await new Catalog(sql).EndAsync(cancellation);
         foreach (var table in publication.Tables.Where(t => gaps.Any(gap => gap.Concerns(t)))
             .Concat(publication.Unread.Select(u => u.Table)))
             rows.Forget(table.Oid, end);

@@ -134,7 +134,7 @@ internal sealed class ReselectedColumns
         IReadOnlyList<TableColumn> key, CancellationToken cancellation)
     {
         var table = (await new Catalog(sql).NamesAsync([relation], cancellation)).FirstOrDefault()
-            ?? new TableDescription(relation, schema.Schema, schema.Table, 'r', 'd', []);
+            ?? new TableDescription(relation, schema.Schema, schema.Table, 'r', 'd');
         var access = await new TableAccessQuery(sql, inTransaction: false).RunAsync([relation], cancellation);
         var read = new TableRead(table, schema, access.GetValueOrDefault(relation) ?? new TableAccess())
         {

@@ -41,7 +41,7 @@ internal sealed class SelectionChanges(
         var removed = chosenBefore.ExceptBy(chosen, it => it.Oid).ToDictionary(it => it.Oid, it => it.FullName);
 
         // Readers know a table by its tracked name, also if it was dropped or renamed while the capture was stopped.
-        foreach (var (oid, state, _) in tracked?.Tables.Values.ExceptBy(chosen, it => it.Oid) ?? [])
+        foreach (var (oid, state) in tracked?.Tables.Values.ExceptBy(chosen, it => it.Oid) ?? [])
         {
             if (removed.ContainsKey(oid) || !filter.IsListed(state.Schema, state.Name))
                 removed[oid] = state.FullName;

@@ -35,6 +35,9 @@ internal sealed class SlotStart(
 
     public string? ExportedSnapshot { get; private set; }
 
+    /// <summary>Whether the gaps after a position come from a restore of the server, and need no consent.</summary>
+    public required Func<LsnPosition, Task<bool>> IsRestored { get; init; }
+
     /// <summary>
     /// Returns the finding for a slot that exists although the connector has no stored position; null if snapshot.mode
     /// covers that case.
@@ -91,7 +94,7 @@ internal sealed class SlotStart(
         }
         if (stored is null)
             return await FirstStartAsync(slot, server, cancellation);
-        if (Gaps.OfSlot(stored, slot, server, _slot) is { } lost)
+        if (Gaps.OfSlot(stored, slot, server, _slot) is { } lost && gaps.TrueForAll(gap => gap.Name != lost.Name))
             gaps.Insert(0, lost);
         if (gaps.Count > 0)
             return await CloseAsync(gaps, stored, slot, server, cancellation);
@@ -174,7 +177,8 @@ internal sealed class SlotStart(
         foreach (var gap in gaps)
             progress.Found(gap.Name);
         var missing = string.Join("; ", gaps);
-        var isResync = config[SnapshotProperties.GapPolicy] == "resync";
+        var isResync = config[SnapshotProperties.GapPolicy] == "resync"
+            || (!gaps.Exists(gap => gap.IsRewind) && await IsRestored(stored));
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, FixFor(gaps));
         log($"{missing.As("missing")}: reading {(isResync ? "the affected tables" : "the tables")} again");

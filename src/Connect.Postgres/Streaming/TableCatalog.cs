@@ -109,7 +109,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
                 + $"IDENTITY FULL;");
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
         rows?.Describe(relation.Id, schema, !filter.KeepsRows(table) ? null
-            : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
+            : await catalog.ShapeAsync(relation.Id, null, cancellation));
     }
 
     /// <summary>Whether a table is captured. Its name comes from the stream, its parents from the catalog.</summary>
@@ -120,7 +120,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
             return true;
         var found = await new Catalog(connection).NamesAsync([relation.Id], cancellation);
         return found is [({ Lineage.Count: > 0 } or { Keeper: not null }) and var table]
-            ? filter.Includes(table with { Schema = relation.Schema, Name = relation.Name })
+            ? filter.Includes(table.NamedAs(relation))
             : isListed || WasInherited(relation.Id);
     }
 }

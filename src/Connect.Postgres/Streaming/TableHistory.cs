@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Streaming;
 
@@ -43,11 +44,11 @@ internal sealed class TableHistory
         var known = _shapes.GetValueOrDefault(relation.Id)?.Table;
         if (found is null)
             return Dropped(relation, known ?? Sibling(relation));
-        var table = found with { Schema = relation.Schema, Name = relation.Name, Aliases = [found.FullName] };
+        var table = found.NamedAs(relation) with { Aliases = [found.FullName] };
         return found.Parents.Count > 0 || known is not { Parents.Count: > 0 } ? table : table with
         {
             Parents = known.Parents,
-            Columns = [.. found.Columns.Select(c => c with { IsInherited = true })],
+            Columns = [.. found.Columns.Select(c => c with { Catalog = c.Catalog with { IsInParent = true } })],
         };
     }
 
@@ -108,7 +109,7 @@ internal sealed class TableHistory
         }
     }
 
-    private Shape ShapeOf(TableDescription table, IReadOnlyList<ColumnDescription> columns, IReadOnlyList<string> key)
+    private Shape ShapeOf(TableDescription table, IReadOnlyList<ColumnDefinition> columns, IReadOnlyList<string> key)
     {
         var hidden = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var column in columns)
@@ -124,8 +125,8 @@ internal sealed class TableHistory
     /// applying a sibling's rules keeps hidden columns hidden.
     /// </summary>
     private TableDescription? Sibling(Relation relation) => _shapes.Values.Select(shape => shape.Table)
-        .FirstOrDefault(t => t.Parents.Count > 0 && t.Columns.Where(c => !c.Generated).Select(c => c.Name).ToHashSet()
-            .SetEquals(relation.Columns.Select(c => c.Name)));
+        .FirstOrDefault(t => t.Parents.Count > 0 && t.Columns.Where(c => c.Generated is null).Select(c => c.Name)
+            .ToHashSet().SetEquals(relation.Columns.Select(c => c.Name)));
 
     /// <summary>
     /// Describes a dropped table. Under REPLICA IDENTITY FULL the Relation message marks all columns, so it does not
@@ -133,7 +134,7 @@ internal sealed class TableHistory
     /// </summary>
     private TableDescription Dropped(Relation relation, TableDescription? known)
     {
-        var table = new TableDescription(relation.Id, relation.Schema, relation.Name, 'r', 'd', []).As(relation) with
+        var table = new TableDescription(relation.Id, relation.Schema, relation.Name, 'r', 'd').As(relation) with
         {
             Parents = known?.Parents ?? [],
             Partitions = known?.Partitions ?? [],

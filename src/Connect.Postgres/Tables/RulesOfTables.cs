@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -10,18 +11,18 @@ namespace Millrace.Connect.Postgres.Tables;
 /// </summary>
 internal static class RulesOfTables
 {
-    public static RuleColumn NamesOf(this TableDescription table, ColumnDescription column) => new(
-        (column.IsInherited ? table.RuleNames : [table.FullName]).Select(name => $"{name}.{column.Name}"),
+    public static RuleColumn NamesOf(this TableDescription table, ColumnDefinition column) => new(
+        (column.Catalog.IsInParent ? table.RuleNames : [table.FullName]).Select(name => $"{name}.{column.Name}"),
         table.Partitions.Select(p => p.FullName).Concat(table.Aliases).Select(name => $"{name}.{column.Name}"));
 
-    public static bool Selects(this ColumnRule rule, TableDescription table, ColumnDescription column) =>
+    public static bool Selects(this ColumnRule rule, TableDescription table, ColumnDefinition column) =>
         rule.Selects(table.NamesOf(column));
 
-    public static bool Includes(this ColumnRules rules, TableDescription table, ColumnDescription column) =>
+    public static bool Includes(this ColumnRules rules, TableDescription table, ColumnDefinition column) =>
         rules.Includes(table.NamesOf(column));
 
     public static TableColumn Apply(
-        this ColumnRules rules, TableDescription table, TableColumn column, ColumnDescription shape, string typeName) =>
+        this ColumnRules rules, TableDescription table, TableColumn column, ColumnDefinition shape, string typeName) =>
         rules.Apply(table, column, table.NamesOf(shape), typeName, () => SourceType.Parameters(shape, typeName));
 
     /// <summary>The key columns of the table as the catalog has it. A configured one may not exist.</summary>
@@ -42,7 +43,8 @@ internal static class RulesOfTables
         if (marked.Count == 0 || relation.ReplicaIdentity is 'f' or 'n')
             return table.KeyColumns;
         // A column after the last one sent may have been added since, so the marked columns were the whole key.
-        var addedSince = table.Columns.Reverse().TakeWhile(c => !sent.Contains(c.Name)).Where(c => !c.Generated);
+        var addedSince = table.Columns.Reverse().TakeWhile(c => !sent.Contains(c.Name))
+            .Where(c => c.Generated is null);
         var isSameKey = marked.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns.Intersect(sent))
             && !addedSince.Any(c => table.KeyColumns.Contains(c.Name));
         return isSameKey ? table.KeyColumns : marked;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -11,11 +12,11 @@ internal static class SourceType
     private const int TypModHeader = 4;
     private const int Unlimited = int.MaxValue;
 
-    public static IReadOnlyList<(string Key, string Value)> Parameters(ColumnDescription column, string typeName)
+    public static IReadOnlyList<(string Key, string Value)> Parameters(ColumnDefinition column, string typeName)
     {
         var element = typeName.TrimStart('_');
-        var length = Length(element, column.TypMod).ToString(CultureInfo.InvariantCulture);
-        var scale = Scale(element, column.TypMod).ToString(CultureInfo.InvariantCulture);
+        var length = Length(element, column.Catalog.TypMod).ToString(CultureInfo.InvariantCulture);
+        var scale = Scale(element, column.Catalog.TypMod).ToString(CultureInfo.InvariantCulture);
         return
         [
             ("__debezium.source.column.type", Name(column, typeName).ToUpperInvariant()),
@@ -59,8 +60,8 @@ internal static class SourceType
 
     private static int Fraction(int typMod) => typMod switch { < 0 => 7, 0 => 0, 1 => 3, _ => typMod + 1 };
 
-    private static string Name(ColumnDescription column, string type) =>
-        column.DefaultExpression?.StartsWith("nextval(", StringComparison.Ordinal) != true ? type : type switch
+    private static string Name(ColumnDefinition column, string type) =>
+        column.Default?.StartsWith("nextval(", StringComparison.Ordinal) != true ? type : type switch
         {
             "int2" => "smallserial",
             "int4" => "serial",

@@ -1,18 +1,42 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Tables;
 
-/// <summary>A table as the catalog describes it now.</summary>
+/// <summary>A table's definition, with its replica identity and its relatives, which decide how it streams.</summary>
+/// <param name="Definition">Its columns have what events need, and it has no parts.</param>
 /// <param name="Kind">relkind: r table, p partitioned table.</param>
-internal sealed record TableDescription(
-    uint Oid, string Schema, string Name, char Kind, char ReplicaIdentity, IReadOnlyList<ColumnDescription> Columns)
+internal sealed record TableDescription(uint Oid, TableDefinition Definition, char Kind, char ReplicaIdentity)
     : IRuleTable
 {
+    /// <summary>A table without columns.</summary>
+    public TableDescription(uint oid, string schema, string name, char kind, char replicaIdentity)
+        : this(oid, new TableDefinition(schema, name, [], []), kind, replicaIdentity)
+    {
+    }
+
+    public string Schema => Definition.Schema;
+
+    public string Name => Definition.Name;
+
+    public IReadOnlyList<ColumnDefinition> Columns
+    {
+        get => Definition.Columns;
+        init => Definition = Definition with { Columns = value };
+    }
+
+    /// <summary>By column, the LSN from which its default is certain. Earlier commits may predate it.</summary>
+    public IReadOnlyDictionary<string, ulong>? DefaultsSince { get; init; }
+
     /// <summary>Columns of the primary key, or else of the first unique index over NOT NULL columns, in index order.
     /// </summary>
-    public IReadOnlyList<string> PrimaryKey { get; init; } = [];
+    public IReadOnlyList<string> PrimaryKey
+    {
+        get => Definition.Key;
+        init => Definition = Definition with { Key = value };
+    }
 
     /// <summary>The partitioned tables that it is a part of.</summary>
     public IReadOnlyList<uint> Ancestors { get; init; } = [];
@@ -26,7 +50,11 @@ internal sealed record TableDescription(
     public uint AttachedBy { get; init; }
 
     /// <summary>schema.table of its partitioned ancestors or INHERITS parents at all levels, nearest first.</summary>
-    public IReadOnlyList<string> Parents { get; init; } = [];
+    public IReadOnlyList<string> Parents
+    {
+        get => Definition.Ancestors ?? [];
+        init => Definition = Definition with { Ancestors = value };
+    }
 
     /// <summary>The partitions at all levels of a partitioned table, with their keys but without columns.</summary>
     public IReadOnlyList<TableDescription> Partitions { get; init; } = [];
@@ -58,7 +86,7 @@ internal sealed record TableDescription(
     /// <summary>Columns of the index of REPLICA IDENTITY USING INDEX.</summary>
     public IReadOnlyList<string> IdentityIndex { get; init; } = [];
 
-    public string FullName => $"{Schema}.{Name}";
+    public string FullName => Definition.FullName;
 
     public string QuotedName => $"{PostgresEndpoint.Quoted(Schema)}.{PostgresEndpoint.Quoted(Name)}";
 
@@ -74,7 +102,7 @@ internal sealed record TableDescription(
 
     /// <summary>Whether its old row has generated columns, which PostgreSQL 18 then requires to be published.</summary>
     public bool NeedsGeneratedColumns =>
-        Columns.Any(c => c.Generated && (ReplicaIdentity == 'f' || KeyColumns.Contains(c.Name)));
+        Columns.Any(c => c.Generated is not null && (ReplicaIdentity == 'f' || KeyColumns.Contains(c.Name)));
 
     /// <summary>
     /// The columns of the record key. The old row that the server sends must contain them, so the index of REPLICA
@@ -87,6 +115,10 @@ internal sealed record TableDescription(
     /// <summary>A renamed table keeps its OID, and a table that was created again keeps its name.</summary>
     public bool IsSameAs(IRuleTable other) =>
         other is TableDescription table && (Oid == table.Oid || (Schema == table.Schema && Name == table.Name));
+
+    /// <summary>The table with the name that it has in the stream.</summary>
+    public TableDescription NamedAs(Relation relation) =>
+        this with { Definition = Definition with { Schema = relation.Schema, Name = relation.Name } };
 
     /// <summary>The table with the replica identity that it has in the stream.</summary>
     public TableDescription As(Relation relation)
@@ -106,31 +138,4 @@ internal sealed record TableDescription(
 internal readonly record struct ParentTable(uint Oid, string Schema, string Name)
 {
     public string FullName => $"{Schema}.{Name}";
-}
-
-internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)
-{
-    public bool NotNull { get; init; }
-
-    /// <summary>The default as pg_get_expr prints it.</summary>
-    public string? DefaultExpression { get; init; }
-
-    /// <summary>The LSN from which the default is certain. Earlier commits may predate it.</summary>
-    public ulong DefaultSince { get; init; }
-
-    public int Dimensions { get; init; }
-
-    public bool Generated { get; init; }
-
-    /// <summary>
-    /// Whether the column is generated on read. It cannot be published, so the server cannot send a full old row.
-    /// </summary>
-    public bool IsVirtual { get; init; }
-
-    /// <summary>The server can send the column. Of generated columns that holds for stored ones from PostgreSQL 18 on.
-    /// </summary>
-    public bool IsStreamable { get; init; } = true;
-
-    /// <summary>A parent of the table has the column too.</summary>
-    public bool IsInherited { get; init; }
 }

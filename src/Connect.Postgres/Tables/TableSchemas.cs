@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Types;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -30,13 +31,13 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         var (all, plain, captured) = (new List<TableColumn>(), new List<TableColumn>(), new List<TableColumn>());
         foreach (var shape in relation is null ? FromCatalog(table, key) : FromStream(table, relation))
         {
-            var column = Column(shape, all.Count, mapping);
+            var column = Column(table, shape, all.Count, mapping);
             all.Add(column);
-            if (shape.Generated)
+            if (shape.Generated is not null)
                 continue; // It may be in the key, but values leave it out on every server version.
             plain.Add(column);
             if (filter.Columns.Includes(table, shape))
-                captured.Add(filter.Columns.Apply(table, column, shape, mapping.NameOf(shape.TypeOid)));
+                captured.Add(filter.Columns.Apply(table, column, shape, mapping.NameOf(shape.Catalog.TypeOid)));
         }
         if (all.DistinctBy(c => c.FieldName).Count() < all.Count)
             throw new ConnectorException($"two columns of {table.FullName} get one name in records",
@@ -57,14 +58,16 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
     public string TopicOf(string schema, string table) => _topics.TopicOf(schema, table);
 
     /// <summary>A column that the catalog no longer has may have been inherited, so the parents' rules apply.</summary>
-    public static IEnumerable<ColumnDescription> FromStream(TableDescription table, Relation relation) =>
-        relation.Columns.Select(column => table.Columns.FirstOrDefault(c => c.Name == column.Name) is { } known
-            ? known with { TypeOid = column.TypeOid, TypMod = column.TypMod }
-            : new ColumnDescription(column.Name, column.TypeOid, column.TypMod) { IsInherited = true });
+    public static IEnumerable<ColumnDefinition> FromStream(TableDescription table, Relation relation) =>
+        from sent in relation.Columns
+        let column = table.Definition.Find(sent.Name)
+            ?? new ColumnDefinition(0, sent.Name, "") { Catalog = CatalogRow.None with { IsInParent = true } }
+        select column with { Catalog = column.Catalog with { TypeOid = sent.TypeOid, TypMod = sent.TypMod } };
 
     /// <summary>A generated column is read only if it is part of a key and the stream has it too.</summary>
-    private static IEnumerable<ColumnDescription> FromCatalog(TableDescription table, IReadOnlyList<string> key) =>
-        table.Columns.Where(c => !c.Generated || (c.IsStreamable && key.Concat(table.KeyColumns).Contains(c.Name)));
+    private static IEnumerable<ColumnDefinition> FromCatalog(TableDescription table, IReadOnlyList<string> key) =>
+        table.Columns.Where(c => c.Generated is null
+            || (!c.Catalog.IsUnsent && key.Concat(table.KeyColumns).Contains(c.Name)));
 
     /// <summary>The named columns; null if there are none or one is missing, because a part of a key is the key of
     /// other rows too.</summary>
@@ -77,7 +80,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
     private static List<TableColumn> OldKey(TableDescription table, Relation? relation, List<TableColumn> all)
     {
         if (table.Kind != 'r' || (relation?.ReplicaIdentity ?? table.ReplicaIdentity) is not ('d' or 'i')
-            || table.Columns.Any(c => !c.IsStreamable && table.KeyColumns.Contains(c.Name)))
+            || table.Columns.Any(c => c.Catalog.IsUnsent && table.KeyColumns.Contains(c.Name)))
             return [];
         return relation is not null ? all.FindAll(c => relation.Columns[c.Index].InIdentity)
             : table.HasUsableIdentity ? all.FindAll(c => table.KeyColumns.Contains(c.Name)) : [];
@@ -86,16 +89,16 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
     private TableColumn? KeyConstant(TableDescription table) =>
         Cdc.Model.TableRules.KeyConstant(_topics, table.Schema, table.Name);
 
-    private TableColumn Column(ColumnDescription shape, int index, TypeMapping mapping)
+    private TableColumn Column(TableDescription table, ColumnDefinition shape, int index, TypeMapping mapping)
     {
-        var type = mapping.Resolve(shape.TypeOid, shape.TypMod, shape.Dimensions);
+        var type = mapping.Resolve(shape.Catalog.TypeOid, shape.Catalog.TypMod, shape.Catalog.Dimensions);
         return new TableColumn(shape.Name, _fieldNames.Field(shape.Name), index, type,
-            shape.NotNull || mapping.IsNotNullDomain(shape.TypeOid))
+            shape.NotNull || mapping.IsNotNullDomain(shape.Catalog.TypeOid))
         {
-            Default = DefaultValue.Json(shape.DefaultExpression, type) is { } json
+            Default = DefaultValue.Json(shape.Default, type) is { } json
                 ? Encoding.UTF8.GetBytes(json) : null,
-            DefaultSince = shape.DefaultSince,
-            MaxLength = SourceType.Length(mapping.NameOf(shape.TypeOid), shape.TypMod),
+            DefaultSince = table.DefaultsSince?.GetValueOrDefault(shape.Name) ?? 0,
+            MaxLength = SourceType.Length(mapping.NameOf(shape.Catalog.TypeOid), shape.Catalog.TypMod),
         };
     }
 }

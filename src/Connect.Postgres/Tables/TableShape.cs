@@ -1,8 +1,9 @@
 using Millrace.Connect.Postgres.Sessions;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres.Tables;
 
-/// <summary>A table as the catalog had it at one moment.</summary>
+/// <summary>A table in the format of the store of kept rows, whose JSON has these members' names.</summary>
 /// <param name="File">The table's relfilenode, which changes when the table is rewritten or truncated.</param>
 /// <param name="LastNumber">The highest number that a column ever had.</param>
 /// <param name="Columns">The columns, in the order of their numbers.</param>
@@ -22,4 +23,11 @@ internal sealed record ShapeColumn(int Number, string Name, string Type, uint St
 
     /// <summary>The column's value in rows that predate it, as text; null for NULL.</summary>
     public string? Fill { get; init; }
+
+    public static ShapeColumn Of(ColumnDefinition column) =>
+        new(column.Id, column.Name, $"{column.Catalog.TypeOid}{column.Catalog.Attributes}", column.Catalog.Stamp)
+        {
+            IsFilled = column.IsFilled,
+            Fill = column.Fill,
+        };
 }

@@ -59,6 +59,8 @@ internal sealed class PostgresScanner : ITableScanner
 
     public TopicAccess Access { get; }
 
+    public bool HidesMigrations => Session.Sql.PostgreSqlVersion.Major < MigrationWatch.FirstVersion;
+
     public async Task OpenAsync(IEnumerable<string> added, CancellationToken cancellation)
     {
         using var router = new RequestRouter(_config.ClientSettings(Access.BootstrapServers));

@@ -17,6 +17,27 @@ internal sealed class ColumnTypes(ValueModes modes)
 
     private static byte[] Null => "null"u8.ToArray();
 
+    /// <summary>Whether a timestamp is text where its nanoseconds could overflow.</summary>
+    public bool HoldsAllYears { get; init; }
+
+    /// <summary>The same column without the seventh digit of a time. Rounding could pass the year 9999.</summary>
+    public SourceColumn WithSixDigits(CapturedColumn column)
+    {
+        if (column is not { Type: "time" or "datetime2" or "datetimeoffset", Scale: 7 })
+            return Of(column);
+        var shorter = Of(column with { Scale = 6, Precision = column.Precision - 1 });
+        return shorter with { Type = shorter.Type with { Write = Cut } };
+
+        void Cut(ReadOnlySpan<byte> text, JsonOutput output)
+        {
+            Span<byte> cut = stackalloc byte[text.Length];
+            text.CopyTo(cut);
+            if (text.IndexOf((byte)'.') is >= 0 and var point)
+                cut[point + column.Scale] = (byte)'0';
+            shorter.Type.Write(cut, output);
+        }
+    }
+
     public SourceColumn Of(CapturedColumn column)
     {
         var type = TypeOf(column);
@@ -114,7 +135,7 @@ internal sealed class ColumnTypes(ValueModes modes)
             ? Iso("IsoTime", "00:00:00Z", text => TimeOnly.Parse(text, CultureInfo.InvariantCulture)
                 .ToString($"HH:mm:ss{Fraction}'Z'", CultureInfo.InvariantCulture))
             : Temporal("Time", modes.Time == TimeMode.AdaptiveTimeMicroseconds ? 6 : column.Scale, SinceMidnight),
-        "datetime" or "smalldatetime" or "datetime2" => modes.Time == TimeMode.IsoString
+        "datetime" or "smalldatetime" or "datetime2" => IsText(column)
             ? Iso("IsoTimestamp", "1970-01-01T00:00:00Z",
                 text => DateTimeOf(text).ToString($"yyyy-MM-ddTHH:mm:ss{Fraction}'Z'", CultureInfo.InvariantCulture))
             : Temporal("Timestamp", column.Scale, SinceEpoch),
@@ -125,9 +146,14 @@ internal sealed class ColumnTypes(ValueModes modes)
             Json(output => output.String(modes.Placeholder))),
     };
 
+    private bool IsText(CapturedColumn timestamp) =>
+        modes.Time == TimeMode.IsoString || (HoldsAllYears && InEvents(timestamp.Scale) > 6);
+
+    private int InEvents(int digits) =>
+        modes.Time switch { TimeMode.Connect => 3, TimeMode.Microseconds => 6, TimeMode.Nanoseconds => 7, _ => digits };
+
     private ColumnType Temporal(string kind, int digits, Func<ReadOnlySpan<byte>, long> ticks) =>
-        modes.Time switch { TimeMode.Connect => 3, TimeMode.Microseconds => 6, TimeMode.Nanoseconds => 7, _ => digits }
-        switch
+        InEvents(digits) switch
         {
             <= 3 => Counted((modes.Time == TimeMode.Connect ? Connect : Debezium) + kind, isLong: kind != "Time",
                 text => In(ticks(text), TimeSpan.TicksPerMillisecond)),

@@ -57,8 +57,9 @@ internal sealed class DatabaseCatalog(Session session, string database)
         """;
 
     private const string SourceColumnsSql = """
-        SELECT c.object_id, c.name FROM sys.columns AS c JOIN sys.tables AS t ON t.object_id = c.object_id
-        WHERE t.is_tracked_by_cdc = 1 AND c.is_computed = 0 AND c.is_column_set = 0 ORDER BY c.object_id, c.column_id
+        SELECT c.object_id, c.name, c.is_computed
+        FROM sys.columns AS c JOIN sys.tables AS t ON t.object_id = c.object_id
+        WHERE t.is_tracked_by_cdc = 1 AND c.is_column_set = 0 ORDER BY c.object_id, c.column_id
         """;
 
     private const string CommitTime = "CONVERT(varchar(23), tran_end_time, 126)";
@@ -67,6 +68,12 @@ internal sealed class DatabaseCatalog(Session session, string database)
         SELECT TOP (1) start_lsn, DATEDIFF(second, tran_end_time, GETDATE()),
           (SELECT MIN(start_lsn) FROM cdc.lsn_time_mapping), {CommitTime}
         FROM cdc.lsn_time_mapping ORDER BY start_lsn DESC
+        """;
+
+    /// <summary>Session 0 is the sum of the others. Scans that find nothing are counted in one session.</summary>
+    private const string ScanSql = """
+        SELECT TOP (1) session_id, empty_scan_count FROM sys.dm_cdc_log_scan_sessions
+        WHERE session_id > 0 AND end_time IS NOT NULL ORDER BY session_id DESC
         """;
 
     private List<string?[]> _described = [];
@@ -88,6 +95,19 @@ internal sealed class DatabaseCatalog(Session session, string database)
         await QueryAsync(LogSql, cancellation) is [var row]
             ? new LogRange(Lsn.Parse(row[2]), Lsn.Parse(row[0]), Number(row[1]), row[3] ?? "") : null;
 
+    /// <summary>Identifies the capture job's last whole scan; null if the server does not show it.</summary>
+    public async Task<string?> LastScanAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await QueryAsync(ScanSql, cancellation) is [var row] ? $"{row[0]} {row[1]}" : null;
+        }
+        catch (SqlServerException error) when (!error.IsTransient)
+        {
+            return null; // The user lacks VIEW DATABASE STATE.
+        }
+    }
+
     /// <summary>Whether a commit is missing although the cleanup job has not reached it.</summary>
     public async Task<bool> LacksAsync(HistoryMark mark, CancellationToken cancellation)
     {
@@ -104,7 +124,8 @@ internal sealed class DatabaseCatalog(Session session, string database)
             ? await InstancesAsync(cancellation) : [];
         var newest = instances.Where(instance => instance.End is null).ToDictionary(it => it.Table.FullName);
         var keys = await KeysAsync(cancellation);
-        var columns = (await QueryAsync(SourceColumnsSql, cancellation)).ToLookup(row => row[0], row => row[1]!);
+        var columns = (await QueryAsync(SourceColumnsSql, cancellation))
+            .ToLookup(row => (Table: row[0], IsComputed: row[2] == "1"), row => row[1]!);
         return (await QueryAsync(TablesSql, cancellation)).ConvertAll(row =>
         {
             var table = new SourceTable(row[1]!, row[2]!)
@@ -114,13 +135,14 @@ internal sealed class DatabaseCatalog(Session session, string database)
                 IsUnlogged = row[3] != "1",
             };
             var instance = newest.GetValueOrDefault(table.FullName);
+            var captured = (instance?.Columns ?? []).Select(column => column.SourceName ?? "");
             table = (instance?.Table ?? table) with
             {
                 Rows = row[4] is null ? null : Number(row[4]),
                 Bytes = Number(row[5]),
+                Uncaptured = [.. columns[(row[0], IsComputed: false)].Except(captured)],
             };
-            return new ListedTable(table, instance, row[6] == "1",
-                [.. columns[row[0]].Except(instance?.Columns.Select(column => column.SourceName ?? "") ?? [])]);
+            return new ListedTable(table, instance, row[6] == "1", [.. columns[(row[0], IsComputed: true)]]);
         });
     }
 
@@ -212,6 +234,6 @@ internal sealed record LogRange(Lsn First, Lsn Last, long AgeSeconds, string Las
 /// <param name="Table">The table.</param>
 /// <param name="Instance">Its newest capture instance; null if it has none.</param>
 /// <param name="MayRead">Whether the user may select from it.</param>
-/// <param name="Uncaptured">Its columns that the instance lacks.</param>
+/// <param name="Computed">Its computed columns, which no instance has values of.</param>
 internal sealed record ListedTable(
-    SourceTable Table, CaptureInstance? Instance, bool MayRead, IReadOnlyList<string> Uncaptured);
+    SourceTable Table, CaptureInstance? Instance, bool MayRead, IReadOnlyList<string> Computed);

@@ -86,11 +86,23 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
                 + "get no events", "request a snapshot after a switch, or forbid switches with another capture "
                 + $"instance: {Enable(table, $"{secondName}, @allow_partition_switch = 0")}")
             { Severity = Severity.Hint };
-        var missed = listed.Uncaptured
-            .Where(name => context.Tables.Columns.Includes(RuleColumn.Of(table, name))).ToList();
-        if (missed.Count > 0)
+        foreach (var finding in OfColumns(listed, instance, second))
+            yield return finding with { Severity = Severity.Hint };
+    }
+
+    /// <param name="second">The statement that creates a second capture instance.</param>
+    private IEnumerable<Finding> OfColumns(ListedTable listed, CaptureInstance instance, string second)
+    {
+        var table = listed.Table;
+        if (context.Tables.Selected(table, table.Uncaptured) is [_, ..] missed)
             yield return new("columns_not_captured", $"capture instance {instance.Name} lacks {NameList.Of(missed)} of "
-                + $"{table.FullName}, so the events lack them too", second)
-            { Severity = Severity.Hint };
+                + $"{table.FullName}, so the events lack them too", second);
+        if (context.Tables.Selected(table, listed.Computed) is [_, ..] computed)
+            yield return new("column_left_out", "computed columns are left out, because change tables do not have "
+                + $"their values: {table.FullName} ({NameList.Of(computed)})", "compute them in the target");
+        var gone = instance.Columns.Where(column => column.SourceName is null).Select(column => column.Name);
+        if (JournalProperties.HasJournal(context.Config.All) && context.Tables.Selected(table, gone) is [_, ..] dropped)
+            yield return new("columns_dropped", $"capture instance {instance.Name} still has {NameList.Of(dropped)}, "
+                + $"which {table.FullName} has dropped, so a target keeps outdated values", second);
     }
 }

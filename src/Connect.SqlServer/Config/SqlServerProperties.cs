@@ -63,6 +63,11 @@ internal static class SqlServerProperties
     public static readonly StringSetting SnapshotIsolationMode = new(Own, "snapshot.isolation.mode", "read_committed",
         "snapshot reads row versions and waits for no writer; every other value reads committed rows",
         Among("read_committed", "snapshot", "repeatable_read", "exclusive", "read_uncommitted"));
+    public static readonly StringSetting Datetime2HandlingMode = new(Own, "datetime2.handling.mode", "nanoseconds",
+        "isostring writes IsoTimestamp in place of NanoTimestamp, which holds only the years 1677 to 2262",
+        Among("nanoseconds", "isostring"));
+    public static readonly IntSetting TimeDigits = new(Own, "time.fraction.digits", 7,
+        "6 cuts the seventh digit off the seconds of times outside the key", Between(6, 7));
 
     public static SourceProperties All { get; } =
         new("sqlserver", "io.debezium.connector.sqlserver.SqlServerConnector", Own)
@@ -131,7 +136,8 @@ internal static class SqlServerProperties
         if (config[Instance].Length > 0 && config.Given.ContainsKey(Port))
             report.Warn(Instance, "database.port is set");
         var acceptsAnyCertificate = config[TrustServerCertificate] && config[Encrypt] != "strict";
-        if (TruststoreOf(config) is not null && (acceptsAnyCertificate || config[ServerCertificate].Length > 0))
+        var expectsOne = config[ServerCertificate] is { Length: > 0 } file && file != config[SslTruststore];
+        if (TruststoreOf(config) is not null && (acceptsAnyCertificate || expectsOne))
             report.Warn(SslTruststore, "database.trustServerCertificate or database.serverCertificate is set");
         if (config[SnapshotIsolationMode] is not ("read_committed" or "snapshot"))
             report.Warn(SnapshotIsolationMode, "this value acts as read_committed");

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
@@ -14,8 +15,45 @@ internal sealed class DriverProcess(string? program = null) : ISqlServerDriver
 {
     private Child? _child;
 
-    /// <summary>The first request starts the process, and opens its only connection.</summary>
+    /// <summary>
+    /// The first request starts the process, and opens its only connection. A file that is both the expected
+    /// certificate and the truststore may be either, and the driver checks only one way at a time.
+    /// </summary>
     public async Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation)
+    {
+        if (WithoutExpectedCertificate(request) is not { } byAuthorities)
+            return await ExchangeAsync(request, cancellation);
+        var response = await ExchangeAsync(request with { Truststore = null }, cancellation);
+        if (response.Error?.Contains("certificate", StringComparison.OrdinalIgnoreCase) != true)
+            return response;
+        await DisposeAsync();
+        _child = null;
+        return await ExchangeAsync(byAuthorities, cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_child?.Process is not { } process)
+            return;
+        process.Kill();
+        await process.WaitForExitAsync();
+        process.Dispose();
+    }
+
+    /// <summary>Returns null unless that certificate's file is also the truststore.</summary>
+    private static DriverRequest? WithoutExpectedCertificate(DriverRequest request)
+    {
+        const string Keyword = "Server Certificate";
+        if (request.Truststore is not { } truststore)
+            return null;
+        var settings = new DbConnectionStringBuilder { ConnectionString = request.ConnectionString };
+        if (!settings.TryGetValue(Keyword, out var file) || !file.Equals(truststore.Location.Value))
+            return null;
+        settings.Remove(Keyword);
+        return request with { ConnectionString = settings.ConnectionString };
+    }
+
+    private async Task<DriverResponse> ExchangeAsync(DriverRequest request, CancellationToken cancellation)
     {
         using var trusted = request.Truststore is { } truststore ? new TrustedFolder(truststore) : null;
         var (process, errorOutput) = _child ??= Start(trusted);
@@ -35,15 +73,6 @@ internal sealed class DriverProcess(string? program = null) : ISqlServerDriver
             ? new ConnectorException("SQL Server's driver needs the ICU library, which is not installed",
                 "install the package libicu (apt-get install libicu-dev, dnf install libicu) where the connector runs")
             : new SinkUnavailableException($"the process of SQL Server's driver ended: {errors.Split('\n')[0]}");
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_child?.Process is not { } process)
-            return;
-        process.Kill();
-        await process.WaitForExitAsync();
-        process.Dispose();
     }
 
     private Child Start(TrustedFolder? trusted)

@@ -88,6 +88,8 @@ internal sealed class ChangeStream(
 
         if (plan.Needed > log.Last)
             return;
+        if (JournalProperties.HasJournal(context.Config.All))
+            await OrderCopiesAsync(plan, log, output, cancellation);
         var cursors = plan.Captured.Select(instance => (instance, From: Max(plan.Needed, instance.Start),
                 To: instance.End is { } end && end <= log.Last ? new Lsn(end.Value - 1) : log.Last))
             .Where(range => range.From <= range.To)
@@ -135,6 +137,23 @@ internal sealed class ChangeStream(
         foreach (var table in plan.Gone)
             context.Log($"{table.As("table")} was dropped, renamed or excluded; its topic keeps its last rows");
         await output.CommitAsync(_position, cancellation);
+    }
+
+    /// <summary>
+    /// A table that passes to an instance with other columns in this round has values that no change has brought. The
+    /// copy also gives each target those columns. It is ordered before the round's changes, so a crash repeats it.
+    /// </summary>
+    private async Task OrderCopiesAsync(Plan plan, LogRange log, IChangeOutput output, CancellationToken cancellation)
+    {
+        foreach (var (old, next) in plan.Captured.Zip(plan.Captured.Skip(1)))
+        {
+            var endsInRound = old.End is { } end && plan.Needed <= end && end <= log.Last;
+            if (!endsInRound || old.Columns.SequenceEqual(next.Columns))
+                continue;
+            await output.BeginAsync(null, 0, cancellation);
+            output.Resync(next.Table.FullName);
+            await output.CommitAsync(_position, cancellation);
+        }
     }
 
     private async Task MergeAsync(

@@ -8,8 +8,8 @@ using Millrace.Schemas.Json;
 namespace Millrace.Connect.Cdc;
 
 /// <summary>
-/// One version of a table's schema: how its rows and keys are written, and their Connect schemas. Immutable; a change
-/// of the table builds a new one.
+/// The encoder of a table's events: how its rows and keys are written, and their Connect schemas, which are built on
+/// first use. Immutable and thread-safe; a change of the table builds a new one.
 /// </summary>
 internal sealed class TableSchema
 {
@@ -22,7 +22,7 @@ internal sealed class TableSchema
     private readonly TableColumn[] _keyFields;
     private readonly TableColumn[] _open;
     private readonly TableColumn[] _constrained;
-    private readonly ConcurrentDictionary<string, TableSchema> _variants = new(StringComparer.Ordinal);
+    private ConcurrentDictionary<string, TableSchema>? _variants;
 
     /// <param name="names">The table's names.</param>
     /// <param name="columns">The columns of record values.</param>
@@ -46,11 +46,6 @@ internal sealed class TableSchema
             .Where(c => c is { Constant: null } and ({ NotNull: true } or { Default: not null, DefaultSince: > 0 }))
             .DistinctBy(c => c.Index)];
         WithoutPlaceholder = [.. columns.Where(c => c is { Constant: null, Type.HasPlaceholder: false })];
-        var row = new Schema("struct") { Name = $"{names.Record}.Value", Fields = [.. columns.Select(FieldOf)] };
-        KeySchema = new Schema("struct") { Name = $"{names.Record}.Key", Fields = [.. _keyFields.Select(FieldOf)] };
-        ValueSchema = valueSchema ?? Envelope.SchemaOf(names.Record, row.AsOptional(), source);
-        KeyPrefix = settings.KeySchemas ? SchemaPrefix(KeySchema) : [];
-        ValuePrefix = settings.ValueSchemas ? SchemaPrefix(ValueSchema) : [];
     }
 
     public TableNames Names { get; }
@@ -63,9 +58,10 @@ internal sealed class TableSchema
 
     public JournalTable InJournal => field ??= new($"{Schema}.{Table}", Schema, Table, Topic);
 
-    public Schema KeySchema { get; }
+    public Schema KeySchema => field ?? Once(ref field, StructOf("Key", _keyFields));
 
-    public Schema ValueSchema { get; }
+    public Schema ValueSchema => _ownEnvelope ?? field
+        ?? Once(ref field, Envelope.SchemaOf(Names.Record, StructOf("Value", _columns).AsOptional(), _source));
 
     /// <summary>Whether the source has an envelope of its own, in which a row is not a struct of its columns.</summary>
     public bool HasOwnEnvelope => _ownEnvelope is not null;
@@ -96,9 +92,9 @@ internal sealed class TableSchema
     /// </summary>
     public bool? HasWholeOldRows { get; init; }
 
-    public byte[] KeyPrefix { get; }
+    public byte[] KeyPrefix => field ?? Once(ref field, _settings.KeySchemas ? SchemaPrefix(KeySchema) : []);
 
-    public byte[] ValuePrefix { get; }
+    public byte[] ValuePrefix => field ?? Once(ref field, _settings.ValueSchemas ? SchemaPrefix(ValueSchema) : []);
 
     /// <summary>
     /// Returns the schema with which to publish a change. NOT NULL and defaults come from the catalog, which may be
@@ -200,9 +196,10 @@ internal sealed class TableSchema
 
     private TableSchema WithOptional(List<int> columns)
     {
-        if (_variants.Count > MaxVariants)
-            _variants.Clear();
-        return _variants.GetOrAdd(string.Join(',', columns),
+        var variants = _variants ?? Once(ref _variants, []);
+        if (variants.Count > MaxVariants)
+            variants.Clear();
+        return variants.GetOrAdd(string.Join(',', columns),
             _ => new TableSchema(Names, [.. _columns.Select(Optional)], [.. _keys.Select(Optional)], _settings, _source,
                 _keyFields.ElementAtOrDefault(_keys.Length), _ownEnvelope)
             {
@@ -279,6 +276,13 @@ internal sealed class TableSchema
         else
             output.Null();
     }
+
+    /// <summary>All threads get the same object, because caches go by its identity.</summary>
+    private static T Once<T>(ref T? kept, T built) where T : class =>
+        Interlocked.CompareExchange(ref kept, built, null) ?? built;
+
+    private Schema StructOf(string name, TableColumn[] columns) =>
+        new("struct") { Name = $"{Names.Record}.{name}", Fields = [.. columns.Select(FieldOf)] };
 
     private static Field FieldOf(TableColumn column) => new(column.FieldName, column.Type.Schema with
     {

@@ -17,6 +17,12 @@ public sealed record ConnectorContext
     /// <summary>Identifies the server across its restarts; null where two processes may be the same worker.</summary>
     public string? Node { get; init; }
 
+    /// <summary>Whether the server has a store from which it may be restored.</summary>
+    public bool IsBackedUp { get; init; }
+
+    /// <summary>Whether a capture or a view is known to have written all rows of a topic.</summary>
+    public Func<string, CancellationToken, Task<bool>> IsRefilled { get; init; } = (_, _) => Task.FromResult(false);
+
     public AllowedHosts Hosts { get; init; } = new("");
 
     public AllowedDirectories Directories { get; init; } = new("");

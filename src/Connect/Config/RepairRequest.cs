@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Millrace.Connect.Config;
 
@@ -15,6 +16,14 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
 
     /// <summary>Lets a source that has gone back in time overwrite the target of that pipeline.</summary>
     public bool OverwritesTarget { get; init; }
+
+    /// <summary>Whether a restore of the server has made it, and no user.</summary>
+    [JsonIgnore]
+    public bool IsOfRestore => Pipeline is "";
+
+    /// <summary>The property's value in a capture that was restored at a time.</summary>
+    public static string AppendRestore(IReadOnlyDictionary<string, string> capture, long timeMs) =>
+        Append(capture, Encode([new(timeMs, Pipeline: "", Tables: null)]));
 
     /// <summary>The requests in a capture's properties, the oldest first.</summary>
     public static List<RepairRequest> AllOf(IReadOnlyDictionary<string, string> capture) =>

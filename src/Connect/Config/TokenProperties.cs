@@ -51,8 +51,7 @@ internal static class TokenProperties
         {
             UsesOwnCredentials = !recipient.HasSecret,
             Region = config[Region] is { Length: > 0 } region ? region : RegionOf(recipient.Host),
-            Endpoint = config[Url] is { Length: > 0 } url ? url
-                : $"https://login.microsoftonline.com/{config[Tenant]}/oauth2/v2.0/token",
+            Endpoint = config[Url] is { Length: > 0 } url ? url : TokenLogin.EndpointOfTenant(config[Tenant]),
         };
         var missing = login switch
         {

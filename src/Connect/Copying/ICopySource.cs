@@ -57,6 +57,9 @@ internal interface ICopyView : IAsyncDisposable
     /// <summary>The full names of the selected tables that exist, and whose changes the source does not send.</summary>
     IReadOnlyList<string> Unfollowed => [];
 
+    /// <summary>Whether <see cref="QueryAsync"/> works for the tables that have a definition.</summary>
+    bool RunsQueries => true;
+
     /// <summary>
     /// Whether the journal has every change of these tables after the view, and has had all their migrations before
     /// it. If not, a later view is needed.
@@ -87,7 +90,11 @@ internal interface ICopyView : IAsyncDisposable
     Task<LogPosition> EndAsync(CancellationToken cancellation);
 }
 
-internal sealed record ViewTable(JournalTable Names, long EstimatedRows);
+internal sealed record ViewTable(JournalTable Names, long EstimatedRows)
+{
+    /// <summary>The selected columns that neither the log nor a copy has.</summary>
+    public IReadOnlyList<string> Uncaptured { get; init; } = [];
+}
 
 /// <param name="Row">The schema of the rows in events; null for documents.</param>
 /// <param name="Key">The fields of the key; none if the table has no key.</param>

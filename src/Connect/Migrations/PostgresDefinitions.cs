@@ -18,42 +18,6 @@ internal static class PostgresDefinitions
         + "pg_catalog.set_config('extra_float_digits', '3', true), pg_catalog.set_config('TimeZone', 'UTC', true), "
         + "pg_catalog.set_config('standard_conforming_strings', 'on', true)) IS NULL";
 
-    /// <summary>The name of type t for other products, if it is an enum, an array of one, or a domain.</summary>
-    public const string BaseType = """
-        (WITH RECURSIVE base (id, mod, suffix) AS (SELECT t.oid, -1, ''
-            UNION ALL SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, typtypmod,
-                CASE typtype WHEN 'd' THEN suffix ELSE '[]' END
-              FROM base JOIN pg_type ON oid = id AND id >= 16384 AND (typtype = 'd' OR typcategory = 'A'))
-          SELECT CASE b.typtype WHEN 'e' THEN 'enum' ELSE format_type(id, mod) END || suffix
-          FROM base JOIN pg_type b ON b.oid = id WHERE b.typtype = 'e' OR (id <> t.oid AND id < 16384))
-        """;
-
-    /// <summary>
-    /// The value of old rows is in the catalog of each partition, so it counts as unknown for their root. What a
-    /// generated column uses is recorded for the column before version 15, and since then for its expression.
-    /// </summary>
-    private const string Columns = $"""
-        SELECT attnum AS id, attname AS name, format_type(atttypid, atttypmod) AS type, {BaseType} AS base_type,
-          NOT attislocal AND NOT r.relispartition AS is_inherited,
-          attnotnull AS not_null,
-          (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
-            WHERE oid = attcollation AND oid <> typcollation) AS collation,
-          CASE attgenerated WHEN '' THEN pg_get_expr(adbin, adrelid) END AS default,
-          CASE WHEN attgenerated <> '' THEN format('GENERATED ALWAYS AS (%s) %s', pg_get_expr(adbin, adrelid),
-            CASE attgenerated WHEN 's' THEN 'STORED' ELSE 'VIRTUAL' END) END AS generated,
-          CASE WHEN attgenerated <> '' THEN ARRAY(SELECT refobjsubid FROM pg_depend
-            WHERE refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid NOT IN (0, attnum)
-              AND (classid, objid, objsubid) IN (('pg_attrdef'::regclass, d.oid, 0), (refclassid, attrelid, attnum)))
-            END AS uses,
-          attidentity <> '' OR (pg_get_expr(adbin, adrelid) LIKE 'nextval(%') IS TRUE AS is_counted,
-          (SELECT bool_or(m.atthasmissing) FROM pg_attribute m
-            WHERE m.attrelid = ANY (members) AND m.attname = a.attname) AS is_filled,
-          (attmissingval::text::text[])[1] AS fill
-        FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid
-          LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
-        WHERE attrelid = r.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum
-        """;
-
     private const string IsPlainIndex = "indimmediate AND indexprs IS NULL AND indpred IS NULL AND "
         + "(SELECT amname FROM pg_class i JOIN pg_am m ON m.oid = i.relam WHERE i.oid = indexrelid) = 'btree'";
 
@@ -158,7 +122,7 @@ internal static class PostgresDefinitions
     /// <see cref="TableDefinition.Key"/>, which a connector's properties decide.
     /// </summary>
     /// <param name="oids">An expression for each table's OID.</param>
-    public static string Query(IEnumerable<string> oids) => $"""
+    public static string Query(IEnumerable<string> oids, ColumnDetails details = ColumnDetails.ForDdl) => $"""
         WITH RECURSIVE tree (root, node, depth) AS (
           SELECT DISTINCT id, id, 0 FROM unnest(ARRAY[{string.Join(", ", oids)}]::oid[]) id
           UNION ALL SELECT root, inhrelid, depth + 1 FROM tree JOIN pg_inherits ON inhparent = node
@@ -168,7 +132,7 @@ internal static class PostgresDefinitions
           'extension', (SELECT extname FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
             WHERE classid = 'pg_class'::regclass AND objid = r.oid AND deptype = 'e'),
           'has_children', r.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = r.oid),
-          'columns', ARRAY(SELECT row_to_json(x) FROM ({Columns}) x),
+          'columns', {PostgresColumns.Json(details)},
           'parts', ARRAY(SELECT row_to_json(x) FROM ({Parts}) x),
           'partitions', ARRAY(SELECT row_to_json(x) FROM ({Partitions}) x),
           'has_row_security', r.relrowsecurity,

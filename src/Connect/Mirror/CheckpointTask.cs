@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Millrace.Base;
 using Millrace.Client;
-using Millrace.Client.Consuming;
-using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Messages;
@@ -10,9 +8,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Connect.Mirror;
 
 /// <summary>
-/// Translates the offsets of the source's groups at an interval.
-/// 1. A translated offset never passes the copy of a record that the group has not consumed.
-/// 2. An offset in the target never moves back, and a group that has members there is left alone.
+/// Translates the offsets of the source's groups at an interval: to the copies that the target has of the source's
+/// topics, and back from the copies that the source has of the target's.
 /// </summary>
 internal sealed class CheckpointTask(SinkContext context) : ISinkTask
 {
@@ -20,8 +17,7 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
     private readonly RequestRouter _source =
         new(MirrorClusters.Settings(context.Config, MirrorClusters.Source, context.WorkerBootstrapServers));
 
-    private readonly Dictionary<string, Position> _positions = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Claim> _claims = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PositionLog> _sourceLogs = [];
     private PositionLog? _log;
     private long? _syncedAt;
 
@@ -42,13 +38,13 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
         var interval = TimeSpan.FromSeconds(context.Config[CheckpointSink.IntervalSeconds]);
         if (isFinal || (_syncedAt is { } last && Stopwatch.GetElapsedTime(last) < interval))
             return null;
-        var copies = await CopiesAsync(cancellation);
+        var sync = await PrepareAsync(cancellation);
         var selected = CheckpointSink.Selection(context.Config, "groups");
         foreach (var group in (await GroupsAsync(_source, cancellation)).Where(selected.IsMatch))
         {
             try
             {
-                await SyncAsync(group, copies, cancellation);
+                await sync.RunAsync(group, cancellation);
             }
             catch (ClusterException e) when (!e.IsRetriable)
             {
@@ -67,46 +63,65 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Returns the positions of the selected topics, without those of topics that were deleted.</summary>
-    private async Task<ILookup<TopicPartition, Position>> CopiesAsync(CancellationToken cancellation)
+    private async Task<GroupSync> PrepareAsync(CancellationToken cancellation)
     {
-        await (_log ??= new PositionLog(_target, context.Config)).FollowAsync(_positions, _claims, cancellation);
-        List<Position> positions = [.. _positions.Values, .. _claims.Values.SelectMany(claim => claim.Starts())];
+        _log ??= new PositionLog(_target, PositionLog.TopicOf(context.Config[MirrorClusters.SourceAlias]));
+        var positions = await _log.FollowAsync(cancellation);
         var selected = CheckpointSink.Selection(context.Config, "topics");
-        var names = positions.Select(position => position.Topic).Distinct().Where(selected.IsMatch).ToList();
-        var (_, originals) = await TargetTopics.DescribeAsync(_source, names, cancellation);
-        var (_, copies) = await TargetTopics.DescribeAsync(
-            _target, positions.Select(position => position.Copy.Name), cancellation);
-        return positions.Where(position => originals.TryGetValue(position.Topic, out var original)
-                && copies.TryGetValue(position.Copy.Name, out var copy)
-                && !MirrorTask.IsNew(position.Copy.SourceId, $"{original.TopicId}")
-                && !MirrorTask.IsNew(position.Copy.TargetId, $"{copy.TopicId}"))
-            .ToLookup(position => new TopicPartition(position.Topic, position.Partition));
-    }
+        positions.RemoveAll(position => !selected.IsMatch(position.Topic));
 
-    private async Task SyncAsync(string group, ILookup<TopicPartition, Position> copies, CancellationToken cancellation)
-    {
-        var translated = new Dictionary<TopicPartition, GroupOffset>();
-        var offsets = await new GroupOffsets(_source, group).FetchAsync(cancellation);
-        var uncopied = offsets.Keys.Where(id => copies.Contains(id) && copies[id].All(it => it.Next == 0)).ToList();
-        var starts = uncopied.Count == 0 ? [] : await _source.OffsetsAsync(uncopied, OffsetSpec.Earliest, cancellation);
-        foreach (var (id, offset) in offsets)
+        // A list of all topics leaves out those that may not be described, so these requests report them.
+        await TargetTopics.DescribeAsync(_source, positions.Select(position => position.Topic), cancellation);
+        await TargetTopics.DescribeAsync(_target, positions.Select(position => position.Copy.Name), cancellation);
+        var source = await _source.MetadataAsync(null, cancellation);
+        var target = await _target.MetadataAsync(null, cancellation);
+        var routes = RoutesOf(positions, source, target);
+        if (source.ClusterId != target.ClusterId)
         {
-            // The source still has records that the group has read, and their copies will give the exact offset.
-            if (uncopied.Contains(id) && offset.Offset > starts.GetValueOrDefault(id))
-                continue;
-            foreach (var copy in copies[id].GroupBy(position => id with { Topic = position.Copy.Name }))
-                translated[copy.Key] = offset with { Offset = Position.Translate(copy, offset.Offset) ?? 0 };
+            // Only its id shows that an original is the target's, and not a third cluster's of the same name.
+            var opposite = (await SourcePositionsAsync(source, cancellation))
+                .Where(position => position.Copy.SourceId != MirrorTask.NoId);
+            routes = routes.Concat(RoutesOf(opposite, target, source)
+                .Where(route => selected.IsMatch(route.From.Topic) || selected.IsMatch(route.To.Topic))
+                .Select(route => route.Reversed()));
         }
-        var target = new GroupOffsets(_target, group);
-        if (translated.Count == 0 || await target.HasMembersAsync(cancellation))
-            return;
-
-        // An offset before the log's start would leave the consumer to its auto.offset.reset, which may skip records.
-        var firsts = await _target.OffsetsAsync(translated.Keys, OffsetSpec.Earliest, cancellation);
-        var present = await target.FetchAsync(cancellation);
-        await target.CommitAsync(translated.Where(it => firsts.ContainsKey(it.Key))
-            .ToDictionary(it => it.Key, it => it.Value with { Offset = Math.Max(it.Value.Offset, firsts[it.Key]) })
-            .Where(it => !present.TryGetValue(it.Key, out var old) || old.Offset < it.Value.Offset), cancellation);
+        return new GroupSync(new(_source, source.ClusterId), new(_target, target.ClusterId),
+            routes.ToLookup(it => it.From), context.Log);
     }
+
+    /// <summary>Returns the positions of the mirrors that write to the source.</summary>
+    private async Task<List<Position>> SourcePositionsAsync(MetadataResponse source, CancellationToken cancellation)
+    {
+        List<Position> positions = [];
+        foreach (var (name, id) in IdsOf(source))
+        {
+            if (!name.StartsWith(PositionLog.Prefix, StringComparison.Ordinal))
+                continue;
+            if (!_sourceLogs.TryGetValue(name + id, out var log))
+                _sourceLogs[name + id] = log = new PositionLog(_source, name);
+            try
+            {
+                positions.AddRange(await log.FollowAsync(cancellation));
+            }
+            catch (Exception e) when (e is ClusterException { IsRetriable: false } or ConnectorException)
+            {
+                context.Log($"cannot read the source's topic {name.As("topic")}, so the offsets of its copies are not "
+                    + $"translated back: {e.Message.As("reason")}");
+            }
+        }
+        return positions;
+    }
+
+    /// <summary>Leaves out the positions of topics that were deleted.</summary>
+    private static IEnumerable<Route> RoutesOf(
+        IEnumerable<Position> positions, MetadataResponse ofOriginals, MetadataResponse ofCopies)
+    {
+        var (originals, copies) = (IdsOf(ofOriginals), IdsOf(ofCopies));
+        return Route.Of(positions.Where(it =>
+            originals.TryGetValue(it.Topic, out var original) && !MirrorTask.IsNew(it.Copy.SourceId, original)
+            && copies.TryGetValue(it.Copy.Name, out var copy) && !MirrorTask.IsNew(it.Copy.TargetId, copy)));
+    }
+
+    private static Dictionary<string, string> IdsOf(MetadataResponse cluster) =>
+        cluster.Topics.ToDictionary(topic => topic.Name!, topic => $"{topic.TopicId}");
 }

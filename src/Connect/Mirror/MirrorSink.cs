@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Base.Config;
+using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using static Millrace.Base.Config.ConfigRule;
@@ -32,7 +33,7 @@ public sealed class MirrorSink : ISink
         600, "How often they are copied", AtLeast(1));
     public static readonly ListSetting ConfigPropertiesExclude = new(Own, "config.properties.exclude",
         @"(leader|follower)\.replication\.throttled\.replicas,message\.timestamp\..*,"
-            + @"unclean\.leader\.election\.enable,min\.insync\.replicas",
+            + @"unclean\.leader\.election\.enable,min\.insync\.replicas,remote\..*,local\.retention\..*",
         "Topic settings that are not copied")
     { Aliases = ["config.properties.blacklist"] };
     public static readonly StringSetting CompressionType = new(Own, "compression.type", "none",
@@ -89,6 +90,14 @@ public sealed class MirrorSink : ISink
 
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         Task.FromResult<ISinkTask>(new MirrorTask(context));
+
+    /// <summary>A standby cluster has nothing to copy, but its checkpoint connector needs the log to run.</summary>
+    public async Task IdleAsync(SinkContext context, CancellationToken cancellation)
+    {
+        using var target = new RequestRouter(
+            MirrorClusters.Settings(context.Config, MirrorClusters.Target, context.WorkerBootstrapServers));
+        await new TargetTopics(target, context.Config).EnsureLogAsync(validatesOnly: false, cancellation);
+    }
 
     /// <summary>The name of a topic's copy.</summary>
     internal static string CopyOf(ConnectorConfig config, string topic) =>

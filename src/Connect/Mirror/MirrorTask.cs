@@ -16,13 +16,36 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
 
     private readonly Dictionary<string, CopiedTopic> _copies = new(StringComparer.Ordinal);
     private MirrorWriter? _writer;
+    private Dictionary<string, Finding> _refused = [];
     private long? _syncedAt;
+
+    /// <summary>The id of every topic of a broker before Kafka 2.8.</summary>
+    internal static string NoId { get; } = $"{new Protocol.Messages.MetadataResponse.Topic().TopicId}";
+
+    private IEnumerable<TopicPartition> Accepted => context.Partitions.Where(id => !_refused.ContainsKey(id.Topic));
 
     private TargetTopics Topics => new(_target, context.Config);
 
+    public async Task<Dictionary<string, Finding>> RefusedTopicsAsync(CancellationToken cancellation)
+    {
+        _refused = [];
+        if (await RefusalOfAsync(context.Partitions, cancellation) is null)
+            return _refused;
+        foreach (var topic in context.Partitions.GroupBy(id => id.Topic))
+        {
+            if (await RefusalOfAsync(topic, cancellation) is not { } reason)
+                continue;
+            var finding = new Finding("topic_not_mirrored", $"topic {topic.Key} is not copied: {reason}",
+                "create its copy, or change replication.factor, config.properties.exclude or the user's rights. "
+                + "The mirror tries again by itself");
+            _refused[topic.Key] = finding with { Severity = Severity.Hint };
+        }
+        return _refused;
+    }
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
-        await EnsureCopiesAsync(context.Partitions, cancellation);
+        await EnsureCopiesAsync(Accepted, cancellation);
         var writer = await OpenAsync(context.Partitions, cancellation);
         if (writer.Predecessor is { } former)
             throw new ConnectorException(
@@ -30,7 +53,7 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
                 + "has no offsets, so it would repeat or skip records",
                 "give this connector that name to continue where it stopped. To write all records again, stop this "
                 + $"one and reset its offsets (millrace connector offsets {context.Name})");
-        foreach (var (id, position) in writer.Latest)
+        foreach (var (id, position) in writer.Latest.Where(latest => !_refused.ContainsKey(latest.Key.Topic)))
         {
             var (before, now) = (position.Copy, _copies[id.Topic]);
             var change = before.Name != now.Name ? $"topic {id.Topic} was copied to {before.Name} until now"
@@ -78,7 +101,7 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
         try
         {
             await Topics.SyncSettingsAsync(
-                _source, [.. context.Partitions.Where(id => id.Partition == 0).Select(id => id.Topic)], cancellation);
+                _source, [.. Accepted.Where(id => id.Partition == 0).Select(id => id.Topic)], cancellation);
         }
         catch (ClusterException e)
         {
@@ -105,12 +128,29 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Whether a topic was created again. Brokers before Kafka 2.8 have no ids.</summary>
-    internal static bool IsNew(string before, string now) =>
-        before != now && before != $"{new Protocol.Messages.MetadataResponse.Topic().TopicId}";
+    /// <summary>Whether a topic was created again.</summary>
+    internal static bool IsNew(string before, string now) => before != now && before != NoId;
 
     private static bool IsFenced(ClusterException error) => error.Code is ErrorCode.ProducerFenced
         or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidTxnState or ErrorCode.InvalidProducerIdMapping;
+
+    /// <summary>Returns why one of the partitions cannot get its copy; null if all have one.</summary>
+    private async Task<string?> RefusalOfAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        try
+        {
+            await EnsureCopiesAsync(partitions, cancellation);
+            return null;
+        }
+        catch (ConnectorException e) when (e.InnerException is ClusterException)
+        {
+            return e.Problem;
+        }
+        catch (ClusterException e) when (!e.IsRetriable)
+        {
+            return e.Message;
+        }
+    }
 
     private async Task EnsureCopiesAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {

@@ -33,7 +33,8 @@ internal sealed class MirrorWriter : IDisposable
     public MirrorWriter(RequestRouter target, SinkContext context, IEnumerable<TopicPartition> partitions,
         Dictionary<string, CopiedTopic> copies)
     {
-        (_target, _context, _log) = (target, context, new PositionLog(target, context.Config));
+        (_target, _context) = (target, context);
+        _log = new PositionLog(target, PositionLog.TopicOf(context.Config[MirrorClusters.SourceAlias]));
         TopicPartition[] sorted = [.. partitions.Order()];
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(
             $"{context.Config[MirrorClusters.SourceAlias]} {string.Join(' ', sorted)}"));
@@ -87,7 +88,7 @@ internal sealed class MirrorWriter : IDisposable
         var begun = all.Values.Where(it => it.Connector == _context.Name).Select(it => it.Topic).ToHashSet();
         var other = all.Values.FirstOrDefault(
             it => !begun.Contains(it.Topic) && it.Copy == _claim.Copies.GetValueOrDefault(it.Topic));
-        Predecessor = other is null || await _log.WasResetAsync(cancellation) ? null : other;
+        Predecessor = other is null || await _log.WasResetAsync(_context.Name, cancellation) ? null : other;
     }
 
     /// <param name="copies">The copy of each topic in the batch.</param>

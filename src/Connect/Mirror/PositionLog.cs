@@ -5,7 +5,6 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Client.Tables;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Protocol.Records;
 
@@ -26,7 +25,7 @@ internal sealed record Claim(string Connector, string TransactionalId, TopicPart
 /// The compacted topic in the target that holds the <see cref="Position"/>s and <see cref="Claim"/>s of all mirrors of
 /// one source cluster. Owned by one task.
 /// </summary>
-internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
+internal sealed class PositionLog(RequestRouter target, string topic)
 {
     public const string Prefix = "mm2-positions.";
     public const string ClaimKey = "claim ";
@@ -40,7 +39,9 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
         RespectRequiredConstructorParameters = true,
     };
 
-    private readonly TopicPartition _log = new(TopicOf(config[MirrorClusters.SourceAlias]), 0);
+    private readonly TopicPartition _log = new(topic, 0);
+    private readonly Dictionary<string, Position> _positions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Claim> _claims = new(StringComparer.Ordinal);
     private long _next;
 
     public static string TopicOf(string alias) => $"{Prefix}{alias}.internal";
@@ -79,21 +80,22 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
     }
 
     /// <summary>Whether the user has ever set or reset the connector's offsets.</summary>
-    public async Task<bool> WasResetAsync(CancellationToken cancellation)
+    public async Task<bool> WasResetAsync(string connector, CancellationToken cancellation)
     {
         var resets = new Dictionary<string, bool>(StringComparer.Ordinal);
         await ReadAsync(resets, ResetKey, 0, OffsetSpec.Latest, IsolationLevel.ReadCommitted, cancellation);
-        return resets.ContainsKey(ResetKey + config.Name);
+        return resets.ContainsKey(ResetKey + connector);
     }
 
-    /// <summary>Applies the positions and claims that were committed since the last call.</summary>
-    public async Task FollowAsync(
-        Dictionary<string, Position> positions, Dictionary<string, Claim> claims, CancellationToken cancellation)
+    /// <summary>Returns all positions, and the starts of claims. It reads only what is new since the last call.
+    /// </summary>
+    public async Task<List<Position>> FollowAsync(CancellationToken cancellation)
     {
         var next = await ReadAsync(
-            positions, PositionKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
-        await ReadAsync(claims, ClaimKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
+            _positions, PositionKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
+        await ReadAsync(_claims, ClaimKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
         _next = next;
+        return [.. _positions.Values, .. _claims.Values.SelectMany(claim => claim.Starts())];
     }
 
     private async Task<long> ReadAsync<T>(Dictionary<string, T> entries, string kind, long from, OffsetSpec until,

@@ -64,12 +64,13 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
             copies.GetValueOrDefault(CopyOf(name))?.Partitions.Count >= originals[name].Partitions.Count;
     }
 
-    /// <summary>Sets the settings of the copies that differ from the source's.</summary>
+    /// <summary>Sets the settings of the copies that differ from the source's. A refusal is thrown last.</summary>
     public async Task SyncSettingsAsync(RequestRouter source, List<string> topics, CancellationToken cancellation)
     {
         var wanted = await SettingsAsync(source, topics, cancellation);
         var present = (await ConfigsAsync(target, topics.ConvertAll(CopyOf), cancellation))
             .ToDictionary(result => result.ResourceName, result => result.Configs);
+        ClusterException? refusal = null;
         foreach (var (topic, settings) in wanted)
         {
             var changes = settings.Where(setting => !present[CopyOf(topic)].Exists(
@@ -85,8 +86,11 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
             var result = (await target.ControllerAsync(new Request<IncrementalAlterConfigsResponse>(
                 ApiKey.IncrementalAlterConfigs, request, 1, all => all.Responses[0].ErrorCode), cancellation))
                 .Responses[0];
-            ClusterException.Check(result.ErrorCode, CopyOf(topic), result.ErrorMessage);
+            if (result.ErrorCode != ErrorCode.None)
+                refusal ??= ClusterException.Of(result.ErrorCode, CopyOf(topic), result.ErrorMessage);
         }
+        if (refusal is not null)
+            throw refusal;
     }
 
     /// <summary>Returns the cluster's id, and those of the topics that exist.</summary>

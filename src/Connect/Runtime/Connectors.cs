@@ -50,7 +50,6 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     /// <summary>Whether to start nothing now that a key is missing, because another node may have it.</summary>
     internal Func<bool>? YieldsForMissingKey { get; init; }
 
-    /// <summary>Ends with the start of the stored connectors; false if the store was unavailable.</summary>
     public Task<bool> HasReadStore => _reading;
 
     internal IEnumerable<string> Names => _all.Keys;
@@ -59,7 +58,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     internal object Version => _all;
 
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
-        _all.GetValueOrDefault(connector) is { } found ? Secrets.Hide(found.Properties) : null;
+        _all.GetValueOrDefault(connector)?.Shown;
 
     public Task<ConnectorConfig> ConfigAsync(string connector, CancellationToken cancellation) =>
         Task.FromResult(_all.GetValueOrDefault(connector)?.Config()

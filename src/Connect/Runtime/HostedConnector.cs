@@ -28,6 +28,9 @@ internal sealed class HostedConnector(
 
     public IReadOnlyDictionary<string, string> Properties { get; } = properties;
 
+    /// <summary>The properties without their secrets. A pipeline reads them several times a second.</summary>
+    public IReadOnlyDictionary<string, string> Shown => field ??= Secrets.Hide(Properties);
+
     /// <summary>
     /// Whether the connector is stored in the config topic, and so can be changed. The others come from files.
     /// </summary>

@@ -29,6 +29,9 @@ public interface IConnectors
 
     IReadOnlyList<ConnectorReport> States { get; }
 
+    /// <summary>Ends when the stored connectors are known; false if the store was unavailable.</summary>
+    Task<bool> HasReadStore => Task.FromResult(true);
+
     /// <summary>Returns a connector's configuration with its secrets, to reach its database from this process.
     /// </summary>
     /// <exception cref="ConnectorException">This node does not have the connector.</exception>

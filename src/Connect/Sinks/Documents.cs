@@ -1,6 +1,7 @@
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks;
 
@@ -47,7 +48,7 @@ public static class Documents
             var isStored = stored?.TryGetValue(field.Name, out kept) == true;
             if (row.Values[i].IsUnchanged && isStored)
                 Member(field.Name, null, kept);
-            else if (merges && kept.Kind == DataKind.Map)
+            else if (merges && kept.Kind == DataKind.Map && field.Schema.Logical.Kind != LogicalKind.Json)
                 Member(field.Name, null, Merged(kept, AsWritten(field.Schema, row.Values[i])));
             else if (!row.Values[i].IsUnchanged)
                 Member(field.Name, field.Schema, row.Values[i]);

@@ -85,6 +85,9 @@ public interface ISink
     /// <summary>Connects to the target for one assignment of partitions.</summary>
     Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation);
 
+    /// <summary>Called in place of <see cref="OpenAsync"/> when a task finds none of the sink's topics.</summary>
+    Task IdleAsync(SinkContext context, CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>Connects to the target to read it back; null if it cannot be compared with its topics.</summary>
     Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(null);
@@ -104,11 +107,17 @@ public sealed record SinkContext(
     /// <summary>Receives what the task finds out about its target, for the connector's status and the log.</summary>
     public Action<Finding>? Found { get; init; }
 
+    /// <summary>Takes a finding out of the status again.</summary>
+    internal Action<Finding>? Resolved { get; init; }
+
     /// <summary>What the task's offsets are positions in; null for a replay or a change of offsets.</summary>
     public OriginCheck? Origins { get; init; }
 
     /// <summary>Receives a record that the task skips, with the version up to which its table has records.</summary>
     internal Action<SinkRecord, long>? Ignored { get; init; }
+
+    /// <summary>Runs before a table gets a column for a record. It throws if the old rows need values in it.</summary>
+    public Action<SinkRecord>? BeforeNewColumn { get; init; }
 
     /// <summary>How the task reaches the cluster that it reads.</summary>
     public required ClientSettings Cluster { get; init; }

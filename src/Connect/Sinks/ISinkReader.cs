@@ -9,8 +9,15 @@ namespace Millrace.Connect.Sinks;
 /// </summary>
 public interface ISinkReader : IAsyncDisposable
 {
+    /// <summary>The name under which a row has its text of <see cref="KeysAsync"/>, unless that is the text of
+    /// <see cref="KeyOf"/>. No field has this name.</summary>
+    const string RowKey = "\0key";
+
     /// <summary>Whether rows leave the target by themselves, so that a missing one is no difference.</summary>
     bool RowsExpire => false;
+
+    /// <summary>Whether an update can change the <see cref="RowKey"/> of a row that was read.</summary>
+    bool RowsMove => false;
 
     /// <summary>What identifies a record's row in the target; null if it has no row.</summary>
     Value KeyOf(SinkRecord record) => record.Key;
@@ -34,7 +41,17 @@ public interface ISinkReader : IAsyncDisposable
     /// <param name="topic">The topic after transforms.</param>
     Task<long?> CountAsync(string topic, CancellationToken cancellation) => Task.FromResult<long?>(null);
 
+    /// <summary>Streams the keys of the target's rows that come from a topic, to name extra ones; null if it cannot.
+    /// They may come in any order, and twice.</summary>
+    IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) => null;
+
+    /// <summary>Returns the fields for which a topic's table has no column; none in a store of documents.</summary>
+    Task<IReadOnlyList<string>> MissingColumnsAsync(
+        string topic, IReadOnlyList<string> fields, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<string>>([]);
+
     /// <summary>Whether the table of a topic is known to have rows, before any has been read.</summary>
     async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation) =>
-        await CountAsync(topic, cancellation) > 0;
+        await CountAsync(topic, cancellation) is { } count ? count > 0
+            : KeysAsync(topic, cancellation) is { } keys && await keys.AnyAsync(cancellation);
 }

@@ -14,12 +14,6 @@ public interface ISinkTask : IAsyncDisposable
     /// </summary>
     IOriginStore? Origins => null;
 
-    /// <summary>
-    /// Whether the task adds the keys that it writes to <see cref="SinkBatch.Copied"/>, and a truncate with those
-    /// deletes only the other rows.
-    /// </summary>
-    bool SweepsKeys => false;
-
     /// <summary>Whether the target still has the offsets that the task has stored. Asked each second.</summary>
     Task<bool> HasOffsetsAsync(CancellationToken cancellation) => Task.FromResult(true);
 
@@ -33,6 +27,13 @@ public interface ISinkTask : IAsyncDisposable
     /// and a reset of offsets keeps them.
     /// </summary>
     IOriginStore? OriginsOfRows(string table) => null;
+
+    /// <summary>
+    /// Returns the topics that the target cannot take now, each with the reason. They stay unread while the others are
+    /// written. Called first, and again at intervals while there are any.
+    /// </summary>
+    Task<Dictionary<string, Finding>> RefusedTopicsAsync(CancellationToken cancellation) =>
+        Task.FromResult(new Dictionary<string, Finding>());
 
     /// <summary>
     /// Fences earlier tasks of the partitions, and returns the next offset of each that the target keeps. They take

@@ -85,10 +85,6 @@ public sealed class OriginCheck
         }
     }
 
-    /// <summary>The cluster that a stored text names, if the task reads a restore of its topic; else null.</summary>
-    internal string? RestoredFrom(string topic, string stored) =>
-        TopicOrigin.Parse(stored) is { } before && before.IsRestoredAs(_origins[topic]) ? before.Cluster : null;
-
     private string Describe(string topic, TopicOrigin before) => before.Cluster == _origins[topic].Cluster
         ? $"a former topic {topic} (id {before.TopicId}), which was deleted and created again"
         : before.IsRestoredAs(_origins[topic]) ? $"topic {topic} before or after a restore (cluster {before.Cluster})"

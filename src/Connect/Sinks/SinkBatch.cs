@@ -32,9 +32,6 @@ public sealed class SinkBatch(
     /// </summary>
     public bool IsPartial { get; init; }
 
-    /// <summary>Set while a pipeline copies a table over old rows: see <see cref="ISinkTask.SweepsKeys"/>.</summary>
-    internal CopiedKeys? Copied { get; init; }
-
     /// <summary>
     /// A sink with versions adds each record that the target has ignored, with the version that the target has. The
     /// runtime stops the task unless a later record has that version.

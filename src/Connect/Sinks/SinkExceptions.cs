@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Millrace.Connect.Sinks;
 
 /// <summary>The target cannot take a record, however often it is sent.</summary>
@@ -14,6 +16,10 @@ public sealed class SinkRecordException(
 
     /// <summary>How to make the target take the record, if that is known.</summary>
     public string? Remedy { get; init; }
+
+    /// <summary>Whether an exception says, like this one, that a record is at fault and not the target.</summary>
+    internal static bool IsLike(Exception error) =>
+        error is SinkRecordException or FormatException or OverflowException or JsonException;
 }
 
 /// <summary>The target is unreachable or busy, or has fenced the task. The task starts again after a pause.</summary>

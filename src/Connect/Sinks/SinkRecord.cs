@@ -87,16 +87,16 @@ public sealed record SinkRecord
 
     public Schema? KeySchema { get; }
 
-    public Value Key { get; private init; }
+    public Value Key { get; internal init; }
 
     public Schema? ValueSchema { get; }
 
-    public Value Value { get; private init; }
+    public Value Value { get; internal init; }
 
     public IReadOnlyList<RecordHeader> Headers { get; init; } = [];
 
     /// <summary>The bytes as they are in the topic.</summary>
-    public ReadRecord Raw { get; private init; }
+    public ReadRecord Raw { get; internal init; }
 
     public ChangeKind Kind { get; init; }
 

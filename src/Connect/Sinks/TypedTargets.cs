@@ -25,10 +25,30 @@ public static class TypedTargets
     /// <exception cref="ConversionException">The value needs a loss that is not allowed.</exception>
     public static void Require(DataType from, Value value, DataType to, Loss allowed)
     {
+        RequireKind(from, to, allowed);
         if (to.IsNumeric && !allowed.HasFlag(Loss.Guess) && value.Kind == DataKind.Integer
             && from.Kind is LogicalKind.Date or LogicalKind.Time or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp)
             throw new ConversionException(from, to, Loss.Guess);
         Fit.Require(from, value, to, allowed);
+    }
+
+    /// <summary>
+    /// A document's column has the type of the field's first value. A later value of another kind is not converted to
+    /// it, which would store "01067" as 1067, or true as 1. Text holds every kind.
+    /// </summary>
+    /// <exception cref="ConversionException">The value would change its kind, and guesses are not allowed.</exception>
+    public static void RequireKind(DataType from, DataType to, Loss allowed)
+    {
+        if (!from.KeepsKind || allowed.HasFlag(Loss.Guess))
+            return;
+        var changesKind = to switch
+        {
+            { IsNumeric: true } => !from.IsNumeric,
+            { IsTemporal: true } => !from.IsTemporal,
+            _ => to.Kind is LogicalKind.Boolean or LogicalKind.Bytes && from.Kind != to.Kind,
+        };
+        if (changesKind)
+            throw new ConversionException(from, to, Loss.Guess);
     }
 
     /// <summary>A field's logical type if such targets have it, and else the type of its representation.</summary>

@@ -46,7 +46,9 @@ internal sealed partial class DocumentToRow : ITransform
         if (DocumentEvents.EnvelopeOf(record) is not { } envelope)
             return record.Value.IsNull ? null : record;
         var operation = envelope["op"].Text;
-        if (operation == "t" || record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))
+        if (operation == "t")
+            return _options.KeepsDrops ? record : null;
+        if (record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))
             return null;
         var id = Value.Of(IdText(record.Key.Struct?["id"].Text ?? throw _options.Failure(
             record, "the event's key has no id", "use the transform in a sink that writes rows by their keys")));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms;
 
@@ -10,8 +11,10 @@ namespace Millrace.Connect.Transforms;
 /// </summary>
 /// <param name="arraysAsStructs">Whether an array becomes a struct with the fields _0, _1 and so on.</param>
 /// <param name="adjust">Adjusts the name of a field.</param>
-internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> adjust)
+/// <param name="keepsKinds">Whether the scalars get <see cref="DataType.KeepsKind"/>.</param>
+internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> adjust, bool keepsKinds = false)
 {
+    private static readonly (string Key, string Value)[] KeptKind = [(SchemaTypes.KeepsKind, "true")];
     private static readonly Schema Text = Schema.String.AsOptional();
 
     /// <summary>The schema of null, which an array's other elements may replace. Compared by reference.</summary>
@@ -51,10 +54,14 @@ internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> 
         _ => false,
     };
 
+    /// <summary>Null has no kind. A decimal is flattened to text, but may go to a column of numbers.</summary>
+    private static bool HasOwnKind(JsonElement scalar) => scalar.ValueKind != JsonValueKind.Null
+        && !(scalar.ValueKind == JsonValueKind.Object && scalar.TryGetProperty("$numberDecimal", out _));
+
     private Schema SchemaOf(JsonElement json, string name)
     {
         if (Scalar(json) is { } scalar)
-            return scalar.Schema;
+            return keepsKinds && HasOwnKind(json) ? scalar.Schema with { Parameters = KeptKind } : scalar.Schema;
         if (json.ValueKind == JsonValueKind.Array && !arraysAsStructs)
             return Schema.ArrayOf(json.EnumerateArray()
                 .Aggregate(Unknown, (items, item) => Merged(items, SchemaOf(item, name), name))).AsOptional();
@@ -93,6 +100,7 @@ internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> 
         _ when ReferenceEquals(other, Unknown) || one == other => one,
         ("int32", "int64" or "double") when other.Name is null => other,
         ("int64" or "double", "int32") when one.Name is null => one,
+        ("string", "string") => one.Logical.KeepsKind ? one : other,
         ("array", "array") => one with { Items = Merged(one.Items!, other.Items!, name) },
         ("struct", "struct") when one != Pattern && other != Pattern => one with
         {

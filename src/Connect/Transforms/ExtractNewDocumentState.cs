@@ -8,8 +8,8 @@ namespace Millrace.Connect.Transforms;
 
 /// <summary>
 /// Debezium's ExtractNewDocumentState: replaces an event of MongoDB with its document as a struct, and the JSON text
-/// in its key with a typed value. Other records pass through. Truncates are dropped, and so are updates of documents
-/// that have been deleted since.
+/// in its key with a typed value. Other records pass through. Updates of documents that have been deleted since are
+/// dropped, and so are truncates unless a pipeline follows them.
 /// </summary>
 internal sealed class ExtractNewDocumentState : ITransform
 {
@@ -20,6 +20,7 @@ internal sealed class ExtractNewDocumentState : ITransform
     private readonly bool _rewritesWithId;
     private readonly string? _delimiter;
     private readonly bool _refusesIncrements;
+    private readonly bool _keepsTruncates;
     private readonly FieldReference[] _fields;
     private readonly FieldReference[] _headers;
 
@@ -29,14 +30,15 @@ internal sealed class ExtractNewDocumentState : ITransform
         _deletes = ExtractNewRecordState.DeleteModeOf(options);
         _rewritesWithId = options.Flag("delete.tombstone.handling.mode.rewrite-with-id", false);
         _refusesIncrements = !options.MayTruncate;
+        _keepsTruncates = options.KeepsDrops;
         var delimiter = options.Text("flatten.struct.delimiter", "_");
         _delimiter = options.Flag("flatten.struct", false) ? delimiter : null;
         _fields = FieldReference.Of(options, "add.fields");
         _headers = FieldReference.Of(options, "add.headers");
         var names = new NameAdjustment(options.Choice("field.name.adjustment.mode",
             options.Flag("sanitize.field.names", false) ? "avro" : "none", "none", "avro", "avro_unicode"));
-        _values = new DocumentValues(
-            options.Choice("array.encoding", "array", "array", "document") == "document", names.Field);
+        _values = new DocumentValues(options.Choice("array.encoding", "array", "array", "document") == "document",
+            names.Field, keepsKinds: options.IsInPipeline);
     }
 
     private bool Rewrites => _deletes.StartsWith("rewrite", StringComparison.Ordinal);
@@ -54,7 +56,9 @@ internal sealed class ExtractNewDocumentState : ITransform
         if (DocumentEvents.EnvelopeOf(record) is not { } envelope)
             return record;
         var operation = envelope["op"].Text;
-        if (operation == "t" || (operation == "d" && _deletes == "drop"))
+        if (operation == "t")
+            return _keepsTruncates ? record : null;
+        if (operation == "d" && _deletes == "drop")
             return null;
         var isPartial = operation == "u" && envelope["after"].IsNull;
         if (isPartial && record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))

@@ -48,6 +48,13 @@ internal sealed class TransformOptions(
     /// <summary>Whether the records have been read from topics. Only sinks have a list of those.</summary>
     public bool IsInSink => values.ContainsKey("topics");
 
+    /// <summary>Whether the connector is a pipeline's sink, whose target must equal its source.</summary>
+    public bool IsInPipeline => values.ContainsKey("pipeline.source");
+
+    /// <summary>Whether the truncate of a dropped collection is kept, for a pipeline that stops at it or follows it.
+    /// </summary>
+    public bool KeepsDrops => values.ContainsKey("pipeline.drops");
+
     /// <summary>Whether a part of a value may be dropped. A source's events stay Debezium's.</summary>
     public bool MayTruncate => !IsInSink
         || values.GetValueOrDefault(Sinks.Losses.Property, "").Contains("truncation", StringComparison.Ordinal);

@@ -12,7 +12,7 @@ internal class TableResult(string name)
 
     public long Different { get; set; }
 
-    /// <summary>The copy's rows that only a count has shown to be too many.</summary>
+    /// <summary>The copy's rows that no compared key has led to.</summary>
     public long Extra { get; set; }
 
     /// <summary>The keys that differed, but never stood still long enough to be judged.</summary>

@@ -128,8 +128,11 @@ internal sealed record AclIndex
 
     /// <summary>Whether the entries allow the operation on at least one possible resource of the type.</summary>
     public bool AllowsAny(string principal, IPAddress client, AclOperation operation, ResourceType type) =>
-        GrantsOf(principal).Keys.Concat(GrantsOf(AnyPrincipal).Keys).Any(pattern => pattern.Type == type
-            && (OperationsOf(principal, client, type, Example(pattern)) & operation.Bit()) != 0);
+        ExamplesOf(principal, type).Any(name => (OperationsOf(principal, client, type, name) & operation.Bit()) != 0);
+
+    /// <inheritdoc cref="Authorizer.ExamplesOf"/>
+    public IEnumerable<string> ExamplesOf(string principal, ResourceType type) =>
+        GrantsOf(principal).Keys.Concat(GrantsOf(AnyPrincipal).Keys).Where(it => it.Type == type).Select(Example);
 
     /// <summary>A name that the pattern covers, and that no literal entry or longer prefix is likely to name.</summary>
     private static string Example(AclPattern pattern) =>

@@ -73,6 +73,10 @@ public sealed class Authorizer
         Allows(principal, client, operation, type, "\0")
         || Acls?.AllowsAny(principal, Unmapped(client), operation, type) == true;
 
+    /// <summary>A name for each pattern that has an entry for the principal, whether it allows or denies.</summary>
+    public IEnumerable<string> ExamplesOf(string principal, ResourceType type) =>
+        Acls?.ExamplesOf(principal, type) ?? [];
+
     /// <summary>The allowed operations as a bit field, by the given version of <see cref="Acls"/>.</summary>
     internal int OperationsOf(AclIndex? acls, string principal, IPAddress client, ResourceType type, string name)
     {

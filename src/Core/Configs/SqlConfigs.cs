@@ -21,12 +21,13 @@ internal static class SqlConfigs
         "The state that all queries of a node together keep in memory; the rest is on disk.", AtLeast(65536));
     public static readonly LongSetting QueryMemoryBytes = new(All, "sql.query.memory.bytes", 67_108_864,
         "The state that a materialized view keeps in memory; the rest is on disk. A SELECT or SUBSCRIBE keeps a "
-        + "quarter of it.", AtLeast(65536));
+        + "quarter of it. A source keeps eight times as much for its tables, its views' results and their indexes.",
+        AtLeast(65536));
     public static readonly LongSetting QueryStateMaxBytes = new(All, "sql.query.state.max.bytes", 17_179_869_184,
         "A query whose state is larger than this fails.", AtLeast(65536));
     public static readonly IntSetting ViewThreads = new(All, "sql.view.threads", 1,
         "The most threads that a materialized view uses for large epochs. From three on, it divides its state among "
-        + "them.", Between(1, 64));
+        + "them. The views that read only one source share that source's one thread instead.", Between(1, 64));
     public static readonly IntSetting MaxStatements = new(All, "sql.max.statements", 200,
         "The most SELECT, INSERT and SUBSCRIBE statements that run at once on a node.", AtLeast(1));
     public static readonly IntSetting MaxStatementsPerUser = new(All, "sql.max.statements.per.user", 100,

@@ -137,10 +137,16 @@ internal sealed class ConfigChanges(BrokerSettings settings, bool isCluster, IRa
     private ApiError Replace(Target target, List<AlterConfigsRequest.AlterableConfig> configs, List<IMessage> records)
     {
         var after = ImmutableSortedDictionary<string, string>.Empty;
+        var present = _kinds[target.Type].Present(target.Name, target.Image);
 
         // A tool that replaces all of a topic's configs must not open the records that were copied into it.
-        if (_kinds[target.Type].Present(target.Name, target.Image).TryGetValue(CopySources.Setting, out var sources))
+        if (present.TryGetValue(CopySources.Setting, out var sources))
             after = after.Add(CopySources.Setting, sources);
+
+        // Nor does it know what the server has added to them.
+        if (new TieringRules(settings, target.Image.Configs).TiersNewTopics
+            && present.TryGetValue(TopicConfigs.RemoteStorageEnable, out var isTiered))
+            after = after.Add(TopicConfigs.RemoteStorageEnable, isTiered);
         foreach (var config in configs)
         {
             if (config.Value is not { } value)
@@ -165,10 +171,11 @@ internal sealed class ConfigChanges(BrokerSettings settings, bool isCluster, IRa
             return unsafeChange;
         if (EncryptionRules.ChangeProblem(present, after, settings) is { } exposure)
             return exposure;
-        if (target.Type == ConfigResource.Topic && TieringRules.Problem(
-            target.Name, new EffectiveValues(settings, target.Image.Configs, present),
-            new EffectiveValues(settings, target.Image.Configs, after), settings) is { } tiering)
-            return tiering;
+        var tiering = new TieringRules(settings, target.Image.Configs);
+        if (target.Type == ConfigResource.Topic && tiering.TopicProblem(target.Name, present, after) is { } ofTopic)
+            return ofTopic;
+        if (target.Type == ConfigResource.Broker && tiering.BrokerProblem(after) is { } ofBroker)
+            return ofBroker;
         foreach (var name in present.Keys.Union(after.Keys))
         {
             var value = after.GetValueOrDefault(name);

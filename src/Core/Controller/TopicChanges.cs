@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller.Partitions;
 using Millrace.Core.Model;
@@ -107,8 +106,7 @@ internal sealed class TopicChanges(
         if (isRestored && !IsRestorable(topic, records))
             return new ApiError(ErrorCode.InvalidRequest, "The restored topic's id is taken, or its epoch is invalid.");
         var id = isRestored ? topic.RestoredId : randomness.NewUuid();
-        var configs = topic.Configs.GroupBy(config => config.Name)
-            .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!);
+        var configs = new TieringRules(settings, image.Configs).ConfigsOf(topic);
         result.TopicId = id;
         result.NumPartitions = count;
         result.ReplicationFactor = (short)factor;

@@ -65,10 +65,9 @@ internal sealed class TopicValidation(BrokerSettings settings)
                 return problem;
         }
 
-        var own = topic.Configs.GroupBy(config => config.Name)
-            .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!);
-        return LagProblem(image.Configs, own) ?? TieringRules.Problem(
-            topic.Name, before: null, new EffectiveValues(settings, image.Configs, own), settings);
+        var tiering = new TieringRules(settings, image.Configs);
+        var own = tiering.ConfigsOf(topic);
+        return LagProblem(image.Configs, own) ?? tiering.TopicProblem(topic.Name, before: own.Clear(), own);
     }
 
     /// <summary>Validates one topic config; null if it is valid.</summary>

@@ -55,16 +55,19 @@ internal sealed partial class PartitionLog
     /// consumers get an error on every replica instead of a silent gap, and a good copy can still repair it.
     /// </summary>
     /// <returns>Null while a transaction is open, whose marker may be in the range.</returns>
-    public byte[]? PlaceholderUpTo(UnreadableEnd end, Instant now)
+    public byte[]? PlaceholderUpTo(UnreadableEnd end, Instant now) =>
+        _producers.HasOpenTransactions || end.Offset <= LogEndOffset ? null
+        : Placeholder(LogEndOffset, end.Offset, Math.Max(end.Epoch.Value, LatestEpoch.Value), now);
+
+    /// <summary>An empty batch with a wrong checksum, which spans a range.</summary>
+    public static byte[] Placeholder(Offset from, Offset end, int leaderEpoch, Instant now)
     {
         const int crcAt = 17;
-        if (_producers.HasOpenTransactions || end.Offset <= LogEndOffset)
-            return null;
         using var builder = new RecordBatchBuilder
         {
-            BaseOffset = LogEndOffset.Value,
-            LastOffsetDelta = (int)Math.Min(end.Offset - LogEndOffset - 1, int.MaxValue),
-            PartitionLeaderEpoch = Math.Max(end.Epoch.Value, LatestEpoch.Value),
+            BaseOffset = from.Value,
+            LastOffsetDelta = (int)Math.Min(end - from - 1, int.MaxValue),
+            PartitionLeaderEpoch = leaderEpoch,
         };
         builder.Append(now.Milliseconds, default, default);
         byte[] batch = builder.Build()[..RecordBatch.HeaderSize].ToArray();

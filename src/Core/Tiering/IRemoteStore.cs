@@ -26,7 +26,7 @@ internal interface IRemoteStore : IDisposable
 
     /// <summary>
     /// Like <see cref="Put"/>, but fails with <see cref="RemoteError.AlreadyExists"/> if the key exists, so at most one
-    /// of several callers succeeds. After a retry, the existing object may be the caller's own.
+    /// of several callers with different contents succeeds. The existing object may be the caller's own.
     /// </summary>
     void Create(string key, IRemoteContent content, Action<RemoteFailure?> done);
 

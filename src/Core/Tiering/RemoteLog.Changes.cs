@@ -94,10 +94,10 @@ internal sealed partial class RemoteLog
     /// Deletes the objects that begin below an offset and that neither a committed manifest nor any later one can name.
     /// That is safe however old the manifest is, because later ones add only objects of later versions.
     /// </summary>
-    /// <returns>Whether it has left objects of a later version, which may be orphans too.</returns>
-    public async Task<bool> SweepAsync(RemoteManifest manifest, Offset below)
+    public async Task<SweepResult> SweepAsync(RemoteManifest manifest, Offset below)
     {
         bool hasLater = false;
+        long named = 0;
         await foreach (RemoteObject found in objects.ListAsync(Keys.Data))
         {
             string name = found.Key[Keys.Data.Length..];
@@ -107,11 +107,13 @@ internal sealed partial class RemoteLog
                 break;
             if (version > manifest.Version)
                 hasLater = true;
-            else if (!await IsNamedAsync(manifest, name, baseOffset))
+            else if (await IsNamedAsync(manifest, name, baseOffset))
+                named++;
+            else
                 await objects.DeleteAsync(found.Key);
         }
 
-        return hasLater;
+        return new SweepResult(hasLater, named);
     }
 
     private async Task<bool> IsNamedAsync(RemoteManifest manifest, string name, Offset baseOffset) =>
@@ -122,7 +124,10 @@ internal sealed partial class RemoteLog
     private async Task<RemoteSegment> WritePageAsync(RemoteManifest manifest, RemoteSegment[] segments) => new(
         await PutAsync(manifest, segments[0].BaseOffset, ".page", Encoded(segments)), IndexName: "",
         segments[0].BaseOffset, segments[^1].EndOffset, segments.Sum(it => it.Bytes),
-        segments.Max(it => it.MaxTimestamp), segments.Max(it => it.CreatedMs), segments.Length);
+        segments.Max(it => it.MaxTimestamp), segments.Max(it => it.CreatedMs), segments.Length)
+    {
+        IsLost = segments.Any(it => it.IsLost),
+    };
 
     private async Task<string> PutAsync(RemoteManifest manifest, Offset from, string suffix, IRemoteContent content)
     {
@@ -133,3 +138,7 @@ internal sealed partial class RemoteLog
 
     private static RemoteBytes Encoded<T>(T value) => new(RemoteFormat.Encode(value));
 }
+
+/// <param name="HasLater">Whether it has left objects of a later version, which may be orphans too.</param>
+/// <param name="Named">How many of the manifest's objects it has found.</param>
+internal readonly record struct SweepResult(bool HasLater, long Named);

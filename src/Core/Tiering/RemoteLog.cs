@@ -112,6 +112,8 @@ internal sealed partial class RemoteLog(RemoteObjects objects, Uuid topicId, int
     /// <summary>Downloads a chunk's batches as they are stored. The caller disposes the buffer.</summary>
     public async Task<PooledBuffer> ReadAsync(RemoteSegment segment, RemoteChunk chunk)
     {
+        if (segment.IsLost)
+            throw segment.Loss();
         var bytes = new PooledBuffer(chunk.Length);
         bytes.Advance(await ReadAsync(segment, chunk.Position, bytes.GetMemory(chunk.Length)[..chunk.Length]));
         if (bytes.Length == chunk.Length && Crc32C.Compute(bytes.Span) == chunk.Crc)

@@ -58,6 +58,10 @@ internal sealed record RemoteManifest
     [JsonIgnore]
     public int SegmentCount => Entries.Sum(entry => entry.Count);
 
+    /// <summary>A segment has its batches and an index.</summary>
+    [JsonIgnore]
+    public long ObjectCount => Pages.Count + (2L * SegmentCount);
+
     [JsonIgnore]
     public bool IsEmpty => StartOffset == EndOffset;
 
@@ -78,9 +82,16 @@ internal sealed record RemoteSegment(
     string Name, string IndexName, Offset BaseOffset, Offset EndOffset, long Bytes, long MaxTimestamp, long CreatedMs,
     int Count = 1)
 {
+    /// <summary>Whether a placeholder stands for the records. For a page, whether it has such a segment.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLost { get; init; }
+
     /// <summary>The time from which retention and the compaction lags count.</summary>
     [JsonIgnore]
     public long NewestMs => MaxTimestamp >= 0 ? MaxTimestamp : CreatedMs;
+
+    public RemoteDamageException Loss() =>
+        new(BaseOffset, EndOffset, "they were damaged on the broker's disk before their upload") { Name = Name };
 }
 
 /// <summary>All that a reader of one segment needs besides its batches.</summary>

@@ -3,6 +3,7 @@ using Millrace.Core.Log.Verification;
 using Millrace.Core.Model;
 using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Records;
+using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Tiering;
 
@@ -24,13 +25,16 @@ internal sealed class RemoteVerifier(
     /// <summary>The only topic to download; null for all.</summary>
     public string? Topic { get; init; }
 
+    /// <summary>Selects the topics by their ids.</summary>
+    public Predicate<Uuid> Includes { get; init; } = _ => true;
+
     /// <exception cref="RemoteStoreException">The store has failed.</exception>
     public async Task RunAsync()
     {
         OrderedDictionary<RemoteKeys, long> dataObjects = [];
         await foreach (RemoteObject found in objects.ListAsync(RemoteKeys.Topics))
         {
-            if (RemoteKeys.Parse(found.Key) is not { } keys)
+            if (RemoteKeys.Parse(found.Key) is not { } keys || !Includes(keys.TopicId))
                 continue;
             bool isData = found.Key.StartsWith(keys.Data, StringComparison.Ordinal);
             dataObjects[keys] = dataObjects.GetValueOrDefault(keys) + (isData ? 1 : 0);

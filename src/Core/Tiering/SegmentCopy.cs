@@ -31,7 +31,10 @@ internal sealed class SegmentCopy
 
     public byte[] Producers => ProducerSnapshot.Encode(_producers);
 
-    public uint LastBatchCrc { get; private set; }
+    public uint? LastBatchCrc { get; private set; }
+
+    /// <summary>Whether the last step has ended before a corrupt or missing batch.</summary>
+    public bool IsAtDamage { get; private set; }
 
     /// <summary>Copies the next few batches below an offset, and returns their size; 0 if none is left.</summary>
     /// <param name="distrust">Gets the offset of a corrupt batch that the log has taken for intact.</param>
@@ -39,8 +42,11 @@ internal sealed class SegmentCopy
     public int Step(Offset end, Action<Offset> distrust)
     {
         LogSlice slice = _log.Read(_writer.EndOffset, StepBytes, end, atLeastOneBatch: true);
+        IsAtDamage = slice.Error == ErrorCode.CorruptMessage;
+        if (IsAtDamage)
+            return 0;
         if (slice.Error != ErrorCode.None)
-            throw Unreadable(slice.Error);
+            throw new IOException($"the local log cannot be read at offset {_writer.EndOffset} ({slice.Error})");
         using var buffer = new PooledBuffer(slice.Length);
         buffer.Advance(slice.Length);
         slice.CopyTo(buffer.Span);
@@ -53,10 +59,28 @@ internal sealed class SegmentCopy
             copied += batch.SizeInBytes;
         }
 
-        if (copied == slice.Length)
-            return copied;
-        distrust(_writer.EndOffset);
-        throw Unreadable(ErrorCode.CorruptMessage);
+        IsAtDamage = copied < slice.Length;
+        if (IsAtDamage)
+            distrust(_writer.EndOffset);
+        return copied;
+    }
+
+    /// <summary>
+    /// Appends a placeholder for a damaged range. The range may have had markers, so the producer state ends the open
+    /// transactions. They are decided, and the index says which of them were aborted.
+    /// </summary>
+    public void SkipTo(Offset end)
+    {
+        foreach ((ProducerIdAndEpoch producer, TransactionMarker marker) in LostMarkers.Of(_producers, end, []))
+        {
+            RecordBatch.TryRead(marker.Encode(producer, _writer.Created), out RecordBatch ending);
+            _producers.Append(ending, _writer.Created);
+        }
+
+        byte[] bytes = PartitionLog.Placeholder(_writer.EndOffset, end, _log.EpochAt(end + -1).Value, _writer.Created);
+        RecordBatch.TryRead(bytes, out RecordBatch placeholder);
+        Append(placeholder);
+        LastBatchCrc = null;
     }
 
     /// <summary>Checks the base offset, which no checksum covers. The log may start inside its first batch.</summary>
@@ -72,7 +96,4 @@ internal sealed class SegmentCopy
         _writer.Append(batch.Bytes);
         LastBatchCrc = batch.Crc;
     }
-
-    private IOException Unreadable(ErrorCode error) =>
-        new($"the local log cannot be read at offset {_writer.EndOffset} ({error})");
 }

@@ -36,7 +36,7 @@ public sealed class HttpFactory(Func<DnsEndPoint, CancellationToken, Task<Socket
     public HttpMessageHandler SharedHandler(HttpOptions options) => _shared.GetOrAdd(options, NewHandler);
 
     private static HttpClient ClientOf(HttpMessageHandler handler, HttpOptions options, bool ownsHandler) =>
-        new(handler, ownsHandler)
+        new(options.BuffersDocuments ? new DocumentBuffer(handler, options.MaxResponseBytes) : handler, ownsHandler)
         {
             Timeout = options.Timeout,
             MaxResponseContentBufferSize = options.MaxResponseBytes,

@@ -19,6 +19,12 @@ public sealed record HttpOptions
     /// <summary>The size of a response that is buffered.</summary>
     public int MaxResponseBytes { get; init; } = 64 << 20;
 
+    /// <summary>
+    /// Receives errors and XML whole before a client returns them. An SDK parses them with reads that cannot be
+    /// cancelled, and takes a cut error for another one.
+    /// </summary>
+    public bool BuffersDocuments { get; init; }
+
     /// <summary>Off by default, because a redirect would send a request's body and headers to another server.</summary>
     public bool FollowsRedirects { get; init; }
 

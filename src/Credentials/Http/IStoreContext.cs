@@ -10,8 +10,11 @@ public interface IStoreContext
 {
     HttpFactory Http { get; }
 
-    /// <summary>The time for one request, including its upload.</summary>
-    TimeSpan RequestTimeout => TimeSpan.FromMinutes(5);
+    /// <summary>The time after which a request is abandoned. It starts again while a stream is uploaded.</summary>
+    TimeSpan StallTimeout => TimeSpan.FromMinutes(5);
+
+    /// <summary>Whether the operator has chosen the address, so that it may get the server's own tokens.</summary>
+    bool IsOfOperator => false;
 
     /// <summary>The exception for a property that does not fit the others.</summary>
     Exception Invalid(ConfigDefinition property, string problem);

@@ -22,6 +22,9 @@ public sealed record TokenLogin(TokenIssuer Issuer, string Id, HttpFactory Http)
     /// <summary>Entra's token endpoint.</summary>
     public string Endpoint { get; init; } = "";
 
+    public static string EndpointOfTenant(string tenant) =>
+        $"https://login.microsoftonline.com/{tenant}/oauth2/v2.0/token";
+
     /// <summary>Whether a secret may be sent there.</summary>
     public static bool IsSafeEndpoint(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };

@@ -1,4 +1,6 @@
 using Millrace.Broker.Hosting;
+using Millrace.Connect.ClickHouse;
+using Millrace.Connect.ClickHouse.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Http.BigQuery;
 using Millrace.Connect.Http.Requests;
@@ -93,6 +95,9 @@ internal static class Plugins
             .WithUrls(["mongodb", "mongodb+srv"], name => new MongoTargetScheme(name)),
         InstalledPlugin.Sink("io.debezium.connector.mongodb.MongoDbSinkConnector",
             () => new SinkPlugin(new MongoSink(MongoFlavor.Debezium))),
+        InstalledPlugin.Sink("com.clickhouse.kafka.connect.ClickHouseSinkConnector",
+            () => new SinkPlugin(new ClickHouseSink()))
+            .WithUrls(["clickhouse"], _ => new ClickHouseScheme()),
     ]);
 
     /// <summary>The same plugins, whose connectors log in to the node's cluster as their principals.</summary>

@@ -20,6 +20,10 @@ internal static class RemoteStoreSettings
                 report.Refuse(given[TieringConfigs.SystemEnable], $"needs {RemoteStoreConfigs.Url}, such as "
                     + "s3://BUCKET/PREFIX. Segments that a plugin of Kafka has uploaded cannot be read");
                 break;
+            case (false, _) when broker[TieringConfigs.TiersNewTopics]:
+                report.Refuse(given[TieringConfigs.TiersNewTopics],
+                    $"needs a store: set {TieringConfigs.SystemEnable}=true and {RemoteStoreConfigs.Url}");
+                break;
             case (false, HasUrl: true):
                 report.Warn(url!, $"no effect without {TieringConfigs.SystemEnable}=true");
                 break;

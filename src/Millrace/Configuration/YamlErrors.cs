@@ -33,6 +33,9 @@ internal static class YamlErrors
         var tab = Array.FindIndex(lines, (int)Math.Clamp(start - 1, 0, lines.Length), HasTabIndentation) + 1;
         if (tab > 0 && (tab <= end || error.Message.Contains("tab", StringComparison.Ordinal)))
             return (tab, "the line is indented with a tab; indent with spaces");
+        var space = Array.FindIndex(lines, line => line.Contains(":\u00a0") || line.TrimStart(' ') is ['\u00a0', ..]);
+        if (space >= 0 && space < end)
+            return (space + 1, "the line has a no-break space; type a plain one");
         var cause = Array.Find(Causes, known => error.Message.Contains(known.Word, StringComparison.Ordinal)).Cause;
         return (start, cause ?? (end > start ? $"see lines {start} to {end}; {Layout}" : Layout));
     }

@@ -2,86 +2,200 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Admin.Connectors;
-using Millrace.Backups;
+using Millrace.Backups.Stored;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Topics;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Syntax;
 
 namespace Millrace.Restoring;
 
 /// <summary>
-/// The stored connectors after a restore. A source with emptied topics is stopped, because it would continue after its
-/// position, and its topics would pass for whole tables. Pure.
+/// The stored connectors after a restore. A capture gets a request to repair. A plain source with emptied topics is
+/// stopped, because it would continue after its position, and its topics would pass for whole tables. Pure.
 /// </summary>
 internal sealed class RestoredConnectors
 {
-    public RestoredConnectors(Backup backup)
+    private const string CaptureProperty = "pipeline.source";
+
+    public RestoredConnectors(Backup backup, RestorePlan plan)
     {
         Rows = [.. backup.RowsOf(IConnectors.Topic)];
-        var stored = Rows.Where(row => KeyOf(row).StartsWith(ConnectorConfigs.Connector, StringComparison.Ordinal))
-            .ToLookup(row => KeyOf(row)[ConnectorConfigs.Connector.Length..]);
+        var stored = ByName(Rows);
         foreach (var connector in stored.Where(it => backup.Root.Point!.MasterKeyId is null && it.Any(HasSecrets)))
         {
             Notes.Add($"Connector {connector.Key} needs its secrets again, because the cluster had no master key. If "
                 + "you still have connector-secrets.key, copy it into the data directory instead.");
         }
 
+        var properties = stored.ToDictionary(it => it.Key, it => PropertiesOf(it.First()));
+        var captures = CapturesOf(properties);
+        foreach (var name in captures)
+            RequestRepair(name, stored[name].First(), plan.TimeMs);
+
         var emptied = backup.EmptiedTopics();
-        var sources = backup.RowsOf(PointTaker.SourceOffsetsTopic).SelectMany(SourceOf).Distinct().ToList();
-        foreach (var connector in stored)
+        List<string> lacking = [.. emptied, .. backup.Point.IncompleteTopics().Except(backup.Tables.Keys)];
+        var ownTopics = OwnOffsetTopics(Rows);
+        Offsets = ownTopics.Values.Where(backup.Tables.ContainsKey).Append(ServiceTables.SourceOffsets).Distinct()
+            .ToDictionary(topic => topic, topic => backup.RowsOf(topic).ConvertAll(Marked));
+        var plain = Offsets.Values.SelectMany(rows => rows).Select(SourceOf).OfType<SourceKey>()
+            .Where(it => !captures.Contains(it.Name)).ToLookup(it => it.Name);
+        var unknown = ownTopics.Where(it => lacking.Count > 0 && !Offsets.ContainsKey(it.Value)
+            && backup.Image.Find(it.Value) is not null).ToDictionary();
+        foreach (var keys in plain.Where(it => !unknown.ContainsKey(it.Key)))
+            RestorePlain(keys, stored[keys.Key].FirstOrDefault(), lacking);
+        foreach (var (name, topic) in unknown)
         {
-            if (PropertyOf(connector.First(), "journal.topic") is not { Length: > 0 } journal)
-                continue;
-
-            // Without its journal, a capture does not continue after its position, so it need not be stopped.
-            if (emptied.Contains(journal))
-                sources.RemoveAll(source => source.Name == connector.Key);
-            Notes.Add($"Source {connector.Key} lacks the end of its journal, so its pipelines compare their tables and "
-                + "copy what differs. If it reports a gap, run "
-                + $"'millrace pipeline resync {PropertyOf(connector.First(), "topic.prefix")}'.");
+            Stop(name, stored[name].First(), $"the restore point has no copy of its offsets in {topic}, and some "
+                + $"topics lack records. Check its topics and 'millrace connector offsets {name}' before you run "
+                + $"'millrace connector resume {name}'.");
         }
 
-        foreach (var (name, prefix) in sources)
+        if (plan.StopsConnectors && stored.Count > 0)
         {
-            if (emptied.Find(topic => topic.StartsWith($"{prefix}.", StringComparison.Ordinal)) is not { } lost)
-            {
-                Notes.Add($"Source {name} continues from the restore point. It reports a gap if its database no longer "
-                    + "has the later changes; gap.policy=resync then reads the tables again.");
-            }
-            else if (stored[name].FirstOrDefault() is { } definition)
-            {
-                var (key, value) = ConnectorConfigs.RecordOf(name, TargetState.Stopped);
-                Rows.Add(definition with { Key = Encoding.UTF8.GetBytes(key), Value = value });
-                Notes.Add($"Source {name} is stopped, because topics such as {lost} are empty. Run 'millrace connector "
-                    + $"resume {name}', and refill them with 'millrace cdc snapshot'.");
-            }
-            else
-            {
-                Notes.Add($"Source {name} has empty topics, such as {lost}. If you start it from a file, refill them "
-                    + "with 'millrace cdc snapshot'.");
-            }
+            Rows.AddRange(stored.Select(connector => Stopped(connector.Key, connector.First())));
+            Notes.Add("All connectors are stopped. Each acts on its real database once you resume it.");
         }
+
+        SinkGroups =
+        [
+            .. properties.Where(it => IsSink(it.Value)).Select(it => SinkProperties.GroupOf(it.Key, it.Value)),
+        ];
+        var ofCaptures = captures.SelectMany(name => TopicsOf(name, properties[name], backup)).ToHashSet();
+        var ofViews = backup.RowsOf(CatalogTopic.Name).Select(row => TopicOfSource(row, properties)).ToHashSet();
+        Refilled = [.. emptied.Where(topic => ofViews.Contains(topic) || ofCaptures.Contains(topic))];
+
+        TableRow Marked(TableRow offset) =>
+            SourceOf(offset) is { IsCdcPosition: true } source && !captures.Contains(source.Name)
+                ? offset with { Value = RestoredPosition.Marked(offset.Value) }
+                : offset;
     }
 
     public List<TableRow> Rows { get; }
 
+    /// <summary>The sources' positions, by their topics.</summary>
+    public Dictionary<string, List<TableRow>> Offsets { get; }
+
+    public List<string> SinkGroups { get; }
+
+    /// <summary>The emptied topics of captures' tables and views, which get all of their rows again.</summary>
+    public HashSet<string> Refilled { get; }
+
     /// <summary>What the operator has to know or do, as sentences.</summary>
     public List<string> Notes { get; } = [];
 
+    /// <summary>The offset.storage.topic of each plain source that has its own. A capture's position is not needed.
+    /// </summary>
+    public static Dictionary<string, string> OwnOffsetTopics(List<TableRow> connectors)
+    {
+        var properties = ByName(connectors).ToDictionary(it => it.Key, it => PropertiesOf(it.First()));
+        return new(
+            from source in properties.ExceptBy(CapturesOf(properties), it => it.Key)
+            let topic = (source.Value.GetValueOrDefault("offset.storage.topic")
+                ?? source.Value.GetValueOrDefault("offsets.storage.topic"))?.Trim()
+            where topic is not (null or "" or ServiceTables.SourceOffsets) && !IsSink(source.Value)
+            select KeyValuePair.Create(source.Key, topic));
+    }
+
+    private static ILookup<string, TableRow> ByName(List<TableRow> connectors) => connectors
+        .Where(row => KeyOf(row).StartsWith(ConnectorConfigs.Connector, StringComparison.Ordinal))
+        .ToLookup(row => KeyOf(row)[ConnectorConfigs.Connector.Length..]);
+
+    private static List<string> CapturesOf(Dictionary<string, Dictionary<string, string>> properties) =>
+    [
+        .. properties.Where(it => it.Value.GetValueOrDefault("journal.topic") is { Length: > 0 })
+            .Select(it => it.Key).Union(properties.Values.Select(it => it.GetValueOrDefault(CaptureProperty, "")))
+            .Where(properties.ContainsKey),
+    ];
+
+    private static bool IsSink(Dictionary<string, string> properties) =>
+        properties.ContainsKey("topics") || properties.ContainsKey("topics.regex");
+
+    private void RequestRepair(string name, TableRow capture, long timeMs)
+    {
+        if (Parse(capture.Value) is not JsonObject record)
+            return;
+        record[ConnectorConfigs.RestoredAt] = timeMs;
+        Rows[Rows.IndexOf(capture)] = capture with { Value = Encoding.UTF8.GetBytes(record.ToJsonString()) };
+        Notes.Add($"The pipelines and views of source {name} compare their tables with the database, and copy what "
+            + "differs.");
+    }
+
+    /// <param name="definition">Null for a source that is started from a file.</param>
+    /// <param name="lacking">The topics that lack records.</param>
+    private void RestorePlain(IGrouping<string, SourceKey> keys, TableRow? definition, List<string> lacking)
+    {
+        var (name, first) = (keys.Key, keys.First());
+        var properties = definition is null ? null : PropertiesOf(definition);
+        var lost = lacking.Find(topic => keys.Any(key => key.MayWrite(topic, properties)));
+        if (lost is not null && definition is not null)
+        {
+            Stop(name, definition, $"topics such as {lost} lack records. To repair that, {first.Refill(true)}.");
+        }
+        else if (lost is not null)
+        {
+            Notes.Add($"Source {name} may lack records in topics such as {lost}. If you start it from a file and they "
+                + $"are its topics, {first.Refill(false)}.");
+        }
+        else if (first.CdcPrefix is not null)
+        {
+            Notes.Add($"Source {name} continues from the restore point. If its database no longer has the later "
+                + "changes, it reads the tables again, unless its gap.policy or snapshot.mode forbids that.");
+        }
+    }
+
+    private void Stop(string name, TableRow definition, string reason)
+    {
+        Rows.Add(Stopped(name, definition));
+        Notes.Add($"Source {name} is stopped, because {reason}");
+    }
+
+    private static TableRow Stopped(string name, TableRow definition)
+    {
+        var (key, value) = ConnectorConfigs.RecordOf(name, TargetState.Stopped);
+        return definition with { Key = Encoding.UTF8.GetBytes(key), Value = value };
+    }
+
+    /// <summary>
+    /// A topic that only shares the capture's prefix is not refilled, so its sinks must keep their rows. The backup may
+    /// lack the list of its topics. They have a schema and a table in their names, and a limit for large rows.
+    /// </summary>
+    private static IEnumerable<string> TopicsOf(string capture, Dictionary<string, string> properties, Backup backup)
+    {
+        var prefix = properties.GetValueOrDefault("topic.prefix", "");
+        var stored = backup.RowsOf(ServiceTables.SourceOffsets)
+            .Where(row => SourceOf(row) is { CdcPrefix: not null, IsCdcPosition: false } it && it.Name == capture)
+            .SelectMany(state => StoredTopics.Of(state.Value)).ToList();
+        var likely = backup.Image.Topics.Values.Where(topic => topic.Configs.ContainsKey("max.message.bytes"))
+            .Select(topic => topic.Name).Where(name => IsOf(prefix, name) && name.LastIndexOf('.') > prefix.Length);
+        return (stored.Count > 0 ? stored : likely).Append($"{prefix}.transaction");
+    }
+
+    private static bool IsOf(string prefix, string topic) => topic.StartsWith($"{prefix}.", StringComparison.Ordinal);
+
+    /// <summary>The topic of an entry in SQL's catalog, if that is a source's view or the sink of one.</summary>
+    private static string? TopicOfSource(TableRow entry, Dictionary<string, Dictionary<string, string>> connectors) =>
+        JsonSerializer.Deserialize<CatalogEntry>(entry.Value, JsonSerializerOptions.Web) switch
+        {
+            { SinkInput: not null } sink => connectors.GetValueOrDefault(sink.Name)?.GetValueOrDefault("topics"),
+            { Source: not null, Kind: ObjectKind.MaterializedView } view => view.FirstName ?? view.Name,
+            _ => null,
+        };
+
     private static string KeyOf(TableRow row) => Encoding.UTF8.GetString(row.Key);
 
-    private static string? PropertyOf(TableRow connector, string name) =>
+    private static Dictionary<string, string> PropertiesOf(TableRow connector) =>
         Parse(connector.Value) is JsonObject record && record["properties"] is JsonObject properties
-            ? properties[name]?.ToString()
-            : null;
+            ? properties.ToDictionary(it => it.Key, it => $"{it.Value}")
+            : [];
 
     private static bool HasSecrets(TableRow connector) =>
         Parse(connector.Value) is JsonObject record && record["encrypted"] is not null;
 
-    /// <summary>The key of a CDC position has the connector's name and its topic.prefix.</summary>
-    private static IEnumerable<(string Name, string Prefix)> SourceOf(TableRow position) =>
-        Parse(position.Key) is JsonArray and [{ } name, JsonObject partition]
-        && (partition["server"] ?? partition["server_id"]) is { } prefix
-            ? [($"{name}", $"{prefix}")]
-            : [];
+    private static SourceKey? SourceOf(TableRow offset) =>
+        Parse(offset.Key) is JsonArray and [{ } name, JsonObject partition] ? new($"{name}", partition) : null;
 
     private static JsonNode? Parse(byte[] json)
     {

@@ -4,8 +4,7 @@ namespace Millrace.Tiering;
 
 /// <summary>An upload's content as the stream that SDKs take. Once it is disposed, the content is not read again,
 /// although a cancelled request may still be running.</summary>
-/// <param name="onProgress">Runs after each read of the content, and may throw to end the upload.</param>
-internal sealed class ContentStream(IRemoteContent content, Action onProgress) : Stream
+internal sealed class ContentStream(IRemoteContent content, CancellationToken cancellation) : Stream
 {
     private readonly Lock _gate = new();
     private bool _isDisposed;
@@ -25,11 +24,19 @@ internal sealed class ContentStream(IRemoteContent content, Action onProgress) :
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
+            cancellation.ThrowIfCancellationRequested();
             var count = (int)Math.Clamp(Length - Position, 0, buffer.Length);
-            if (count > 0)
-                content.Read(Position, buffer[..count]);
+            try
+            {
+                if (count > 0)
+                    content.Read(Position, buffer[..count]);
+            }
+            catch (IOException unreadable)
+            {
+                // The store would take an IOException for the network's, and repeat the upload.
+                throw new InvalidDataException(unreadable.Message);
+            }
             Position += count;
-            onProgress();
             return count;
         }
     }

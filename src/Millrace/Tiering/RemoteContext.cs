@@ -12,8 +12,9 @@ internal sealed class RemoteContext : IStoreContext
 
     public HttpFactory Http => HttpFactory.Unrestricted;
 
-    /// <summary>A segment may take long on a slow link. The store itself ends a call that stalls.</summary>
-    public TimeSpan RequestTimeout => TimeSpan.FromHours(6);
+    public TimeSpan StallTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    public bool IsOfOperator => true;
 
     public Exception Invalid(ConfigDefinition property, string problem) =>
         new FormatException($"{property}: {problem}");

@@ -49,9 +49,11 @@ internal sealed class RemoteLocation : SettingValues
     }
 
     /// <summary>Returns the store, which connects when it is first used.</summary>
-    public RemoteStore Open() => new(Url, Prefix, async cancellation => _kind is null
-        ? new FileStore(Directory!, RemoteContext.Instance)
-        : await _kind.OpenAsync(this, _given.Keys, RemoteContext.Instance, cancellation));
+    public RemoteStore Open() => Open(RemoteContext.Instance);
+
+    public RemoteStore Open(RemoteContext context) => new(Url, Prefix, async cancellation => _kind is null
+        ? new FileStore(Directory!, context)
+        : await _kind.OpenAsync(this, _given.Keys, context, cancellation));
 
     public override string TextOf(ConfigDefinition setting) => _given.GetValueOrDefault(setting.Name, setting.Default!);
 

@@ -16,11 +16,9 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     private readonly Lock _gate = new();
     private Task<IObjectStore>? _opened;
     private Task<bool>? _checked;
+    private Task<bool>? _isOrdered;
 
     public string Url => url;
-
-    /// <summary>The time after which a call without progress fails.</summary>
-    public TimeSpan StallTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns the store of a folder, such as "a/b". The caller disposes it.</summary>
     public RemoteStore Below(string folder) => new($"{url}/{folder}", $"{root}{folder}/", open);
@@ -39,13 +37,13 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     public void List(string prefix, string? page, int limit, Action<RemoteResult<RemotePage>> done) =>
         Report(() => ListAsync(prefix, page, limit), done);
 
-    public void Delete(string key, Action<RemoteFailure?> done) => Report(() => CallAsync(async (store, stall) =>
+    public void Delete(string key, Action<RemoteFailure?> done) => Report(() => CallAsync(async (store, closing) =>
     {
-        await store.DeleteAsync(PathOf(key), stall.Token);
+        await store.DeleteAsync(PathOf(key), closing);
         return true;
     }), result => done(result.Failure));
 
-    /// <summary>Checks the login, the rights to write and delete, and conditional writes.</summary>
+    /// <summary>Checks the login, the rights to write and delete, conditional writes and the order of lists.</summary>
     public void Check(Action<RemoteFailure?> done) => Report(CheckAsync, result => done(result.Failure));
 
     public void Dispose()
@@ -69,23 +67,23 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     }
 
     private Task<byte[]> GetAsync(string key) =>
-        CallAsync(async (store, stall) => await store.DownloadAsync(PathOf(key), stall.Token) ?? throw Missing(key));
+        CallAsync(async (store, closing) => await store.DownloadAsync(PathOf(key), closing) ?? throw Missing(key));
 
-    private Task<int> ReadAsync(string key, long position, Memory<byte> target) => CallAsync(async (store, stall) =>
+    private Task<int> ReadAsync(string key, long position, Memory<byte> target) => CallAsync(async (store, closing) =>
     {
         if (target.IsEmpty)
             return 0;
         var isArray = MemoryMarshal.TryGetArray<byte>(target, out var array);
         var buffer = isArray ? array : new byte[target.Length];
-        var count = await store.ReadRangeAsync(PathOf(key), position, buffer, stall.Token) ?? throw Missing(key);
+        var count = await store.ReadRangeAsync(PathOf(key), position, buffer, closing) ?? throw Missing(key);
         if (!isArray)
             buffer.AsMemory(0, count).CopyTo(target);
         return count;
     });
 
-    private Task<RemotePage> ListAsync(string prefix, string? page, int limit) => CallAsync(async (store, stall) =>
+    private Task<RemotePage> ListAsync(string prefix, string? page, int limit) => CallAsync(async (store, closing) =>
     {
-        var found = await store.ListAsync(PathOf(prefix), page, Math.Min(limit, IRemoteStore.MaxPageSize), stall.Token);
+        var found = await store.ListAsync(PathOf(prefix), page, Math.Min(limit, IRemoteStore.MaxPageSize), closing);
         return new RemotePage([.. found.Objects.Select(it => new RemoteObject(it.Key[root.Length..], it.Length))],
             string.IsNullOrEmpty(found.Next) ? null : found.Next);
     });
@@ -98,22 +96,35 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
     }
 
     private Task<bool> UploadAsync(string key, IRemoteContent content, bool overwrite) =>
-        CallAsync(async (store, stall) =>
+        CallAsync(async (store, closing) =>
         {
-            await using var stream = new ContentStream(content, () =>
-            {
-                stall.Token.ThrowIfCancellationRequested();
-                stall.CancelAfter(StallTimeout);
-            });
-            return await store.UploadAsync(PathOf(key), stream, overwrite, stall.Token);
+            await using var stream = new ContentStream(content, closing);
+            return await store.UploadAsync(PathOf(key), stream, overwrite, closing);
         });
 
-    private Task<bool> CheckAsync() => UntilSuccess(ref _checked, () => CallAsync(async (store, stall) =>
+    private async Task<bool> CheckAsync() => await CheckFenceAsync() && await ListsInOrderAsync() ? true
+        : throw RemoteContext.Instance.Refused(
+            $"{url} does not list its keys in order, so the newest version of an object cannot be found",
+            "use a general purpose bucket, not a directory bucket");
+
+    /// <summary>The result is kept either way, because the order is a property of the bucket.</summary>
+    private Task<bool> ListsInOrderAsync() => UntilSuccess(ref _isOrdered, () => CallAsync(async (store, closing) =>
+    {
+        var prefix = $"probe/{Guid.NewGuid():N}-";
+        var shuffled = "4170536".Select(digit => prefix + digit).ToList();
+        await Task.WhenAll(shuffled.Select(key => UploadAsync(key, new RemoteBytes(new byte[1]), overwrite: true)));
+        var listed = await new RemoteObjects(this).ListAsync(prefix).Select(it => it.Key).ToListAsync(closing);
+        foreach (var key in shuffled)
+            await store.DeleteAsync(PathOf(key), closing);
+        return listed.SequenceEqual(listed.Order(StringComparer.Ordinal));
+    }));
+
+    private Task<bool> CheckFenceAsync() => UntilSuccess(ref _checked, () => CallAsync(async (store, closing) =>
     {
         var key = $"probe/{Guid.NewGuid():N}";
         var isFenced = await UploadAsync(key, new RemoteBytes("first"u8.ToArray()), overwrite: false)
             && !await UploadAsync(key, new RemoteBytes("second"u8.ToArray()), overwrite: false);
-        await store.DeleteAsync(PathOf(key), stall.Token);
+        await store.DeleteAsync(PathOf(key), closing);
         return isFenced ? true : throw RemoteContext.Instance.Refused(
             $"{url} ignores conditional writes, so a former leader could overwrite its successor's objects",
             "use a store, or a version of it, that supports If-None-Match");
@@ -126,20 +137,18 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
             return attempt is { IsFaulted: false, IsCanceled: false } ? attempt : attempt = Task.Run(start);
     }
 
-    /// <summary>Runs a call with its timeout. It fails only with a <see cref="RemoteStoreException"/>.</summary>
-    private async Task<T> CallAsync<T>(Func<IObjectStore, CancellationTokenSource, Task<T>> call)
+    /// <summary>Runs a call, which fails only with a <see cref="RemoteStoreException"/>.</summary>
+    private async Task<T> CallAsync<T>(Func<IObjectStore, CancellationToken, Task<T>> call)
     {
         try
         {
-            using var stall = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-            stall.CancelAfter(StallTimeout);
-            return await call(await UntilSuccess(ref _opened, () => open(stall.Token)), stall);
+            var closing = _closing.Token;
+            return await call(await UntilSuccess(ref _opened, () => open(closing)), closing);
         }
         catch (Exception e) when (e is not RemoteStoreException)
         {
-            var reason = e is OperationCanceledException ? $"no progress for {StallTimeout.TotalSeconds} s" : e.Message;
             throw RemoteContext.Instance.Unavailable(
-                _closing.IsCancellationRequested ? $"{url} is closed" : $"{url} is not available: {reason}", e);
+                _closing.IsCancellationRequested ? $"{url} is closed" : $"{url} is not available: {e.Message}", e);
         }
     }
 

@@ -1,4 +1,4 @@
-using Millrace.Backups;
+using Millrace.Backups.Owning;
 using Millrace.Base;
 
 namespace Millrace.Tiering;

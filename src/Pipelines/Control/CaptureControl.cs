@@ -73,12 +73,15 @@ internal sealed class CaptureControl(IConnectors connectors)
 
         // The tables are read with the given login, so sharing a capture needs one that works.
         var config = setup.Admit(properties);
+        await new CaptureChecks(connectors, config).ConnectAsync(remedy: null, cancellation);
+        properties = properties.With(
+            [new(JournalProperties.TopicSuffixes.Name, await SuffixesAsync(config, shared, cancellation))]);
+        config = setup.Admit(properties);
         var checks = new CaptureChecks(connectors, config)
         {
             Reader = CaptureReader.Sql,
             IgnoresCascades = request.IgnoreCascades == true,
         };
-        await checks.ConnectAsync(remedy: null, cancellation);
         var survey = new SourceSurvey(connectors.Plugins, config) { TakesKeyless = scheme.HasDefinitions };
         var tables = await survey.TablesAsync(cancellation);
         var names = await survey.CheckNamesAsync(request, tables, cancellation);
@@ -158,6 +161,17 @@ internal sealed class CaptureControl(IConnectors connectors)
             properties[MigrationProperties.Backfill.Name] = "always";
         }
         return properties;
+    }
+
+    /// <summary>A new capture's topics have their plain names, unless two tables would then share one.</summary>
+    private async Task<string> SuffixesAsync(
+        ConnectorConfig capture, NearbySource? shared, CancellationToken cancellation)
+    {
+        if (shared is not null)
+            return shared.Properties.GetValueOrDefault(JournalProperties.TopicSuffixes.Name, "");
+        var tables = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(cancellation);
+        return tables.DistinctBy(table => table.Topic.Replace('.', '_')).Count() == tables.Count ? ""
+            : TopicSuffixes.For(tables.Select(table => (table.Schema, table.Name)));
     }
 
     private async Task PatchAsync(string capture, Dictionary<string, string?> change)

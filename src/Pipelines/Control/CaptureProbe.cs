@@ -14,46 +14,12 @@ namespace Millrace.Pipelines.Control;
 internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source, LogEnd log)
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5), StallTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(15), Tick = TimeSpan.FromMilliseconds(50);
 
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 2, MaxMs: 200);
 
     /// <summary>Whether the connector follows a database's log, which the other members need.</summary>
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
         && source.All.GetValueOrDefault(SnapshotProperties.Mode) != "initial_only";
-
-    /// <summary>Whether a connector in this state needs nobody's help, so that it is worth a wait.</summary>
-    public static bool ContinuesByItself(string state) => state is "RUNNING" or "UNASSIGNED" or "RESTARTING";
-
-    /// <summary>
-    /// Waits until a capture that has to search for migrations and new tables has found those that exist now.
-    /// </summary>
-    /// <returns>False if the capture stops, or if that takes too long, as when a table is locked.</returns>
-    public async Task<bool> AwaitDefinitionsAsync(CancellationToken cancellation)
-    {
-        var database = ((ICapturePlugin)connectors.Plugins.Of(source.Given)).CopySourceOf(source, _ => { });
-        using var journal = new CaptureJournal(source, connectors.BootstrapServers);
-        (string? State, int Unfollowed)? compared = null;
-        for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < SearchTimeout; await Task.Delay(Tick, cancellation))
-        {
-            if (!connectors.States.Any(it => it.Name == source.Name && ContinuesByItself(it.State)))
-                return false;
-            if (await journal.EndAsync(cancellation) is not { } end)
-                continue;
-            var state = await journal.StateAtAsync(end, cancellation);
-            var unfollowed = connectors.States.Where(it => it.Name == source.Name).SelectMany(it => it.Findings)
-                .Select(finding => UnfollowedTables.TableOf(finding)?.Name).OfType<string>().ToList();
-            if (compared == (state, unfollowed.Count))
-                continue;
-            compared = (state, unfollowed.Count);
-            await using var view = await database.OpenViewAsync(readers: 0, end.Source, cancellation);
-            var expected = view.Tables.Select(table => table.Names.FullName).Except(unfollowed).ToHashSet();
-            if (await view.AgreesAsync(state, tables: null, cancellation)
-                && expected.IsSubsetOf(view.Tables.Select(table => table.Names.FullName)))
-                return true;
-        }
-        return false;
-    }
 
     /// <summary>Waits until the connector has written all that the database has committed, and ended its snapshots.
     /// </summary>
@@ -75,7 +41,7 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
         for (var attempt = 0; ; attempt++)
         {
             var state = connectors.States.FirstOrDefault(it => it.Name == source.Name);
-            if (state is null || !ContinuesByItself(state.State))
+            if (state is null || !CaptureWait.ContinuesByItself(state.State))
                 return $"connector {source.Name} is {state?.State ?? "MISSING"}";
             if (CaptureReport.Of(state).Topics is { Phase: RunPhase.Failed })
                 return $"connector {source.Name} has stopped writing its topics";

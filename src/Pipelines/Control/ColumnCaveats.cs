@@ -23,6 +23,15 @@ public static class ColumnCaveats
             { Severity = Severity.Hint };
     }
 
+    /// <summary>The question about times with a digit that the target lacks, if there are any.</summary>
+    internal static IEnumerable<Finding> OfSeventhDigits(IEnumerable<(string Table, string Column)> columns)
+    {
+        if (Names(columns) is { Length: > 0 } names)
+            yield return new Finding("time_digits", "the target holds six digits of a second, and these columns have "
+                + $"seven: {names}", "give --time-digits 6 to cut the seventh off, except in keys. With --time-digits "
+                + "7, a value whose seventh digit is not 0 stops the pipeline");
+    }
+
     private static string Names(IEnumerable<(string Table, string Column)> columns) => string.Join(", ",
         columns.GroupBy(it => it.Table, it => it.Column, (table, names) => $"{table} ({string.Join(", ", names)})"));
 }

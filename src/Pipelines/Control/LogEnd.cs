@@ -2,13 +2,16 @@ using System.Text;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Control;
 
 /// <param name="Covers">Whether a position, as JSON, has all that the database had committed before.</param>
 /// <param name="CatalogStamp">See <see cref="ITableScanner.CatalogStampAsync"/>.</param>
-internal sealed record LogReading(Func<string, bool> Covers, string CatalogStamp);
+/// <param name="Capture">As it was at the login, so its secrets may be outdated.</param>
+internal sealed record LogReading(
+    Func<string, bool> Covers, string CatalogStamp, bool HidesMigrations, ConnectorConfig Capture);
 
 /// <summary>Asks a capture's database for the end of its log, on a connection that it keeps. Thread-safe.</summary>
 internal sealed class LogEnd(IConnectors connectors, string capture)
@@ -85,7 +88,7 @@ internal sealed class LogEnd(IConnectors connectors, string capture)
     {
         var end = await scanner.EndAsync(cancellation);
         return new LogReading(position => scanner.Access.Parse(Encoding.UTF8.GetBytes(position)).Covers(end),
-            await scanner.CatalogStampAsync(cancellation));
+            await scanner.CatalogStampAsync(cancellation), scanner.HidesMigrations, scanner.Access.Config);
     }
 
     private async Task CloseWhenIdleAsync(Connection connection)

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
@@ -8,6 +9,9 @@ namespace Millrace.Pipelines.Control;
 /// <summary>The change of a <see cref="SqlSource"/>, which has no sink and no target to check.</summary>
 internal sealed partial class PipelineChange
 {
+    /// <summary>If it is set, it gets all tables that the source has after the change.</summary>
+    public List<DescribedTable>? Surveyed { get; init; }
+
     /// <param name="store">Stores the definition, before and after the capture changes; null for a dry run.</param>
     public async Task<PipelinePlan> RunForSqlAsync(Func<string, Task>? store)
     {
@@ -19,7 +23,7 @@ internal sealed partial class PipelineChange
         var hasOtherRules = await TakeRulesAsync(capture);
         var config = capture.Resolve();
         var plan = new PipelinePlan(stored.Name, Exists: true);
-        if (hasOtherSelection || hasOtherRules || hasOtherLogin)
+        if (hasOtherSelection || hasOtherRules || hasOtherLogin || Surveyed is not null)
             plan = await PlanSqlTablesAsync(plan, config);
         await CheckEventTriggerAsync(capture);
         plan = WithFindings(plan);
@@ -46,6 +50,7 @@ internal sealed partial class PipelineChange
         await checks.ConnectAsync(remedy: null, cancellation);
         var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = _source.HasDefinitions };
         var tables = await survey.TablesAsync(cancellation);
+        Surveyed?.AddRange(tables.Select(table => table.Published));
         var before = new TableSelection(stored.Capture);
         var copied = tables.FindAll(table => _hasOtherSource || !before.Includes(table.Listed)
             || table.HasOtherColumns(before, survey.Selection) || LinesOf(table.Names.FullName).Any());

@@ -131,6 +131,8 @@ internal sealed partial class PipelineChange(
     private async Task ChangePoliciesAsync(ConnectorDraft capture, ConnectorDraft sink)
     {
         ChangeCapturePolicies(capture);
+        if (ChangesTimes(capture))
+            _changes.Add("all tables are copied again, with the other digits of their times");
         sink.Set(Pair.OfPolicies(request).Given());
         var endsTopics = request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name);
         var sinks = CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList();
@@ -188,7 +190,7 @@ internal sealed partial class PipelineChange(
     private async Task<PipelinePlan> PlanTablesAsync(PipelinePlan plan, ConnectorConfig capture, ConnectorConfig sink)
     {
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
-        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.HasDefinitions };
+        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.TakesKeyless };
         var tables = await survey.TablesAsync(cancellation);
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var added = tables.FindAll(table => _hasOtherTarget || !before.Includes(table.Listed));
@@ -226,16 +228,18 @@ internal sealed partial class PipelineChange(
         var names = new PipelineRequest
         {
             Tables = [.. request.Tables.Except(stored.Definition.Tables)],
-            Exclude = [.. TableSelection.Unmatched(
-                request.Exclude.Except(stored.Definition.Exclude), known, TableSelection.TableParts)],
+            Exclude = [.. TableSelection.Unmatched(request.Exclude.Except(stored.Definition.Exclude),
+                known.Select(survey.ListedNameOf), TableSelection.TableParts)],
             Mask = [.. request.Mask.Except(stored.Definition.Mask).Where(MustExist)],
             ExcludeColumns = [.. request.ExcludeColumns.Except(stored.Definition.ExcludeColumns).Where(MustExist)],
         };
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var changed = tables.Where(it => !_hasOtherTarget && before.Includes(it.Listed))
             .Where(it => it.HasOtherColumns(before, after)).Select(it => it.Names.FullName).ToHashSet();
-        _reselected.AddRange(known.Where(it => changed.Contains(it) || (before.Includes(it) && !after.Includes(it))));
+        _reselected.AddRange(known.Where(it => changed.Contains(it) || IsDeselected(survey.ListedNameOf(it))));
         return [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)];
+
+        bool IsDeselected(string table) => before.Includes(table) && !after.Includes(table);
     }
 
     /// <summary>A stop's command names a column of the log, which the source may have renamed or dropped since.
@@ -299,9 +303,15 @@ internal sealed partial class PipelineChange(
         if (_hasOtherSource)
             capture.Properties[JournalProperties.Repairs.Name] =
                 PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
+        else if (ChangesTimes(capture))
+            capture.Properties[JournalProperties.Repairs.Name] =
+                PipelineRepairs.Encode(stored.Status.Capture, tables: null, overwritesTarget: false);
         else
             SkipBacklog(capture);
     }
+
+    private bool ChangesTimes(ConnectorDraft capture) =>
+        _source.TimeDigitsProperty is { } digits && capture.Changes.ContainsKey(digits);
 
     /// <summary>
     /// The capture's own order comes after the target's backlog, which may have a refused row or clear values. A

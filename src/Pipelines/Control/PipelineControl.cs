@@ -156,8 +156,9 @@ public sealed class PipelineControl(IConnectors connectors)
         if (names.All(known.Contains))
             return [.. names];
         var capture = await connectors.ConfigAsync(status.Capture, CancellationToken.None);
-        var selected = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(CancellationToken.None);
-        var tables = selected.Select(it => (it.FullName, Listed: SurveyedTable.ListedNameOf(it)))
+        var survey = new SourceSurvey(connectors.Plugins, capture);
+        var selected = await survey.NamesAsync(CancellationToken.None);
+        var tables = selected.Select(it => (it.FullName, Listed: survey.ListedNameOf(it)))
             .Concat(known.Concat(selected.Select(it => it.FullName)).Select(it => (FullName: it, Listed: it))).ToList();
         return [.. names.SelectMany(Matching).Distinct()];
 
@@ -168,7 +169,7 @@ public sealed class PipelineControl(IConnectors connectors)
                 ? found.Select(table => table.FullName)
                 : throw new PipelineException(
                     RefusalKind.NotFound, $"'{name}' matches no table of pipeline {status.Name}",
-                    $"name one of {NameList.Of(selected.Select(SurveyedTable.ListedNameOf))}");
+                    $"name one of {NameList.Of(selected.Select(survey.ListedNameOf))}");
         }
     }
 }

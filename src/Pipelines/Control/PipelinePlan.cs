@@ -32,6 +32,13 @@ public sealed record PipelinePlan(string Name, bool Exists)
 
     /// <summary>Whether a new pipeline continues from the position that its target has under its name.</summary>
     public bool ContinuesTarget { get; init; }
+
+    /// <exception cref="ConnectorException">A finding is an error.</exception>
+    internal void RequireNoError()
+    {
+        if (Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
+            throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
+    }
 }
 
 /// <summary>A <see cref="Finding"/> as the API shows it. After an error nothing is changed.</summary>

@@ -56,7 +56,7 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     }
 
     /// <summary>Returns the names that follow the prefix in the topics of the capture's tables.</summary>
-    private async Task<List<string>> RehearseAsync(SourceScheme scheme, ConnectorConfig capture, string? pipeline)
+    public async Task<List<string>> RehearseAsync(SourceScheme scheme, ConnectorConfig capture, string? pipeline)
     {
         try
         {

@@ -77,11 +77,12 @@ internal sealed partial class PipelineSetup(
         await Identities.RequireTwoAsync(capture, _target);
         source = source.With(await NamingAsync(capture, shared?.Properties));
         capture = Captures.Admit(source);
-        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.HasDefinitions };
+        var survey = new SourceSurvey(connectors.Plugins, capture) { TakesKeyless = Pair.TakesKeyless };
         var tables = await survey.TablesAsync(cancellation);
         _found.AddRange(
             [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
 
+        _found.AddRange(AskAboutTimes(tables));
         var definition = await DefineAsync(capture);
         var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
@@ -149,6 +150,13 @@ internal sealed partial class PipelineSetup(
             ExcludeColumns = kept.ExcludeColumns,
         };
     }
+
+    private IEnumerable<Finding> AskAboutTimes(List<SurveyedTable> tables) => ColumnCaveats.OfSeventhDigits(
+        from table in tables
+        where request.TimeDigits is null && Pair.Target.Limits.MaxTimeDigits == 6
+        from field in table.Published.Row?.Fields ?? []
+        where Pair.Source.HasSeventhDigit(field.Schema)
+        select (table.Listed, field.Name));
 
     private Dictionary<string, string> CaptureOf(string prefix)
     {

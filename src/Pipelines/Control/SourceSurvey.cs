@@ -7,7 +7,6 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
 
@@ -32,9 +31,15 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         var hidesColumns = whole.Given.Count < capture.Given.Count;
         var published = (hidesColumns ? await SourceOf(capture).DescribeAsync(cancellation) : tables)
             .ToDictionary(it => it.Table.Names.FullName);
-        return [.. tables.Select(
-            it => new SurveyedTable(it, published.GetValueOrDefault(it.Table.Names.FullName, it)))];
+        return [.. tables.Select(it => new SurveyedTable(
+            it, published.GetValueOrDefault(it.Table.Names.FullName, it), ListedNameOf(it.Table.Names)))];
     }
+
+    /// <inheritdoc cref="SourceScheme.ListedNameOf"/>
+    public string ListedNameOf(JournalTable table) => ListedNameOf($"{table.Schema}.{table.Name}");
+
+    /// <inheritdoc cref="SourceScheme.ListedNameOf"/>
+    public string ListedNameOf(string fullName) => _scheme.ListedNameOf(capture, fullName);
 
     public async Task<List<JournalTable>> NamesAsync(CancellationToken cancellation)
     {
@@ -87,9 +92,7 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
                 $"give it one that is not deferrable, with ALTER TABLE ... ADD PRIMARY KEY (...); or {exclude}");
         foreach (var column in table.Columns.Where(column => Selection.Masks(name, column.Name)))
         {
-            var holdsMask = column is { IsRestricted: false, Type: { Kind: LogicalKind.String, Subtype: null } }
-                && !(column.Type.Length < TableSelection.MaskLength);
-            if (!holdsMask && column.IsInEvents)
+            if (!column.HoldsMask && column.IsInEvents)
                 yield return Unmaskable(
                     name, column.Name, $"not plain text that can hold {TableSelection.MaskLength} stars", exclude);
             else if (column.IsKey)
@@ -113,7 +116,7 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     private async Task<List<string>> AllNamesAsync(CancellationToken cancellation)
     {
         var all = new SourceSurvey(plugins, Changed(new() { [TableSelection.PropertyOf(_scheme)] = ".*" }));
-        return (await all.NamesAsync(cancellation)).ConvertAll(SurveyedTable.ListedNameOf);
+        return (await all.NamesAsync(cancellation)).ConvertAll(ListedNameOf);
     }
 
     private ICopySource SourceOf(ConnectorConfig config) =>

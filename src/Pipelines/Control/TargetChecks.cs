@@ -1,11 +1,12 @@
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
 
@@ -32,13 +33,14 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     public async Task<SchemaPlan> PlanAsync(
         ConnectorConfig capture, List<SurveyedTable> tables, bool adopts, CancellationToken cancellation)
     {
-        var possible = tables.Where(it => it.Obstacle is null && (it.HasKey || pair.HasDefinitions))
+        var possible = tables.Where(it => it.Obstacle is null && (it.HasKey || pair.TakesKeyless))
             .Select(it => it.Published).ToList();
         var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
         var plan = planner is null ? new()
             : await planner.PlanAsync(sink, capture, possible, pair.Source, adopts, cancellation);
         if (!pair.CopiesSchema)
             plan.Findings.AddRange(Caveats(tables));
+        plan.Findings.AddRange(CheckWidths(tables));
         if (planner is null && !adopts)
             plan.Findings.AddRange(await CheckEmptyAsync(tables, cancellation));
         return plan;
@@ -53,34 +55,55 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         return
         [
             .. ColumnCaveats.Of(columns.SelectMany(
-                it => Unheld(it.Column.Type), (it, values) => (it.Listed, it.Column.Name, values))),
+                it => Unheld(it.Column), (it, values) => (it.Listed, it.Column.Name, values))),
             .. ColumnCaveats.OfGenerated(generated.Select(it => (it.Listed, it.Column.Name))),
-            .. pair.Target.CaveatsFor(pair.Source).Select(finding => finding with { Severity = Severity.Hint }),
+            .. pair.Target.CaveatsFor(pair.Source).Concat(pair.Target.CaveatsOf(sink))
+                .Select(finding => finding with { Severity = Severity.Hint }),
         ];
     }
 
-    private IEnumerable<string> Unheld(DataType type)
-    {
-        if (type.Kind == LogicalKind.Decimal && pair.Target.MaxDigits is { } digits && !(type.Precision <= digits))
-            yield return $"numbers that do not fit a decimal of {digits} digits";
-        if (pair.Source.SpecialValuesOf(type) is { } special)
-            yield return special;
-        if (type is { IsTemporal: true, Scale: > 6 } && pair.Target.HasOnlyMicroseconds)
-            yield return "times with more than six digits after the point";
-    }
+    private IEnumerable<Finding> CheckWidths(List<SurveyedTable> tables) =>
+        from table in tables
+        let limits = pair.Target.Limits
+        where table.Published.Row?.Fields?.Count > limits.MaxColumns
+        select new Finding("table_too_wide",
+            $"table {table.Listed} has more than the {limits.MaxColumns} columns that {limits.Product} allows",
+            $"leave some out with --exclude-columns, or the table with --exclude {table.Listed}");
+
+    private IEnumerable<string> Unheld(SurveyedColumn column) => pair.Target.Limits.UnheldOf(column.Type, column.IsKey)
+        .Append(pair.Source.SpecialValuesOf(column.Type)).OfType<string>();
 
     private async Task<List<Finding>> CheckEmptyAsync(List<SurveyedTable> tables, CancellationToken cancellation)
     {
         var found = new List<Finding>();
         var records = new TableRecords(_plugin.Sink, sink);
         await using var reader = await _plugin.Sink.OpenReaderAsync(sink, cancellation);
+        if (reader is null)
+            return found;
         foreach (var table in tables)
         {
             var name = records.RoutedTopicOf(table.Names);
-            if (reader is not null && await reader.HasRowsAsync(name, cancellation))
-                found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
-                    "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));
+            try
+            {
+                if (await reader.HasRowsAsync(name, cancellation))
+                    found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
+                        "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));
+            }
+            catch (Exception refusal)
+                when (refusal is SinkUnavailableException or ConnectorException && PlainNameOf(name) != name)
+            {
+                // Servers of one protocol allow different names. If the name is not the cause, this fails too.
+                await reader.HasRowsAsync(PlainNameOf(name), cancellation);
+                var reason = (refusal as ConnectorException)?.Problem ?? refusal.Message;
+                found.Add(new Finding("target_name", $"the target refuses the name {name}: {reason}",
+                    $"give --rename {NameList.Argument(table.Listed)}={PlainNameOf(table.Names.Name)}, or leave the "
+                    + "table out with --exclude"));
+            }
         }
         return found;
     }
+
+    private static string PlainNameOf(string name) =>
+        string.Concat(name.Select(c => char.IsAsciiLetterOrDigit(c) ? char.ToLowerInvariant(c) : '_')).Trim('_')
+            is { Length: > 0 } plain ? plain : "name";
 }

@@ -54,8 +54,8 @@ internal sealed record CopyPlan(TargetState Start)
         .Aggregate(Start, (state, same) => state.Order(same, same.Key));
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
-    public TargetState Begun => Tables.Aggregate(Ordered,
-        (state, table) => state.Change([table.Names.FullName], it => it with { Names = table.Names, IsOwned = true }));
+    public TargetState Begun => Tables.Aggregate(
+        Ordered, (state, table) => state.Change([table.Names.FullName], it => Owned(it, table)));
 
     public CopyPlan After(JournalEntry entry) => entry switch
     {
@@ -109,8 +109,8 @@ internal sealed record CopyPlan(TargetState Start)
         Invariant.That(state.Due.ToHashSet().SetEquals(Names.Concat(Gone)));
         foreach (var table in Tables)
         {
-            state = state.Change([table.Names.FullName], it => it with
-            { Phase = TablePhase.Stale, Names = table.Names, IsOwned = true, WasComplete = true, Former = null });
+            state = state.Change([table.Names.FullName], it => Owned(it, table) with
+            { Phase = TablePhase.Stale, WasComplete = true, Former = null });
         }
 
         var forgotten = Gone.Where(name => !state.Tables[name].IsOwned).Union(Dropped.Select(it => it.FullName));
@@ -127,4 +127,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// <summary>The state once the tables have their indexes and constraints.</summary>
     public TargetState Finished(TargetState switched) => (switched with { HasCopied = true })
         .Change(Names, table => table with { Phase = TablePhase.Following, Reason = null });
+
+    private static TableProgress Owned(TableProgress progress, ViewTable table) =>
+        progress with { Names = table.Names, IsOwned = true, HasNewName = false };
 }

@@ -30,6 +30,9 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Whether the pipeline may replace the rows that the target has under this name.</summary>
     public bool IsOwned { get; init; }
 
+    /// <summary>Whether a migration has given it this name, and no copy or request has taken the name since.</summary>
+    public bool HasNewName { get; init; }
+
     /// <summary>Whether the target has ever had all of its rows.</summary>
     public bool WasComplete { get; init; }
 

@@ -49,6 +49,12 @@ internal sealed record TargetState
     /// <summary>The capture's state at the position, packed, with which a new journal can begin there.</summary>
     public string? SourceState { get; init; }
 
+    /// <summary>The mark of the last cutover; empty if that has needed none, and null without a cutover.</summary>
+    public Guid? CutoverId { get; init; }
+
+    /// <summary>The options that mask or exclude columns; null if there are none.</summary>
+    public IReadOnlyList<string>? Hidden { get; init; }
+
     [JsonIgnore]
     public IEnumerable<string> Due => Tables.Where(table => table.Value.IsDue).Select(table => table.Key);
 
@@ -100,23 +106,26 @@ internal sealed record TargetState
     /// <param name="isOwn">Whether the request names this target's pipeline, and so speaks for its rows.</param>
     public TargetState Take(RepairRequest request, bool isOwn)
     {
-        const string Reason = "a user has requested it";
+        var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
-        var ordered = Order(tables, Reason);
+        var ordered = Order(tables, reason);
 
         // A repair of all tables is no consent to replace rows that the pipeline has not written.
         var overwrites = isOwn && request.OverwritesTarget;
         return ordered.Change(tables ?? Selected, table => table with
         {
             Phase = table.Phase == TablePhase.SetAside ? TablePhase.Waiting : table.Phase,
-            Reason = Reason,
-            IsOwned = table.IsOwned || overwrites || (isOwn && tables is not null && table.Remedy is null),
+            Reason = reason,
+            IsOwned = table.IsOwned || MayReplace(table),
+            HasNewName = table.HasNewName && !MayReplace(table),
         }) with
         {
             RepairId = request.Id,
             OwnsAll = OwnsAll || overwrites,
             MayRewind = MayRewind || overwrites,
         };
+
+        bool MayReplace(TableProgress table) => overwrites || (isOwn && tables is not null && table.Remedy is null);
     }
 
     public TargetState SetAside(IEnumerable<string> tables, string problem, string? remedy) =>
@@ -139,8 +148,9 @@ internal sealed record TargetState
     public TargetState Apply(Migration migration, JournalTable names) => migration switch
     {
         { After: null } => this with { Tables = Tables.Remove(names.FullName) },
-        { Before: null } when !TakesChangesOf(names.FullName) && Takes(migration) =>
-            (this with { Tables = Tables.Remove(names.FullName) }).Meet(names),
+        { Before: null } when Tables.GetValueOrDefault(names.FullName)?.TakesChanges != true && Takes(migration) =>
+            (this with { Tables = Tables.Remove(names.FullName) }).Meet(names)
+                .Change([names.FullName], table => table with { HasNewName = true }),
         _ => Rename(migration, names).Meet(names),
     };
 
@@ -177,7 +187,9 @@ internal sealed record TargetState
         // A copy that has followed the rename already may have been refused under the new name.
         if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
             moved = moved with { Phase = refused.Phase, Reason = refused.Reason, Remedy = refused.Remedy };
-        var renamed = this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved with { Names = names }) };
+        var isOwnName = Tables.GetValueOrDefault(names.FullName) is { IsOwned: true, HasNewName: false };
+        moved = moved with { Names = names, HasNewName = !isOwnName };
+        var renamed = this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved) };
         return renamed.RenameInRemedies(old, names.FullName);
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Pipelines.Cutover;
@@ -10,11 +11,19 @@ namespace Millrace.Pipelines.Cutover;
 /// <param name="Notes">What the comparison does not cover.</param>
 public sealed record PipelineDiff(bool IsEqual, IReadOnlyList<Difference> Differences, IReadOnlyList<string> Notes);
 
+/// <summary>What is known about a cutover without a look at the databases.</summary>
+/// <param name="Obstacle">Why the target cannot have all of the source's values; null if it can.</param>
+/// <param name="Opposite">The pipeline that has written the other way since a cutover; null if none has.</param>
+public sealed record CutoverOutlook(string? Obstacle, bool WasCalledSafe, string? Opposite);
+
 /// <summary>What a running cutover reports. It is a line of progress or, once, the verdict.</summary>
 public sealed record CutoverEvent(string? Progress = null, PipelineVerdict? Verdict = null)
 {
     /// <summary>Whether the user is to stop the writers now.</summary>
     public bool BeginsPause { get; init; }
+
+    /// <summary>With the verdict: the differences that the cutover has not removed.</summary>
+    internal IReadOnlyList<Difference> Left { get; init; } = [];
 }
 
 /// <summary>
@@ -28,6 +37,15 @@ public sealed class CutoverControl(IConnectors connectors)
 
     /// <summary>The cutovers of this process.</summary>
     private static readonly ConcurrentDictionary<(string Cluster, string Pipeline), bool> Running = new();
+
+    public async Task<CutoverOutlook> OutlookAsync(string name, CancellationToken cancellation)
+    {
+        using var pipeline = await OpenPipeline.OpenAsync(connectors, name, cancellation);
+        var report = new CutoverReport(name, new CutoverRequest());
+        var mark = await pipeline.ReadMarkAsync(cancellation);
+        return new(await new PipelineScope(pipeline).ObstacleAsync(report, cancellation),
+            await pipeline.MayBeInUseAsync(cancellation), mark?.Stage == CutoverStage.Reversed ? mark.Opposite : null);
+    }
 
     /// <summary>Names each object that differs. It compares no rows, and changes nothing.</summary>
     public async Task<PipelineDiff> DiffAsync(string name, CancellationToken cancellation)

@@ -21,6 +21,8 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
 
     public IReadOnlyList<string> Lines => _lines;
 
+    public IReadOnlyList<Difference> Left => _left;
+
     /// <summary>Why the last judgement forbids the switch; null if it does not.</summary>
     public string? Obstacle => _left.Count(IsObstacle) switch
     {

@@ -17,13 +17,11 @@ namespace Millrace.Pipelines.Cutover;
 internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig config, ConnectorConfig capture)
     : IDisposable
 {
-    /// <summary>Has the time of the target's last change before a cutover called it safe.</summary>
-    private const string SafeNote = "safe";
-
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A cluster reports a restart a moment after it.</summary>
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
     private readonly StateTopic _state = new(capture, connectors.BootstrapServers);
@@ -49,7 +47,7 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
 
     public PipelineReports Reports => new PipelineStates(connectors).ReportsOf(Name);
 
-    private long ChangedAtMs => Math.Max(Reports.Run.ChangedAtMs, Reports.Run.CopyBeganAtMs);
+    private long ChangedAtMs => Reports.Run.WrittenAtMs();
 
     public static async Task<OpenPipeline> OpenAsync(
         IConnectors connectors, string name, CancellationToken cancellation)
@@ -74,13 +72,24 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
     /// <summary>Whether the target was called safe, and no later change has shown that to be a rehearsal.</summary>
     public async Task<bool> MayBeInUseAsync(CancellationToken cancellation) =>
         await ReadMarkAsync(cancellation) is { } mark ? mark.IsSafe
-        : long.TryParse(await Context.Notes.ReadAsync(SafeNote, cancellation), out var thenMs) && ChangedAtMs <= thenMs;
+        : await CutoverMark.IsStillSafeAsync(Context.Notes, ChangedAtMs, cancellation);
 
     public async Task SetSafeAsync(bool isSafe, CancellationToken cancellation)
     {
         if (await ReadMarkAsync(cancellation) is { } mark)
             await WriteMarkAsync(mark with { IsSafe = isSafe }, cancellation);
-        await Context.Notes.WriteAsync(SafeNote, isSafe ? $"{ChangedAtMs}" : "", cancellation);
+        await Context.Notes.WriteAsync(CutoverMark.SafeNote, isSafe ? $"{ChangedAtMs}" : "", cancellation);
+    }
+
+    /// <summary>Returns false if the run does not note the cutover in its target within some seconds.</summary>
+    public async Task<bool> AwaitStoredCutoverAsync(CancellationToken cancellation)
+    {
+        for (var waiting = Stopwatch.StartNew(); !Reports.Run.IsCutoverStored; await Task.Delay(Poll, cancellation))
+        {
+            if (waiting.Elapsed > StoreTimeout)
+                return false;
+        }
+        return true;
     }
 
     /// <summary>Only later sessions read it.</summary>

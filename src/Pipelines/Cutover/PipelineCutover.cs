@@ -34,7 +34,7 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
             { Stage: CutoverStage.Standby } mark => throw mark.RefusalOf(pipeline.Name),
             _ => await DecideAsync(cancellation),
         };
-        await notify(new CutoverEvent(Verdict: verdict));
+        await notify(new CutoverEvent(Verdict: verdict) { Left = _report.Left });
         if (verdict.IsEqual && await pipeline.ReadMarkAsync(cancellation) is not null)
             await FinishAsync(cancellation);
     }
@@ -144,6 +144,11 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         if (_reversal is null)
         {
             await pipeline.SetSafeAsync(true, cancellation);
+
+            // The server's backup may lack this cutover, so only the target can stop the copy after a restore.
+            if (!await pipeline.AwaitStoredCutoverAsync(cancellation))
+                _report.Add("warning: the target has not noted the cutover, so a server that is restored from an "
+                    + "earlier backup would copy over it. Run 'millrace backup now' if the server has a store");
             return null;
         }
 

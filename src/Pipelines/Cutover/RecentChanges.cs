@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Status;
 using Millrace.Schemas.Changes;
@@ -81,7 +82,8 @@ internal sealed class RecentChanges(OpenPipeline pipeline, IReadOnlySet<string> 
         ISinkReader reader, IGrouping<JournalTable, ChangeEntry> changes, CancellationToken cancellation)
     {
         var table = changes.Key.FullName;
-        var rows = new RowComparison(reader, new ChangeReader(pipeline.Context.Config[SinkProperties.Placeholder]));
+        using var rows =
+            new RowComparison(reader, new ChangeReader(pipeline.Context.Config[SinkProperties.Placeholder]));
         var last = new Dictionary<string, ExpectedRow>();
         foreach (var change in changes)
         {

@@ -67,8 +67,8 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
         var remedy = $"run 'millrace pipeline delete {opposite.Name}'";
         if (await opposite.ReadMarkAsync(cancellation) is not { Stage: CutoverStage.Reversed or CutoverStage.Standby })
             throw new ConnectorException($"pipeline {opposite.Name} copies in the other direction already", remedy);
-        var selected = (await new SourceSurvey(_connectors.Plugins, opposite.Context.Capture).NamesAsync(cancellation))
-            .ConvertAll(SurveyedTable.ListedNameOf);
+        var survey = new SourceSurvey(_connectors.Plugins, opposite.Context.Capture);
+        var selected = (await survey.NamesAsync(cancellation)).ConvertAll(survey.ListedNameOf);
         var places = (await PlacesAsync(cancellation)).Keys;
         if (selected.Count != places.Count || !places.All(place => selected.Exists(listed => IsAt(listed, place))))
             throw new ConnectorException($"pipeline {opposite.Name} has other tables than {pipeline.Name}", remedy);

@@ -83,6 +83,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         Jobs = request.Jobs ?? Jobs,
         OnGap = request.OnGap ?? OnGap,
         OnError = request.OnError ?? OnError,
+        TimeDigits = request.TimeDigits ?? TimeDigits,
         MaxSourceWalBytes = request.MaxSourceWalBytes ?? MaxSourceWalBytes,
         VerifyEveryMs = request.VerifyEveryMs ?? VerifyEveryMs,
     };

@@ -61,6 +61,9 @@ public abstract record PipelineOptions
     /// <summary><see cref="Stop"/> or <see cref="SetAside"/>.</summary>
     public string? OnError { get; init; }
 
+    /// <summary>The digits of a second that times keep: 6 or 7.</summary>
+    public int? TimeDigits { get; init; }
+
     /// <summary>0 for no limit.</summary>
     public long? MaxSourceWalBytes { get; init; }
 
@@ -84,6 +87,7 @@ public abstract record PipelineOptions
         Require(Jobs is null or (>= 1 and <= PipelineSettings.MaxJobs), "--jobs", $"1 to {PipelineSettings.MaxJobs}");
         Require(OnGap is null or Stop or Resync, "--on-gap", $"{Stop} or {Resync}");
         Require(OnError is null or Stop or SetAside, "--on-error", $"{Stop} or {SetAside}");
+        Require(TimeDigits is null or 6 or 7, "--time-digits", "6 or 7");
         Require(MaxSourceWalBytes is not < 0, "--max-source-wal", "a size, or 0 for no limit");
         Require(VerifyEveryMs is not (< 0 or > MaxIntervalMs), "--verify-every", "up to a year, or 0s for never");
 

@@ -66,7 +66,7 @@ internal static class SourceProperties
         if (options.SetReplicaIdentity == true && !scheme.OmitsUnchangedValues)
             throw new ConnectorException(
                 "--set-replica-identity has no effect: this source has no replica identities", "remove the option");
-        return new()
+        var policies = new Dictionary<string, string?>
         {
             [MigrationProperties.EventTrigger] = PropertyLists.Unless(options.EventTrigger, standard: false),
             [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
@@ -74,6 +74,11 @@ internal static class SourceProperties
             [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
             [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),
         };
+        if (scheme.TimeDigitsProperty is { } digits)
+            policies[digits] = PropertyLists.Unless(options.TimeDigits, standard: 7);
+        else if (options.TimeDigits is not null)
+            throw new ConnectorException("--time-digits has no effect on this source", "remove the option");
+        return policies;
     }
 
     /// <summary>Null if a user has written the list.</summary>

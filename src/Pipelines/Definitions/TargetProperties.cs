@@ -30,11 +30,15 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// <summary>Whether the target gets the source's own definitions, or else the types of its events.</summary>
     public bool CopiesSchema => HasDefinitions || CopiesCollections;
 
+    public bool TakesKeyless => Source.HasDefinitions && Target.Limits.TakesKeyless;
+
     public bool AppliesCascades => Source.HidesCascades && Target.HasDefinitions;
 
     private bool CopiesCollections => Source.HasDocuments && Target.HasDocuments;
 
     private bool FollowsMigrations => Source.HasDefinitions && Target.IsRelational;
+
+    private bool DropsInStore => Source.HasDocuments || (Source.HasDefinitions && !Target.IsRelational);
 
     private bool RunsSourceCode => Source.CarriesCodeTo(Target);
 
@@ -77,7 +81,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         properties[PipelineSettings.CaptureProperty] = SourceProperties.NameOf(prefix);
         if (FollowsMigrations)
             properties["migrations.enabled"] = "true";
-        if (CopiesCollections)
+        if (DropsInStore)
             properties[PipelineSettings.DropsProperty] = "false";
         if (RunsSourceCode)
         {
@@ -100,17 +104,17 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// <exception cref="ConnectorException">A policy has no effect between these products.</exception>
     public Dictionary<string, string?> OfPolicies(PipelineOptions options)
     {
-        if (options.AllowDrops == true && !FollowsMigrations && !CopiesCollections)
-            throw new ConnectorException("--allow-drops has no effect: migrations change only relational targets, "
-                + "and only from a source that gives its tables' definitions", "remove the option");
+        if (options.AllowDrops == true && !Target.IsRelational && !DropsInStore)
+            throw new ConnectorException(
+                "--allow-drops has no effect: this source does not give its tables' definitions", "remove the option");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
         return new()
         {
-            [DropsEnabled] = CopiesCollections ? null : PropertyLists.Unless(options.AllowDrops, standard: false),
+            [DropsEnabled] = DropsInStore ? null : PropertyLists.Unless(options.AllowDrops, standard: false),
             [PipelineSettings.DropsProperty] =
-                CopiesCollections ? PropertyLists.Unless(options.AllowDrops, standard: null) : null,
+                DropsInStore ? PropertyLists.Unless(options.AllowDrops, standard: null) : null,
             [CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null),
             [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
             [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),

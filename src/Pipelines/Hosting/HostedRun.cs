@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
@@ -65,6 +66,15 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         name.StartsWith(SqlSource.ReaderPrefix, StringComparison.Ordinal) ? output.Log
         : notice => output.Log(notice.From("connector", name));
 
+    private static List<string> HidingOptionsOf(ConnectorConfig source)
+    {
+        var masks = Of("--mask", TableSelection.MaskProperty);
+        return [.. masks, .. Of("--exclude-columns", TableSelection.ColumnsProperty)];
+
+        IEnumerable<string> Of(string option, string property) => SourceProperties.ColumnsIn(source.Given, property)
+            .OfType<string>().Select(column => $"{option} {NameList.Argument(column)}");
+    }
+
     private async Task<RunParts> OpenAsync(CancellationToken cancellation)
     {
         var (plugins, servers) = (host.Connectors.Plugins, host.Connectors.BootstrapServers);
@@ -95,9 +105,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         var selection = new TableSelection(source);
+        var isPipeline = Sql is null && name != capture;
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
             Cutover = mark,
+            Mark = (found, token) => _state.MarkAsync(name, found, token),
+            IsStillSafe = async token =>
+                isPipeline && await CutoverMark.IsStillSafeAsync(context.Notes, Progress.Summary.WrittenAtMs(), token),
+            Hidden = isPipeline ? HidingOptionsOf(source) : [],
             Rules = rules.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
             Recast = Target.RecastAsync,
@@ -111,9 +126,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
                 : Handover.OfSinkAsync(plugins, context, journal, token),
         };
 
-        // A full name may begin with the database, which the capture's lists do not name.
-        string Listed(string table) => scheme.NamesDatabase && $"{scheme.DatabaseOf(source)}." is var start
-            && table.StartsWith(start, StringComparison.OrdinalIgnoreCase) ? table[start.Length..] : table;
+        string Listed(string table) => scheme.ListedNameOf(source, table);
 
         // A view has the capture's tables, masks and address, so none is taken with properties that have changed.
         Func<CancellationToken, Task<bool>> Outdating() => async token =>
@@ -127,8 +140,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation) =>
         host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink }
             ? await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation)
-            : (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
-                ?? await SinkTarget.OpenAsync(sink, context, cancellation);
+            : await SinkTarget.OpenAsync(sink, context, cancellation);
 
     private async Task<Dictionary<string, string>> NotesOfOthersAsync(string note, CancellationToken cancellation)
     {

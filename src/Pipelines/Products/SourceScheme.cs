@@ -2,6 +2,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Filters;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
@@ -42,6 +43,12 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Null if the source's rows cannot be filtered.</summary>
     internal virtual FilterDialect? Filters => null;
 
+    /// <summary>The capture's property for --time-digits; null if no time has more than six digits.</summary>
+    internal virtual string? TimeDigitsProperty => null;
+
+    /// <summary>Whether a field is a time with seven digits after the point.</summary>
+    internal virtual bool HasSeventhDigit(Schema field) => false;
+
     /// <summary>What a capture needs besides <see cref="PropertiesOf"/> if a pipeline reads it.</summary>
     /// <param name="target">Null for SQL.</param>
     internal virtual Dictionary<string, string> PipelinePropertiesFor(TargetScheme? target) => [];
@@ -51,9 +58,18 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
 
     internal abstract string DatabaseOf(ConnectorConfig capture);
 
+    /// <summary>The name that lists match: SCHEMA.TABLE, with the database only in a product without schemas.</summary>
+    internal string ListedNameOf(ConnectorConfig capture, string fullName) =>
+        NamesDatabase && $"{DatabaseOf(capture)}." is var start
+        && fullName.StartsWith(start, StringComparison.OrdinalIgnoreCase) ? fullName[start.Length..] : fullName;
+
     /// <summary>Reads what no log has, for a target that runs the database's queries.</summary>
     internal virtual Task<DatabaseFacts> FactsAsync(ConnectorConfig capture, CancellationToken cancellation) =>
         Task.FromResult(new DatabaseFacts(Name));
+
+    /// <summary>The time zone of a new session. It reads no catalog.</summary>
+    internal virtual async Task<string?> TimeZoneAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        (await FactsAsync(capture, cancellation)).TimeZone;
 
     /// <summary>Connects for a target that copies the views, routines and other objects.</summary>
     internal virtual Task<ICatalogSession> OpenCatalogAsync(ConnectorConfig capture, CancellationToken cancellation) =>

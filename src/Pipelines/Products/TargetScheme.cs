@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Config;
 
 namespace Millrace.Pipelines.Products;
 
@@ -10,10 +11,7 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
     /// <summary>Whether it has tables that follow migrations.</summary>
     internal virtual bool IsRelational => false;
 
-    /// <summary>The digits of its decimals; null for no limit.</summary>
-    internal virtual int? MaxDigits => null;
-
-    internal virtual bool HasOnlyMicroseconds => false;
+    internal abstract TargetLimits Limits { get; }
 
     /// <summary>The properties of a new sink that do not depend on its URL.</summary>
     internal virtual Dictionary<string, string> PropertiesFor(SourceScheme source) => [];
@@ -23,6 +21,9 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
 
     /// <summary>What a user should know of a copy whose tables get the types of their events.</summary>
     internal virtual IEnumerable<Finding> CaveatsFor(SourceScheme source) => [];
+
+    /// <summary>What a user should know of a sink with these properties.</summary>
+    internal virtual IEnumerable<Finding> CaveatsOf(ConnectorConfig sink) => [];
 
     /// <summary>HTTPS always verifies its server.</summary>
     private protected string HttpUrlOf(DatabaseUrl url, bool takesAuthority) =>

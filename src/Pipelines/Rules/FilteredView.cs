@@ -18,6 +18,10 @@ internal sealed class FilteredView(ICopyView whole, IReadOnlyDictionary<string, 
 
     public bool CanCopy(ViewTable table) => whole is IRawCopyView raw && raw.CanCopy(table);
 
+    public IAsyncEnumerable<RowBatch> ReadRowsAsync(
+        ViewTable table, string? condition, CancellationToken cancellation) =>
+        ((IRawCopyView)whole).ReadRowsAsync(table, Narrowed(table, condition), cancellation);
+
     public IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
         ((IRawCopyView)whole).CopyAsync(table, columns, Narrowed(table, condition), cancellation);

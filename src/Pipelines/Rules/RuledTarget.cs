@@ -19,6 +19,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool KeepsHistory => target.KeepsHistory;
 
+    public bool MayBeOwn => target.MayBeOwn;
+
     public JournalPosition? Durable => target.Durable;
 
     /// <summary>Has the run copy a table, without the user.</summary>

@@ -53,7 +53,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         existing.UnionWith(view.Unfollowed);
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
-        await using var copy = await BeginAsync(view, plan, cancellation);
+        await using var copy = await BeginAsync(view, plan, at.Era, cancellation);
         var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
             && cursor.Position.Offset == at.Offset && !_parts.Target.KeepsHistory;
         HasStaged = true;
@@ -104,7 +104,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cursor.State.Former, cancellation));
     }
 
-    private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, CancellationToken cancellation)
+    private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, int era, CancellationToken cancellation)
     {
         foreach (var table in plan.Names)
             _parts.RequireCopyable(table);
@@ -113,10 +113,13 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");
         if (state.CopiesAll is not null)
             _progress.Forget(_ => true);
+        var adopts = state.OwnsAll || cursor.Policy.Adopts;
         var order = new CopyOrder(view, await view.DescribeAsync(plan.Tables, cancellation), _progress)
         {
             Jobs = cursor.Policy.Jobs,
-            Foreign = state.OwnsAll || cursor.Policy.Adopts ? [] : plan.Foreign(),
+            Era = era,
+            Foreign = adopts ? [] : plan.Foreign(),
+            NewNames = adopts ? [] : plan.NamesWhere(table => table.HasNewName),
             Incomplete = plan.NamesWhere(table => !table.WasComplete),
             Current = state.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key)
                 .Concat(plan.Names).ToHashSet(),
@@ -124,6 +127,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
                 .ToDictionary(it => it.Key, it => it.Value.Former ?? []),
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
+            IsAbsent = plan.Selects,
         };
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.

@@ -13,13 +13,18 @@ namespace Millrace.Pipelines.Running;
 internal sealed class Follower(TargetCursor cursor)
 {
     private static readonly TimeSpan RepairsInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CutoverInterval = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan LostInterval = TimeSpan.FromSeconds(5);
 
     private readonly ITarget _target = cursor.Parts.Target;
     private readonly TimeProvider _time = cursor.Progress.Time;
+
+    /// <summary>The orders of the open transaction, which precede its changes in the journal.</summary>
+    private readonly List<CopyEntry> _orders = [];
     private List<ChangeEntry> _changes = [];
     private bool _isWithinTransaction;
     private long _repairsAt;
+    private long _cutoverAt;
     private long _lostAt = cursor.Progress.Time.GetTimestamp();
 
     /// <summary>Ends the run at a position.</summary>
@@ -106,6 +111,7 @@ internal sealed class Follower(TargetCursor cursor)
                 continue;
             }
 
+            _orders.Clear();
             cursor.RequireSameEra(commit.Position);
             await cursor.MoveAsync(commit.Position, commit.HasNewState, cancellation);
             var (isEnd, isChanged) = (EndsAt(commit.Position), !ReferenceEquals(cursor.State, cursor.Stored));
@@ -131,6 +137,8 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
                 if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
                     cursor.State = cursor.State.Order([names.FullName], "a migration has changed its rows");
+                if (migration.Before is null)
+                    RepeatOrder(names.FullName);
                 break;
             case ChangeEntry { Migration: { Before.FullName: var followed } rename }
                 when state.TakesChangesOf(followed) && state.Tables[rename.Table.FullName].IsDue:
@@ -149,12 +157,20 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.State = change.Table is null ? state : state.Meet(change.Table);
                 break;
             case CopyEntry copy:
+                _orders.Add(copy);
                 cursor.State = state.Order(copy.Tables, copy.Reason);
                 break;
             case DeselectEntry left:
                 cursor.State = state.Deselect(left.Tables);
                 break;
         }
+    }
+
+    /// <summary>In a swap, the drop or rename of the name's former table has removed the new table's order.</summary>
+    private void RepeatOrder(string created)
+    {
+        if (_orders.Find(it => it.Tables?.Contains(created) == true) is { } order)
+            cursor.State = cursor.State.Order([created], order.Reason);
     }
 
     private List<ChangeEntry> TakeChanges()
@@ -181,6 +197,12 @@ internal sealed class Follower(TargetCursor cursor)
         {
             await FindLostAsync(cursor, cancellation);
             _lostAt = _time.GetTimestamp();
+        }
+
+        if (_time.GetElapsedTime(_cutoverAt) >= CutoverInterval)
+        {
+            await RestoreGuard.NoteCutoverAsync(cursor, cancellation);
+            _cutoverAt = _time.GetTimestamp();
         }
 
         if (ReferenceEquals(cursor.State, cursor.Stored))

@@ -37,6 +37,15 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Set if the session may store only its position.</summary>
     public CutoverMark? Cutover { get; init; }
 
+    /// <summary>Stores that mark for later sessions.</summary>
+    public Func<CutoverMark, CancellationToken, Task> Mark { get; init; } = (_, _) => Task.CompletedTask;
+
+    /// <inheritdoc cref="CutoverMark.IsStillSafeAsync"/>
+    public Func<CancellationToken, Task<bool>> IsStillSafe { get; init; } = _ => Task.FromResult(false);
+
+    /// <summary>The options that mask or exclude columns.</summary>
+    public IReadOnlyList<string> Hidden { get; init; } = [];
+
     public ValueTask DisposeAsync()
     {
         Journal.Dispose();

@@ -1,5 +1,7 @@
 using Millrace.Base;
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
@@ -25,6 +27,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         var cursor = await parts.Target.ClaimAsync(cancellation) is { } stored
             ? new TargetCursor(parts, policy, progress, stored.Position, TargetState.Parse(stored.State))
             : await BeginAsync(cancellation);
+        await RestoreGuard.PassAsync(cursor, cancellation);
         cursor.State = await UnderCastsAsync(cursor.State.Under(parts.Rules), cancellation);
         if (IsFirst)
             cursor.State = cursor.State.Resume();
@@ -63,7 +66,9 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         }
 
         // The checks of a new pipeline have found the target's tables empty, or the user has adopted them.
-        var first = new TargetState { RepairId = repairs is [.., var last] ? last.Id : 0, OwnsAll = true };
+        // A restored one can have lost its history, and have been deleted after the restore point.
+        var ownsAll = parts.Target.MayBeOwn || !repairs.Any(it => it.IsOfRestore);
+        var first = new TargetState { RepairId = repairs is [.., var last] ? last.Id : 0, OwnsAll = ownsAll };
         return new(parts, policy, progress, end, first.Order(null, "the initial copy"));
     }
 
@@ -92,7 +97,20 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         }
 
         cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position");
-        await cursor.MoveAsync(end, hasNewState: true, cancellation);
+        var place = cursor.MayRewind ? end : await FindAgainAsync(own, end, cancellation);
+        await cursor.MoveAsync(place, hasNewState: true, cancellation);
+    }
+
+    /// <summary>
+    /// A journal from the past gets the target's last changes again. From their end, the copy sees just the migrations
+    /// that the target lacks.
+    /// </summary>
+    private async Task<JournalPosition> FindAgainAsync(
+        LogPosition own, JournalPosition end, CancellationToken cancellation)
+    {
+        var earlier = progress.Summary.Position is { } reported && reported.Era == end.Era
+            && await parts.Journal.ContainsAsync(reported, cancellation) ? reported : end;
+        return await _search.FindAsync(own, earlier, cancellation) ?? await _search.AwaitCaptureAsync(cancellation);
     }
 
     private async Task<TargetState> HandleAsync(

@@ -91,6 +91,7 @@ internal sealed class TargetCursor(
         {
             Position = durable ?? report.Position,
             CutoverId = parts.Cutover?.Id,
+            IsCutoverStored = State.CutoverId is not null,
             CurrentAtMs = isWhole && durable is { CurrentAtMs: > 0 } ? durable.CurrentAtMs : report.CurrentAtMs,
             EvidenceAtMs = Math.Max(report.EvidenceAtMs, Position.CurrentAtMs >= _beganAtMs ? Position.CurrentAtMs : 0),
         });

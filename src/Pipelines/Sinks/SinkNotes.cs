@@ -9,7 +9,14 @@ namespace Millrace.Pipelines.Sinks;
 /// <param name="Limit">No record has ever had this offset or a higher one.</param>
 /// <param name="IsWritten">Whether the target has the record before <paramref name="Next"/>.</param>
 /// <param name="TableId">See <see cref="Connect.Sinks.ISinkTask.TableIdAsync"/>.</param>
-internal readonly record struct Numbering(long Next, long Limit, bool IsWritten, string? TableId = null);
+internal readonly record struct Numbering(long Next, long Limit, bool IsWritten, string? TableId = null)
+{
+    /// <summary>Whether the numbering began with a load: see <see cref="ISinkTables.NextVersionAsync"/>.</summary>
+    public bool IsLoaded { get; init; }
+
+    /// <summary>Whether the table may have got a migration that comes after the checkpoint.</summary>
+    public bool IsAltering { get; init; }
+}
 
 /// <summary>
 /// The checkpoint of a sink, in two notes. The large one is written with each new state. The small one has what has

@@ -1,6 +1,5 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -10,25 +9,34 @@ using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Sinks;
 
-// The copy of tables. It writes each row over the old one, and then deletes the keys that it has not written.
+// The copy of tables. Each is loaded beside its old rows. One that cannot be replaced gets its rows as records.
 internal sealed partial class SinkTarget
 {
+    /// <summary>Dead letters are written by one task at a time.</summary>
+    private int MaxLoads => _context.Config.ToleratesErrors ? 1 : Tables?.MaxLoads ?? 1;
+
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
-        if (order.Jobs > 1 && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
-            _context.Found(new Finding("jobs_ignored", "--jobs has no effect: this target copies one table at a time",
-                "none is needed")
-            { Severity = Severity.Hint });
+        if (order.Jobs > MaxLoads && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
+            Warn("jobs_ignored", $"--jobs has no effect above {MaxLoads} for this target", "none is needed");
+        if (!KeepsHistory)
+        {
+            await Rules.RequireKeysAsync(order, cancellation);
+            await Rules.TakeAsync(order, cancellation);
+        }
         var tables = order.Tables.Select(table => table.Table.Names).ToList();
+        var unnoted = tables.FindAll(table => !_notes.Topics.ContainsKey(table.Topic));
         await AssignAsync(tables.ConvertAll(table => table.Topic), cancellation);
+
+        // Restored notes lack the tables that were first written after the restore point.
+        foreach (var table in unnoted.Where(table => _writer.Stored.GetValueOrDefault(new(table.Topic, 0)) > 0))
+            _owners.Claim(Owned(table), order);
         var filled = await FilledAsync(tables, order, cancellation);
         foreach (var table in tables)
         {
-            _owners.Claim(table, PlaceOf(table), order);
+            _owners.Claim(Owned(table), order);
             _progress.Restart(table.Topic);
         }
-        foreach (var migration in order.Missed)
-            ReportChangedKey(migration);
         await _owners.StoreAsync(cancellation);
         await _places.AddAsync(tables.Select(NameOf), cancellation);
         await _progress.NoteAsync(cancellation);
@@ -44,11 +52,9 @@ internal sealed partial class SinkTarget
         foreach (var table in tables)
         {
             var place = PlaceOf(table);
-            var isNew = order.Foreign.Contains(table.FullName) && !_owners.IsKnown(place);
-
-            // A sweep reads all keys anyway, so they are not counted before it.
+            var isNew = Rules.IsForeign(Owned(table), order);
             var hasRows = !isNew;
-            if (reader is not null && (isNew || !_writer.Current.SweepsKeys))
+            if (reader is not null && (isNew || Tables is null))
                 hasRows = await reader.HasRowsAsync(_records.RoutedTopicOf(table), cancellation);
             else if (KeepsHistory)
                 hasRows &= _owners.IsKnown(place) || !order.Incomplete.Contains(table.FullName);
@@ -61,30 +67,28 @@ internal sealed partial class SinkTarget
         return filled;
     }
 
-    private async Task CopyAsync(ViewTable source, CopyOrder order, bool isFilled, CancellationToken cancellation)
+    private async Task OverwriteAsync(ViewTable source, CopyOrder order, bool isFilled, CancellationToken cancellation)
     {
         var table = source.Names;
         var mayDelete = isFilled && !KeepsHistory && AppliesTruncates(table);
         var other = mayDelete ? await _places.FindOtherAsync(NameOf(table), cancellation) : null;
         mayDelete &= other is null;
-        var copied = mayDelete && _writer.Current.SweepsKeys
-            ? new CopiedKeys(() => order.Progress.Advance(table.FullName, 0)) : null;
-        var emptiesFirst = mayDelete && copied is null && order.Incomplete.Contains(table.FullName);
+        var emptiesFirst = mayDelete && order.Incomplete.Contains(table.FullName);
         if (emptiesFirst)
-            await TruncateAsync(table, null, cancellation);
+            await TruncateAsync(table, cancellation);
         var count = 0L;
         await foreach (var rows in order.View.ReadAsync(source, null, cancellation))
         {
             if (rows.Count > 0)
-                await WriteAsync(table, rows, copied, cancellation);
+                await WriteAsync(table, rows, cancellation);
             await FlushAsync(isFinal: false, cancellation);
             order.Progress.Advance(table.FullName, rows.Count);
             count += rows.Count;
         }
         if (!isFilled || emptiesFirst)
             return;
-        if (mayDelete && (copied is not null || count == 0))
-            await TruncateAsync(table, copied, cancellation);
+        if (mayDelete && count == 0)
+            await TruncateAsync(table, cancellation);
         else if (other is not null)
             Warn("target_shared", $"pipeline {other} also writes {PlaceOf(table)}, so the copy of table "
                 + $"{table.FullName} has deleted no rows there, and equal keys replace each other",
@@ -92,10 +96,10 @@ internal sealed partial class SinkTarget
         else
             ReportOldRows(table.FullName);
         if (!KeepsHistory && !order.Incomplete.Contains(table.FullName))
-            _context.Repaired(table.FullName, count + (copied?.Extra ?? 0));
+            _context.Repaired(table.FullName, count);
     }
 
-    private async Task TruncateAsync(JournalTable table, CopiedKeys? kept, CancellationToken cancellation)
+    private async Task TruncateAsync(JournalTable table, CancellationToken cancellation)
     {
         var partition = new TopicPartition(table.Topic, 0);
         var offset = await _progress.TakeAsync(table.Topic, 1, cancellation);
@@ -106,7 +110,7 @@ internal sealed partial class SinkTarget
             Kind = ChangeKind.Truncate,
             Topic = _records.RoutedTopicOf(table),
         };
-        await _writer.WriteAsync(table, [new SinkItem(partition, offset + 1, record)], kept, cancellation);
+        await _writer.WriteAsync(table, [new SinkItem(partition, offset + 1, record)], cancellation);
     }
 
     private void ReportOldRows(string table)
@@ -116,21 +120,63 @@ internal sealed partial class SinkTarget
                 + "r. It has got no delete for a row that was removed while the table was not followed",
                 "derive the table's present rows from its last copy and the changes after that");
         else
-            Warn("rows_left_behind", $"table {table} was copied again, but this target's keys cannot be listed, so it "
-                + "keeps the rows that only it has", $"empty its table there, and run {ResyncCommand(table)}");
+            Warn("rows_left_behind", $"table {table} was copied again, but the sink's settings do not let it be "
+                + "replaced, so the target keeps the rows that only it has",
+                $"empty its table there, and run 'millrace pipeline resync {_context.Config.Name} --tables {table}'");
+    }
+
+    private async Task SwapAsync(List<TableLoader> loaders, CancellationToken cancellation)
+    {
+        await FlushAsync(isFinal: true, cancellation);
+        foreach (var loader in loaders)
+        {
+            await loader.SwapAsync(cancellation);
+            await loader.DisposeAsync();
+            _writer.Forget(loader.Table.Topic);
+            if (!loader.Order.IsFirst)
+                _context.Altered($"replace {PlaceOf(loader.Table)} with {loader.Rows} rows");
+        }
+        await _writer.OpenAsync([], cancellation);
+        await _writer.SkipAsync(loaders.Select(it => (it.Table.Topic, it.Order.Version + 1)), cancellation);
+        foreach (var topic in loaders.Select(loader => loader.Table.Topic))
+            _notes[topic] = _notes[topic] with { IsLoaded = true };
     }
 
     private sealed class Copy(SinkTarget target, CopyOrder order, HashSet<JournalTable> filled) : ITableCopy
     {
+        private readonly List<TableLoader> _loaders = [];
+
         public bool RunsBesideWrites => false;
 
         public async Task StageAsync(CancellationToken cancellation)
         {
-            foreach (var table in order.Tables.Select(described => described.Table))
-                await target.CopyAsync(table, order, filled.Contains(table.Names), cancellation);
+            foreach (var described in order.Tables)
+            {
+                var table = described.Table.Names;
+                if (await target.TablesForAsync(table, cancellation) is null)
+                {
+                    await target.OverwriteAsync(described.Table, order, filled.Contains(table), cancellation);
+                    continue;
+                }
+                var version = await target._progress.TakeAsync(table.Topic, 1, cancellation);
+                var load = new LoadOrder(version) { IsFirst = order.Incomplete.Contains(table.FullName) };
+                _loaders.Add(new TableLoader(target._writer, order, described, load));
+            }
+            if (target.Tables is not { } tables)
+                return;
+            await target.FlushAsync(isFinal: true, cancellation);
+            var jobs = Math.Min(order.Jobs, target.MaxLoads);
+            await Parallel.ForEachAsync(
+                _loaders, new ParallelOptions { MaxDegreeOfParallelism = jobs, CancellationToken = cancellation },
+                async (loader, token) => await loader.StageAsync(tables, target.NewRecords(), token));
         }
 
-        public Task SwitchAsync(CancellationToken cancellation) => Task.CompletedTask;
+        public async Task SwitchAsync(CancellationToken cancellation)
+        {
+            if (_loaders.Count > 0)
+                await target.SwapAsync(_loaders, cancellation);
+            target.Rules.Switched();
+        }
 
         public async Task FinishAsync(CancellationToken cancellation)
         {
@@ -141,6 +187,10 @@ internal sealed partial class SinkTarget
             }
         }
 
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+        public async ValueTask DisposeAsync()
+        {
+            foreach (var loader in _loaders)
+                await loader.DisposeAsync();
+        }
     }
 }

@@ -3,7 +3,6 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Sinks;
 
@@ -13,9 +12,6 @@ namespace Millrace.Pipelines.Sinks;
 /// </summary>
 internal sealed partial class SinkTarget : ITarget
 {
-    /// <summary>Each table costs a request, so they take turns.</summary>
-    private const int TablesPerCheck = 20;
-
     private readonly ISink _sink;
     private readonly TargetContext _context;
     private readonly SinkNotes _notes;
@@ -25,15 +21,14 @@ internal sealed partial class SinkTarget : ITarget
     private readonly TableOwners _owners;
     private readonly SharedPlaces _places;
     private readonly HashSet<string> _claimed = [];
-    private long _checks;
 
     private SinkTarget(ISink sink, TargetContext context)
     {
         (_sink, _context) = (sink, context);
         _notes = new SinkNotes(context.Notes);
         _progress = new SinkProgress(_notes, context.Config[SinkProperties.VersionEpoch]);
-        _writer = new SinkWriter(sink, context, topic => _notes[topic].Limit);
-        _records = new TableRecords(sink, context.Config, context);
+        _writer = new SinkWriter(sink, context, topic => _notes[topic].Limit) { HasGotAllColumns = HasGotAllColumns };
+        _records = NewRecords();
         _owners = new TableOwners(context);
         _places = new SharedPlaces(context);
         KeepsHistory = !sink.IsKeyed(context.Config);
@@ -43,11 +38,12 @@ internal sealed partial class SinkTarget : ITarget
 
     public bool KeepsHistory { get; }
 
-    public static Task<ITarget> OpenAsync(ISink sink, TargetContext context, CancellationToken cancellation)
-    {
-        cancellation.ThrowIfCancellationRequested();
-        return Task.FromResult<ITarget>(new SinkTarget(sink, context));
-    }
+    public bool MayBeOwn { get; private set; }
+
+    /// <summary>Opens a sink's own target, or else one over its tasks.</summary>
+    public static async Task<ITarget> OpenAsync(ISink sink, TargetContext context, CancellationToken cancellation) =>
+        (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
+        ?? new SinkTarget(sink, context);
 
     /// <summary>Removes the offsets of a pipeline that is deleted from its target.</summary>
     public static async Task ForgetAsync(ISink sink, TargetContext context, CancellationToken cancellation)
@@ -69,9 +65,11 @@ internal sealed partial class SinkTarget : ITarget
 
         // A loss is noted before a new mark hides it.
         await _progress.NoteAsync(cancellation);
+        var hadMark = _writer.HasMark;
         if (_notes.Checkpoint is null && !_writer.HasMark)
             await _writer.MarkAsync(cancellation);
         _notes.HasOffsets = _writer.HasMark;
+        MayBeOwn = hadMark || !_writer.HasMark;
         return _notes.Checkpoint;
     }
 
@@ -90,26 +88,11 @@ internal sealed partial class SinkTarget : ITarget
         if (state is null && !_progress.IsNoteDue)
             return;
         await _writer.RequireOffsetsAsync(cancellation);
+
+        // The commit of a migration or a switch has a state, and so is durable.
+        EndAlterations();
         await _progress.NoteAsync(cancellation);
-    }
-
-    /// <summary>A list of changes has a new table's rows as its inserts, and keeps old rows as they were.</summary>
-    public bool NeedsRows(Migration migration) => KeepsHistory
-        ? migration is { IsDeparture: false } and ({ FillsRows: true } or { RenamesTable: true })
-        : TableRecords.AreOutdatedBy(migration);
-
-    public async Task<IReadOnlyList<string>> LostAsync(
-        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
-    {
-        await _places.SetAsync(tables.Select(NameOf), cancellation);
-        var lost = new List<string>();
-        for (var i = 0; i < Math.Min(tables.Count, TablesPerCheck); i++)
-        {
-            var table = tables[(int)(_checks++ % tables.Count)];
-            if (!await HasSameTableAsync(table, cancellation))
-                lost.Add(table.FullName);
-        }
-        return lost;
+        await DropAsync(Rules.TakeRetired(), cancellation);
     }
 
     public Task<string?> ActivityAsync(CancellationToken cancellation) =>
@@ -117,42 +100,57 @@ internal sealed partial class SinkTarget : ITarget
 
     public ValueTask DisposeAsync() => _writer.DisposeAsync();
 
+    private TableRecords NewRecords() => new(_sink, _context.Config, _context);
+
     private async Task ApplyAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
-        foreach (var ofTable in changes.GroupBy(change => change.Table))
+        var start = 0;
+        for (var i = 0; i < changes.Count && !KeepsHistory; i++)
         {
-            foreach (var migration in ofTable.Select(change => change.Migration).OfType<Migration>())
-                ReportChangedKey(migration);
-            var rows = ofTable.Where(change => change.Migration is null || KeepsHistory).ToList();
-            if (ofTable.Key is not { } table || rows.Count == 0)
+            if (changes[i] is not { Migration: { } migration, Table: { } table })
                 continue;
-            if (_claimed.Add(table.FullName))
-            {
-                _owners.Claim(table, PlaceOf(table));
-                await _owners.StoreAsync(cancellation);
-                if (!_writer.Has(table.Topic))
-                    await AssignAsync([table.Topic], cancellation);
-            }
-            await WriteAsync(table, rows, null, cancellation);
+            await ApplyRowsAsync(changes.Take(start..i), cancellation);
+            start = i + 1;
+            if (!await Rules.TakeAsync(migration, cancellation))
+                continue;
+            await ClaimAsync(table, cancellation);
+            await AlterAsync(table, migration, changes[i], cancellation);
+        }
+        await ApplyRowsAsync(changes.Skip(start), cancellation);
+    }
+
+    private async Task ApplyRowsAsync(IEnumerable<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        foreach (var rows in changes.GroupBy(change => change.Table))
+        {
+            if (rows.Key is not { } table || Rules.IsOutdated(table.FullName))
+                continue;
+            await ClaimAsync(table, cancellation);
+            await WriteAsync(table, [.. rows], cancellation);
         }
     }
 
-    private async Task WriteAsync(
-        JournalTable table, IReadOnlyList<ChangeEntry> rows, CopiedKeys? copied, CancellationToken cancellation)
+    private async ValueTask ClaimAsync(JournalTable table, CancellationToken cancellation)
+    {
+        if (!_claimed.Add(table.FullName))
+            return;
+        _owners.Claim(Owned(table));
+        await _owners.StoreAsync(cancellation);
+        if (!_writer.Has(table.Topic))
+            await AssignAsync([table.Topic], cancellation);
+    }
+
+    private async Task WriteAsync(JournalTable table, IReadOnlyList<ChangeEntry> rows, CancellationToken cancellation)
     {
         var first = await _progress.TakeAsync(table.Topic, rows.Count, cancellation);
         var items = new SinkItem[rows.Count];
         for (var i = 0; i < items.Length; i++)
         {
-            items[i] = _records.Convert(table, rows[i].Record with { Offset = first + i });
-
-            // The offset includes version.epoch already.
-            if (items[i].Record is { } record && record.Version != record.Offset)
-                items[i] = items[i] with { Record = record with { Version = record.Offset } };
+            items[i] = _records.Convert(table, rows[i].Record, first + i);
             if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory)
                 await CheckTruncateAsync(table, cancellation);
         }
-        await _writer.WriteAsync(table, items, copied, cancellation);
+        await _writer.WriteAsync(table, items, cancellation);
     }
 
     private async Task CheckTruncateAsync(JournalTable table, CancellationToken cancellation)
@@ -163,6 +161,8 @@ internal sealed partial class SinkTarget : ITarget
         else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
             throw new TableRefusedException(table.FullName, $"a truncate of {table.FullName} would empty "
                 + $"{PlaceOf(table)}, which also has the rows of pipeline {other}. First delete the truncated rows");
+        else
+            _context.RequireConsentToTruncate(table);
     }
 
     private async Task FlushAsync(bool isFinal, CancellationToken cancellation)
@@ -180,14 +180,7 @@ internal sealed partial class SinkTarget : ITarget
             _notes[topic] = new Numbering(0, _writer.Stored.GetValueOrDefault(new(topic, 0)), IsWritten: false);
     }
 
-    /// <summary>A write creates a dropped table again, so only its id shows the loss. The first id is noted.</summary>
-    private async Task<bool> HasSameTableAsync(JournalTable table, CancellationToken cancellation)
-    {
-        var id = await _writer.Current.TableIdAsync(_records.RoutedTopicOf(table), cancellation);
-        if (id is not null && _notes[table.Topic].TableId is null)
-            _notes[table.Topic] = _notes[table.Topic] with { TableId = id };
-        return id == _notes[table.Topic].TableId;
-    }
+    private OwnedTable Owned(JournalTable table) => new(table, PlaceOf(table), _records.RoutedTopicOf(table));
 
     private bool AppliesTruncates(JournalTable table) => NameOf(table) is { AppliesTruncates: true, IsRouted: false };
 
@@ -205,20 +198,6 @@ internal sealed partial class SinkTarget : ITarget
             throw TableRecords.Refusal(table, "", invalid.Message, invalid);
         }
     }
-
-    /// <summary>The targets that buffer have tables, which keep the key that they were created with.</summary>
-    private void ReportChangedKey(Migration migration)
-    {
-        if (migration is not { Before: { } before, After: { } after } || before.Key.SequenceEqual(after.Key))
-            return;
-        if (_writer.Buffers && !KeepsHistory)
-            Warn("key_changed", $"the key of table {after.FullName} changes from ({string.Join(", ", before.Key)}) to "
-                + $"({string.Join(", ", after.Key)}), and its table in the target keeps the former one",
-                $"drop that table, and run {ResyncCommand(after.FullName)}");
-    }
-
-    private string ResyncCommand(string table) =>
-        $"'millrace pipeline resync {_context.Config.Name} --tables {table}'";
 
     private void Warn(string name, string problem, string cure) =>
         _context.Found(new Finding(name, problem, cure) { Severity = Severity.Hint });

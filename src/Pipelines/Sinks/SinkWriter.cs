@@ -29,10 +29,14 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
     private RequestRouter? _router;
     private DeadLetterWriter? _letters;
     private long _busySince;
+    private int _slowCalls;
 
     /// <summary>The offsets that the target had when the task was opened.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Stored { get; private set; } =
         new Dictionary<TopicPartition, long>();
+
+    /// <summary>Whether loads and migrations have given a topic's table every column of its records.</summary>
+    public Func<string, bool> HasGotAllColumns { get; init; } = _ => false;
 
     public bool HasMark => Stored.ContainsKey(Mark);
 
@@ -41,9 +45,11 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
 
     public ISinkTask Current => _task ?? throw new InvalidOperationException("The target is not claimed.");
 
+    public ISinkTables? Tables { get; private set; }
+
     /// <summary>Whether the sink may be committing or truncating, which takes long and has its own timeouts.</summary>
-    public bool IsInSlowCall => Volatile.Read(ref _busySince) is var since and not 0
-        && Stopwatch.GetElapsedTime(since) < MaxCallTime;
+    public bool IsInSlowCall => Volatile.Read(ref _slowCalls) > 0
+        && Stopwatch.GetElapsedTime(Volatile.Read(ref _busySince)) < MaxCallTime;
 
     public static SinkContext ContextOf(TargetContext target) => new(target.Config, 0, [], target.Log)
     {
@@ -54,6 +60,9 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
 
     public static IEnumerable<TopicPartition> PartitionsOf(IEnumerable<string> topics) =>
         topics.Select(topic => new TopicPartition(topic, 0)).Append(Mark);
+
+    /// <summary>Whether a change of offsets comes from a pipeline's deletion, and not from one table's drop.</summary>
+    public static bool EndsPipeline(IReadOnlyDictionary<TopicPartition, long?> offsets) => offsets.ContainsKey(Mark);
 
     public bool Has(string topic) => _written.ContainsKey(new TopicPartition(topic, 0));
 
@@ -66,8 +75,14 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
             await last.DisposeAsync();
         foreach (var partition in PartitionsOf(topics))
             _written.TryAdd(partition, 0);
-        _task = await sink.OpenAsync(
-            ContextOf(context) with { Partitions = [.. _written.Keys], Ignored = CheckIgnored }, cancellation);
+        var ofTask = ContextOf(context) with
+        {
+            Partitions = [.. _written.Keys],
+            Ignored = CheckIgnored,
+            BeforeNewColumn = CheckNewColumn,
+        };
+        _task = await sink.OpenAsync(ofTask, cancellation);
+        Tables = (_task as ITableSinkTask)?.Tables;
         var hadMark = HasMark;
         Stored = (await _task.StoredOffsetsAsync(cancellation)).ToDictionary();
         if (hadMark && _written.Any(end => Stored.GetValueOrDefault(end.Key) < end.Value))
@@ -80,7 +95,7 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
     /// <summary>Writes the mark. <see cref="HasMark"/> then says whether the target stores offsets.</summary>
     public async Task MarkAsync(CancellationToken cancellation)
     {
-        await WriteAsync([new SinkItem(Mark, 1)], null, cancellation);
+        await WriteAsync([new SinkItem(Mark, 1)], cancellation);
         await FlushAsync(isFinal: true, cancellation);
         await OpenAsync([], cancellation);
     }
@@ -92,12 +107,11 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
     }
 
     /// <summary>Writes one table's items, apart from those that the target had when the task was opened.</summary>
-    public Task WriteAsync(JournalTable table, SinkItem[] items, CopiedKeys? copied, CancellationToken cancellation)
+    public Task WriteAsync(JournalTable table, SinkItem[] items, CancellationToken cancellation)
     {
         _tables[table.Topic] = table;
         var stored = Stored.GetValueOrDefault(new TopicPartition(table.Topic, 0));
-        return WriteAsync(items[0].To > stored ? items : Array.FindAll(items, item => item.To > stored), copied,
-            cancellation);
+        return WriteAsync(items[0].To > stored ? items : Array.FindAll(items, item => item.To > stored), cancellation);
     }
 
     public Task FlushAsync(bool isFinal, CancellationToken cancellation) => RunAsync(Buffers, async () =>
@@ -109,6 +123,39 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
             _durable[partition] = offset;
     }, cancellation);
 
+    /// <summary>Stores the offsets at which topics continue, unless the target has them.</summary>
+    public Task SkipAsync(IEnumerable<(string Topic, long To)> ends, CancellationToken cancellation)
+    {
+        var items = ends.Select(end => new SinkItem(new TopicPartition(end.Topic, 0), end.To));
+        return WriteAsync([.. items.Where(item => item.To > Stored.GetValueOrDefault(item.Partition))], cancellation);
+    }
+
+    /// <summary>Says that the next task may lack the offset of a topic, whose table is replaced or dropped.</summary>
+    public void Forget(string topic) => _written[new TopicPartition(topic, 0)] = 0;
+
+    /// <summary>Runs a call of the sink. Any thread may do so.</summary>
+    /// <param name="isSlow">See <see cref="IsInSlowCall"/>.</param>
+    public async Task RunAsync(bool isSlow, Func<Task> call, CancellationToken cancellation)
+    {
+        Volatile.Write(ref _busySince, Stopwatch.GetTimestamp());
+        Interlocked.Add(ref _slowCalls, isSlow ? 1 : 0);
+        await call().WaitAsync(cancellation);
+        Interlocked.Add(ref _slowCalls, isSlow ? -1 : 0);
+    }
+
+    /// <exception cref="TableRefusedException">The sink tolerates no errors.</exception>
+    public Task RejectAsync(JournalTable table, IReadOnlyList<RecordFailure> failures, CancellationToken cancellation)
+    {
+        if (!context.Config.ToleratesErrors)
+            throw RefusalOf(table, failures[0]);
+        _router ??= new RequestRouter(ContextOf(context).Cluster);
+        _letters ??= new DeadLetterWriter(_router, context.Config, 0, context.Log);
+        return _letters.RejectAsync(failures, cancellation);
+    }
+
+    public TableRefusedException RefusalOf(JournalTable table, RecordFailure failure) => TableRecords.Refusal(
+        table, failure, keepsHistory: !sink.IsKeyed(context.Config), isDocument: context.Source?.HasDocuments == true);
+
     public async ValueTask DisposeAsync()
     {
         _letters?.Dispose();
@@ -119,11 +166,11 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
 
     private static SinkUnavailableException Lost() => new("the target has lost rows that the pipeline has written");
 
-    private async Task WriteAsync(SinkItem[] items, CopiedKeys? copied, CancellationToken cancellation)
+    private async Task WriteAsync(SinkItem[] items, CancellationToken cancellation)
     {
         var config = context.Config;
-        var delivery = new Delivery(
-            Current, config[SinkProperties.ConnectorClass], _written, failures => RejectAsync(failures, cancellation))
+        var delivery = new Delivery(Current, config[SinkProperties.ConnectorClass], _written,
+            failures => RejectAsync(_tables[failures[0].Partition.Topic], failures, cancellation))
         {
             Check = batch => _fields?.CheckAsync(batch, cancellation) ?? Task.CompletedTask,
             CheckConflicts = (batch, _) =>
@@ -133,7 +180,6 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
                 return Task.CompletedTask;
             },
             Tolerates = config.ToleratesErrors,
-            Copied = copied,
         };
         var isSlow = Buffers || Array.Exists(items, item => item.Record?.Kind == ChangeKind.Truncate);
         var size = config[SinkProperties.BatchSize];
@@ -144,11 +190,16 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
         }
     }
 
-    private async Task RunAsync(bool isSlow, Func<Task> call, CancellationToken cancellation)
+    private void CheckNewColumn(SinkRecord record)
     {
-        Volatile.Write(ref _busySince, isSlow ? Stopwatch.GetTimestamp() : 0);
-        await call().WaitAsync(cancellation);
-        Volatile.Write(ref _busySince, 0);
+        if (!MigrationProperties.AreProvided(context.Capture.Given) || !HasGotAllColumns(record.Partition.Topic))
+            return;
+        var table = _tables[record.Partition.Topic].FullName;
+        throw new TableRefusedException(table, $"the target lacks a column of table {table}")
+        {
+            IsOfMigration = true,
+            CopyReason = "the target lacks one of its columns",
+        };
     }
 
     /// <summary>A higher version is harmless only if it is that of a later change, which is read again.</summary>
@@ -159,14 +210,5 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
         var table = _tables[record.Partition.Topic].FullName;
         throw new TableRefusedException(table, $"the target ignores a row of table {table}, because it has version "
             + $"{version} there. Another program has written it, or the pipeline's data is from the past");
-    }
-
-    private Task RejectAsync(IReadOnlyList<RecordFailure> failures, CancellationToken cancellation)
-    {
-        if (!context.Config.ToleratesErrors)
-            throw TableRecords.Refusal(_tables[failures[0].Partition.Topic], failures[0]);
-        _router ??= new RequestRouter(ContextOf(context).Cluster);
-        _letters ??= new DeadLetterWriter(_router, context.Config, 0, context.Log);
-        return _letters.RejectAsync(failures, cancellation);
     }
 }

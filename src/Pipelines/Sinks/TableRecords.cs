@@ -3,11 +3,14 @@ using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Transforms;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Sinks;
@@ -22,16 +25,31 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
         new(config, context?.Log ?? (_ => { }), sink, sink.IsKeyed(config) ? context?.Found : null);
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, _ => { });
 
-    /// <summary>Whether a target that gets no DDL has wrong rows, or none, after a migration.</summary>
-    public static bool AreOutdatedBy(Migration migration) => migration is { After: not null, IsDeparture: false }
-        && (migration.Before is null || migration.FillsRows || migration.RenamesTable || migration.ChangesKey
-            || migration.Kept.Any(column => column.Old.Name != column.New.Name));
+    /// <summary>Whether each change reaches the sink, with the row that the source has.</summary>
+    public bool DeliversAll => SinkPipeline.OnlyRoutes(config) && !config.ToleratesErrors;
 
-    public static TableRefusedException Refusal(JournalTable table, RecordFailure failure)
+    /// <summary>A change that lacks a large value is left to a copy, which has whole rows.</summary>
+    /// <param name="keepsHistory">Such a target gets every change before a copy, so it would retry without end.</param>
+    /// <param name="isDocument">A document's fields have no fixed types, and cannot be left out.</param>
+    public static TableRefusedException Refusal(
+        JournalTable table, RecordFailure failure, bool keepsHistory = false, bool isDocument = false)
     {
+        if (!keepsHistory && failure.Raw.Header(ChangeReader.UnchangedHeader) is not null)
+            return new(table.FullName, $"table {table.FullName} is copied again: {failure.Reason}")
+            {
+                IsExpected = true,
+                CopyReason = "the target has refused a change that lacks an unchanged large value",
+            };
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(failure.Raw.Key));
         var reason = (failure.Field is null ? "" : $"column {failure.Field}: ") + failure.Reason;
-        var remedy = failure.Remedy is null ? "" : $". First {failure.Remedy.TrimEnd(',')}";
+        var remedy = failure switch
+        {
+            { Remedy: { } known } => $". First {known.TrimEnd(',')}",
+            { Field: not null } when !keepsHistory => ". If the target cannot hold the value, first change it in the "
+                + (isDocument ? "source, or give its field a column of text: create the target's table with one, or "
+                    + "drop the column and add it again" : "source, or leave its column out with --exclude-columns"),
+            _ => "",
+        };
         return Refusal(table, key, reason + remedy, failure.Error);
     }
 
@@ -53,6 +71,34 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
     public SinkItem Convert(JournalTable table, ReadRecord record) =>
         _pipeline.Convert(new TopicPartition(table.Topic, 0), record);
 
+    /// <param name="version">Also the record's offset. It includes version.epoch.</param>
+    public SinkItem Convert(JournalTable table, ReadRecord record, long version)
+    {
+        var item = Convert(table, record with { Offset = version });
+        return item.Record is { } row && row.Version != version
+            ? item with { Record = row with { Version = version } } : item;
+    }
+
+    /// <summary>Whether the transforms give all rows of a table one topic, and keep their keys apart.</summary>
+    public bool HasOnePlace(JournalTable table)
+    {
+        string? obstacle = null;
+        _transforms?.Locate(new ConnectRecord(table.Topic), out obstacle);
+        return obstacle is null;
+    }
+
+    public SinkTable Describe(JournalTable table) => new(RoutedTopicOf(table), new TopicPartition(table.Topic, 0));
+
+    public SinkTable Describe(DescribedTable table) =>
+        Describe(table.Table.Names, table.Row, table.Key, table.Creation?.After);
+
+    /// <param name="migration">The migration's event, which has the schema of the rows after it.</param>
+    public SinkTable Describe(JournalTable table, TableDefinition definition, ReadRecord migration)
+    {
+        var after = Convert(table, migration).Record?.ValueSchema?.Fields?.FirstOrDefault(it => it.Name == "after");
+        return Describe(table, after?.Schema, definition.Key, definition);
+    }
+
     /// <summary>Returns null if a transform drops the record.</summary>
     /// <exception cref="TableRefusedException">The record cannot be converted.</exception>
     public SinkRecord? Require(JournalTable table, ReadRecord record)
@@ -60,4 +106,9 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
         var item = Convert(table, record);
         return item.Failure is { } failure ? throw Refusal(table, failure) : item.Record;
     }
+
+    private SinkTable Describe(
+        JournalTable table, Schema? row, IReadOnlyList<string> key, TableDefinition? definition) =>
+        row is null || !SinkPipeline.OnlyRoutes(config) ? Describe(table)
+            : Describe(table) with { Row = row, Key = key, Definition = definition };
 }

@@ -134,6 +134,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     /// <summary>Every other finding is shown, also one that is added to a connector later.</summary>
     private bool IsHarmless(Finding finding) => finding.Name switch
     {
+        "key_changed" when SinkProperties.ContainsKey(PipelineSettings.DropsProperty) => true,
         "key_changed" or "rows_left_behind" => SinkProperties.ContainsKey("migrations.enabled"),
         "no_key" or "deferrable_key" => SinkProperties.ContainsKey("migrations.enabled"),
         "storage_engine" => !Run.HasCopied || Run.Findings.Any(it => it.Name == TableCaveats.Engines),

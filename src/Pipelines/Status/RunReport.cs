@@ -60,6 +60,9 @@ internal sealed record RunReport
     /// <summary>The id of the mark with which the last commit's session has begun.</summary>
     public Guid? CutoverId { get; init; }
 
+    /// <summary>Whether the target's own state says that it has had a cutover.</summary>
+    public bool IsCutoverStored { get; init; }
+
     public long Written { get; init; }
 
     public long Retries { get; init; }
@@ -77,6 +80,9 @@ internal sealed record RunReport
         (sink.Tasks is [{ Detail: { } live }] ? live : sink.Detail) is { } packed ? Unpack(packed) : new();
 
     public static RunReport Unpack(string packed) => Unpacked.GetValue(packed, StoredJson.ReadPacked<RunReport>);
+
+    /// <summary>When the target last got a change or a copy.</summary>
+    public long WrittenAtMs() => Math.Max(ChangedAtMs, CopyBeganAtMs);
 
     public string Pack()
     {

@@ -25,11 +25,19 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
 {
     public const string Note = "cutover";
 
+    /// <summary>Has the time of the target's last change before a cutover called it safe.</summary>
+    public const string SafeNote = "safe";
+
     /// <summary>Whether a cutover has called the target safe, so that an application may depend on it.</summary>
     public bool IsSafe { get; init; }
 
     /// <summary>The pipeline between the same databases in the other direction.</summary>
     public string? Opposite { get; init; }
+
+    /// <summary>Whether a target without a mark was called safe, and has got no change since.</summary>
+    public static async Task<bool> IsStillSafeAsync(
+        ITargetNotes notes, long writtenAtMs, CancellationToken cancellation) =>
+        long.TryParse(await notes.ReadAsync(SafeNote, cancellation), out var thenMs) && writtenAtMs <= thenMs;
 
     /// <summary>Why the pipeline stops when it has something to write.</summary>
     public ConnectorException RefusalOf(string pipeline) => Stage is CutoverStage.Reversed or CutoverStage.Standby

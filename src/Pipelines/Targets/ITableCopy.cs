@@ -28,8 +28,15 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
     public int Jobs { get; init; } = 1;
 
+    /// <summary>The journal's era at the view. A database of another era can use the same ids otherwise.</summary>
+    public int Era { get; init; }
+
     /// <summary>The tables that this pipeline has never written. One that has rows in the target is refused.</summary>
     public IReadOnlySet<string> Foreign { get; init; } = new HashSet<string>();
+
+    /// <summary>The names that migrations have given. They are foreign to a target that leaves those to a copy.
+    /// </summary>
+    public IReadOnlySet<string> NewNames { get; init; } = new HashSet<string>();
 
     /// <summary>The tables that were never complete, so that no reader relies on them. They load in place.</summary>
     public IReadOnlySet<string> Incomplete { get; init; } = new HashSet<string>();
@@ -45,6 +52,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
 
     /// <summary>The followed tables that the source has dropped meanwhile.</summary>
     public IReadOnlyList<Connect.Journal.JournalTable> Dropped { get; init; } = [];
+
+    /// <summary>Whether the capture selects a full name that the source does not have.</summary>
+    public Func<string, bool> IsAbsent { get; init; } = _ => false;
 
     /// <summary>The row filters in the source's SQL. The view applies them to its reads, but not to queries.</summary>
     public Dictionary<string, string> Filters { get; init; } = [];

@@ -26,6 +26,9 @@ internal interface ITarget : IAsyncDisposable
     /// <summary>Whether it refuses an update that lacks a value, with no remedy, if it does not have the row.</summary>
     bool RefusesPartialRows => false;
 
+    /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
+    bool MayBeOwn => false;
+
     /// <summary>The last position that survives a crash. It trails the commits in a target that buffers.</summary>
     JournalPosition? Durable { get; }
 

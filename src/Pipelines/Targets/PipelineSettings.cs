@@ -14,6 +14,9 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string DropsProperty = "pipeline.drops";
     public const string VerifyEveryProperty = "pipeline.verify.every.ms";
 
+    /// <summary>How the name of a selftest's pipeline begins.</summary>
+    public const string SelftestPrefix = "millrace_selftest_";
+
     /// <summary>The URLs of the two databases, without their logins.</summary>
     public const string FromProperty = "pipeline.from", ToProperty = "pipeline.to";
 
@@ -33,13 +36,19 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     /// <summary>Whether the pipeline replaces rows that it has not written.</summary>
     public bool Adopts => IsChosen(AdoptProperty, standard: "false", other: "true");
 
-    /// <summary>Whether a target follows a collection's drop. Null, in an earlier pipeline, empties it instead.
+    /// <summary>
+    /// Whether a target that is not relational, or any target of documents, follows drops or stops at them. Null, in
+    /// an earlier pipeline, keeps dropped tables and columns, and empties a collection only in a target of collections.
     /// </summary>
-    public bool? DropsCollections =>
+    public bool? AllowsDrops =>
         sink.ContainsKey(DropsProperty) ? IsChosen(DropsProperty, standard: "false", other: "true") : null;
 
     public TimeSpan? VerifyEvery =>
         Number(VerifyEveryProperty, 0, 1L << 40) is > 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
+
+    /// <summary>How the name of the table with a connector's position begins. A selftest shares none.</summary>
+    public static string OwnPrefixOf(string connector) =>
+        connector.StartsWith(SelftestPrefix, StringComparison.Ordinal) ? connector : "millrace";
 
     private bool IsChosen(string name, string standard, string other) => sink.GetValueOrDefault(name, standard) switch
     {

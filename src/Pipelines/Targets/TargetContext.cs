@@ -55,6 +55,19 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     /// <summary>Reads one note of each other pipeline that has this target's URL, by the pipelines' names.</summary>
     public Func<string, CancellationToken, Task<Dictionary<string, string>>> NotesOfOthers { get; init; } =
         (_, _) => Task.FromResult(new Dictionary<string, string>());
+
+    /// <summary>From a source of documents, a truncate stands for a dropped or renamed collection.</summary>
+    /// <exception cref="TableRefusedException">It does, and the user has not allowed drops.</exception>
+    public void RequireConsentToTruncate(JournalTable table)
+    {
+        if (Source?.HasDocuments == true && new PipelineSettings(Config.Given).AllowsDrops == false)
+            throw new TableRefusedException(table.FullName,
+                $"the source has dropped or renamed {table.FullName}, which would empty its table in the target")
+            {
+                Remedy = "save what you need of it. To follow all such changes, run "
+                    + $"'millrace pipeline alter {Config.Name} --allow-drops'",
+            };
+    }
 }
 
 /// <summary>Named texts of any size that Kafka keeps for one target. A write is durable on return.</summary>

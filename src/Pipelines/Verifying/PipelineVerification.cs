@@ -94,7 +94,7 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         var capture = await connectors.ConfigAsync(Status.Capture, cancellation);
         var config = await connectors.ConfigAsync(name, cancellation);
         var pass = new VerificationPass(connectors, capture, config, TimeShare);
-        await pass.CatchUpAsync(cancellation);
+        await (only is null ? pass.CatchUpWithMigrationsAsync(cancellation) : pass.CatchUpAsync(cancellation));
         var checksums = pass.Sink as IChecksumTarget;
         List<ViewTable> tables;
         IReadOnlyList<DescribedTable> described;
@@ -108,6 +108,9 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             : await checksums.CompareAsync(pass, described, cancellation);
         if (unread.Count > 0)
             await new TargetRows(pass).CompareAsync(unread, cancellation);
+        foreach (var table in tables.Where(it => it.Uncaptured.Count > 0))
+            pass.ResultOf(table.Names.FullName).AddProblem($"{table.Names.FullName}: the source does not capture "
+                + $"{NameList.Of(table.Uncaptured)}. 'millrace pipeline status {name}' has the fix");
         foreach (var table in Status.Tables.Where(table => table.State == PipelineTable.SetAside))
             pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
         return pass;

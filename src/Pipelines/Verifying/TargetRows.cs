@@ -2,6 +2,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Changes;
@@ -16,22 +17,28 @@ internal sealed class TargetRows(VerificationPass pass)
 {
     private readonly TableRecords _records = new(pass.Sink, pass.Config);
     private Task<IReadOnlyList<JournalEntry>>? _reading;
+    private ChangedRows? _changed;
     private long _offset;
 
     public async Task CompareAsync(List<JournalTable> tables, CancellationToken cancellation)
     {
         var servers = pass.Connectors.BootstrapServers;
         await using var reader = await SinkPlugin.OpenReaderAsync(pass.Sink, pass.Config, cancellation);
-        await using var source = new SourceComparison(
+        await using var source = new ScannedSource(
             VerifiedSource.Of(pass.Connectors, pass.Capture), pass.Sink, pass.Config, servers, pass.Notes.Add);
         await source.OpenAsync(tables.ConvertAll(table => table.FullName), cancellation);
-        var rows = new RowComparison(reader, new ChangeReader(pass.Config[SinkProperties.Placeholder]));
-        await pass.CatchUpAsync(cancellation);
+        using var rows = new RowComparison(reader, new ChangeReader(pass.Config[SinkProperties.Placeholder]));
+
+        // Without checksums the pass has just caught up, and each wait may take a whole interval between commits.
+        if (pass.Sink is IChecksumTarget)
+            await pass.CatchUpAsync(cancellation);
+        pass.ReadPosition();
         using var journal = new CaptureJournal(pass.Capture, servers);
         using var changes = pass is { IsStalled: false, Position: { } start }
             ? journal.ReadAfter(start, JournalContent.Rows) : null;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         _offset = pass.Position?.Offset ?? 0;
+        _changed = new ChangedRows(reader, rows);
         rows.Pause = async () =>
         {
             await pass.RestAsync(cancellation);
@@ -41,22 +48,28 @@ internal sealed class TargetRows(VerificationPass pass)
         {
             foreach (var table in tables)
                 await ScanAsync(table, source, reader, rows, cancellation);
-            await pass.CatchUpAsync(cancellation);
-            await ReadChangesAsync(changes, rows, pass.Position?.Offset ?? 0, ended.Token);
+            await _changed.ExplainAsync(CatchUpAsync, cancellation);
         }
         finally
         {
             await ended.CancelAsync();
             await (_reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        await rows.SettleAsync(cancellation);
+        await rows.SettleAsync(isOfSource: true, cancellation);
 
         // A transform may route rows by their values.
         foreach (var other in rows.Topics.Values.Except(pass.Tables.Values).Where(it => it.Rows > 0).ToList())
             pass.Tables.TryAdd(other.Name, other);
+
+        async Task<long?> CatchUpAsync()
+        {
+            await pass.CatchUpAsync(cancellation);
+            await ReadChangesAsync(changes, rows, pass.Position?.Offset ?? 0, ended.Token);
+            return pass.IsStalled ? null : pass.Position?.Offset;
+        }
     }
 
-    private async Task ScanAsync(JournalTable table, SourceComparison source, ISinkReader reader, RowComparison rows,
+    private async Task ScanAsync(JournalTable table, ScannedSource source, ISinkReader reader, RowComparison rows,
         CancellationToken cancellation)
     {
         var result = rows.Of(_records.RoutedTopicOf(table));
@@ -64,12 +77,13 @@ internal sealed class TargetRows(VerificationPass pass)
         source.Selects = pass.Rules.FilterOf(table.FullName) is not { } filter ? null
             : record => record.Row is not { } row || filter.Of(row) is Truth.True or Truth.Undecided;
         await source.ScanAsync([table.FullName], reader, rows, cancellation);
-        await rows.CountAsync(result, isWhole: source.Unjudged == unjudged, cancellation);
+        await rows.FindMissingColumnsAsync(result, source.Fields, cancellation);
+        result.ExtraRows.AlwaysLists = true;
+        await rows.FindExtraRowsAsync(result, isWhole: source.Unjudged == unjudged, cancellation);
         result.Scanned.Clear();
-        result.Scanned.TrimExcess();
         result.Problems += source.Unjudged - unjudged;
 
-        // What checksums have found is kept, because they also name the keys that only the target has.
+        // What checksums have found is kept, because they also compare definitions and converted columns.
         var earlier = pass.ResultOf(table.FullName);
         result.Lines.InsertRange(0, earlier.Lines);
         result.Problems += earlier.Wrong;
@@ -98,8 +112,8 @@ internal sealed class TargetRows(VerificationPass pass)
         if (_records.Convert(table, change.Record).Record is not { } record)
             return;
         if (record.Kind == ChangeKind.Truncate || change.Migration is not null)
-            rows.Of(record.Topic).Changed.Add(null);
+            rows.Changed(record.Topic, id: null);
         else if (rows.KeyOf(record) is { } key)
-            rows.Of(record.Topic).Changed.Add(key);
+            _changed?.Add(record, key, after: _offset);
     }
 }

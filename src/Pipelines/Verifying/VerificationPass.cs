@@ -54,7 +54,7 @@ internal sealed class VerificationPass(
 
     public bool IsStalled { get; private set; }
 
-    /// <summary>The target's position at the end of the last wait; null if it has none.</summary>
+    /// <summary>The target's position when it was last read; null if it has none.</summary>
     public JournalPosition? Position { get; private set; }
 
     /// <summary>The last request to repair that the target had taken by then.</summary>
@@ -71,6 +71,25 @@ internal sealed class VerificationPass(
             Notes.Add($"the target lags, so a difference may be a change on its way: {reason.ReplaceLineEndings(" ")}");
             IsStalled = true;
         }
+        ReadPosition();
+    }
+
+    /// <summary>Also waits for the migrations that no row follows, which the source's log does not have yet.</summary>
+    public async Task CatchUpWithMigrationsAsync(CancellationToken cancellation)
+    {
+        var wait = new CaptureWait(connectors, capture);
+        var isFollowing = new PipelineStates(connectors).Of(config.Name).State == PipelineStatus.Following;
+        var hasJournal = JournalProperties.HasJournal(capture.Given);
+        var hasFoundAll = !hasJournal || (isFollowing && await wait.AwaitDefinitionsAsync(cancellation));
+        await CatchUpAsync(cancellation);
+
+        // A capture that lags finds them only at the end of its log.
+        if (!hasFoundAll && !IsStalled && await wait.AwaitDefinitionsAsync(cancellation))
+            await CatchUpAsync(cancellation);
+    }
+
+    public void ReadPosition()
+    {
         var run = new PipelineStates(connectors).ReportsOf(config.Name).Run;
         (Position, RepairId) = (run.Position, run.RepairId);
         _working.Restart();

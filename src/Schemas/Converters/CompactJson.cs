@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -12,7 +13,7 @@ namespace Millrace.Schemas.Converters;
 /// <see cref="InferredSchemas"/> would, or null to leave the record to them. The fields of a record in a
 /// <see cref="BatchBuffer"/> are put there too. Owned by one task.
 /// </summary>
-internal sealed class CompactJson(Schema schema, bool replaceNull)
+internal sealed class CompactJson(Schema schema, bool replaceNull, ConditionalWeakTable<Schema, CompactJson> readers)
 {
     private const int MaxDigits = 19;
 
@@ -23,10 +24,14 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
         SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, ' ').Select(control => (byte)control)]);
 
     private readonly Member[] _members =
-        [.. schema.Fields!.Select((field, index) => new Member(field, isFirst: index == 0, replaceNull))];
+        [.. schema.Fields!.Select((field, index) => new Member(field, isFirst: index == 0, replaceNull, readers))];
 
     private Value _lastText;
     private Struct? _last;
+
+    /// <summary>Returns a task's one reader of a schema, which all tables with such a struct share.</summary>
+    public static CompactJson Of(Schema schema, bool replaceNull, ConditionalWeakTable<Schema, CompactJson> readers) =>
+        readers.GetValue(schema, it => new CompactJson(it, replaceNull, readers));
 
     /// <param name="json">Valid UTF-8, which the values refer to.</param>
     public Struct? Read(ReadOnlyMemory<byte> json)
@@ -167,7 +172,7 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
 
     private sealed class Member
     {
-        public Member(Field field, bool isFirst, bool replaceNull)
+        public Member(Field field, bool isFirst, bool replaceNull, ConditionalWeakTable<Schema, CompactJson> readers)
         {
             var type = field.Schema;
             var label = new JsonOutput();
@@ -185,7 +190,7 @@ internal sealed class CompactJson(Schema schema, bool replaceNull)
                 "struct" => DataKind.Struct,
                 _ => Bits > 0 ? DataKind.Integer : null,
             };
-            Inner = Kind == DataKind.Struct ? new CompactJson(type, replaceNull) : null;
+            Inner = Kind == DataKind.Struct ? Of(type, replaceNull, readers) : null;
             KeepsNull = type.IsInferred ? Kind == DataKind.String
                 : type.Optional && (!replaceNull || type.Default is null);
         }

@@ -13,12 +13,13 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
 {
     private const int MaxCachedBytes = 16 << 20;
     private readonly Dictionary<byte[], Schema> _schemas = new(new BytesComparer());
+    private readonly Dictionary<UInt128, Field> _fields = [];
+    private readonly ConditionalWeakTable<Schema, CompactJson> _readers = [];
 
     /// <summary>The frames by the content of their prefixes, and by the arrays that have brought them.</summary>
     private readonly Dictionary<byte[], Frame> _frames = new(new BytesComparer());
     private readonly ConditionalWeakTable<byte[], Frame> _byArray = [];
     private readonly InferredSchemas _inferred = new();
-    private readonly ConditionalWeakTable<Schema, CompactJson> _ofInferred = [];
     private Frame? _last;
     private Schema? _lastInferred;
 
@@ -76,7 +77,13 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     private Frame? Learn(byte[] prefix)
     {
         if (withSchemas && !_frames.ContainsKey(prefix))
+        {
             ReadWhole((byte[])[.. prefix, .. "null}"u8]);
+
+            // The caller keeps its array, so the frame needs no copy.
+            if (_frames.Remove(prefix, out var learned))
+                _frames[prefix] = learned with { Prefix = prefix };
+        }
         if (_frames.TryGetValue(prefix, out var frame))
             _byArray.Add(prefix, frame);
         return frame;
@@ -99,7 +106,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         var read = Payload(null, json);
         var isRepeated = read.Schema?.Fields is not null && ReferenceEquals(read.Schema, _lastInferred);
         if (isRepeated)
-            _usual = _ofInferred.GetValue(read.Schema!, static it => new(it, replaceNull: false));
+            _usual = CompactJson.Of(read.Schema!, replaceNull: false, _readers);
         _lastInferred = read.Schema;
         return read;
     }
@@ -124,18 +131,22 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
             throw new FormatException("it is not an object of \"schema\" and \"payload\". For plain JSON, set the "
                 + "converter's schemas.enable=false");
         reader.Read(); // Throws if anything follows.
-        var known = json.Span[described].SequenceEqual("null"u8) ? null : SchemaOf(json[described]);
-        if (known is not null && content.Start.Value > described.Start.Value)
-            _last = Remember(json[..content.Start].ToArray(), known);
-        return Payload(known, json[content]);
+        if (json.Span[described].SequenceEqual("null"u8))
+            return Payload(null, json[content]);
+        var isPayloadFirst = content.Start.Value < described.Start.Value;
+        if (isPayloadFirst)
+            return Payload(SchemaOf(json[described]), json[content]);
+        _last = Remember(json[..content.Start].ToArray(), json[described]);
+        return Payload(_last.Schema, json[content]);
     }
 
-    private Frame Remember(byte[] prefix, Schema schema)
+    private Frame Remember(byte[] prefix, ReadOnlyMemory<byte> schemaText)
     {
         if (_frames.TryGetValue(prefix, out var known))
             return known;
         Reserve(prefix.Length);
-        var reader = schema.Fields is null ? null : new CompactJson(schema, replaceNull);
+        var schema = Parse(schemaText);
+        var reader = schema.Fields is null ? null : CompactJson.Of(schema, replaceNull, _readers);
         return _frames[prefix] = new Frame(prefix, schema, reader);
     }
 
@@ -144,6 +155,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         if ((_cachedBytes += bytes) <= MaxCachedBytes)
             return;
         _schemas.Clear();
+        _fields.Clear();
         _frames.Clear();
         _byArray.Clear();
         _cachedBytes = bytes;
@@ -155,8 +167,13 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         if (_schemas.TryGetValue(text, out var schema))
             return schema;
         Reserve(text.Length);
+        return _schemas[text] = Parse(json);
+    }
+
+    private Schema Parse(ReadOnlyMemory<byte> json)
+    {
         using var document = JsonDocument.Parse(json);
-        return _schemas[text] = JsonSchemas.Parse(document.RootElement);
+        return JsonSchemas.Parse(document.RootElement, _fields);
     }
 
     private (Schema? Schema, Value Value) Payload(Schema? schema, ReadOnlyMemory<byte> json)

@@ -16,7 +16,7 @@ public sealed record DatabaseFacts(string Product)
     /// <summary>The collations that users have created, and those that a column or a domain has.</summary>
     public IReadOnlyList<CollationFacts> Collations { get; init; } = [];
 
-    /// <summary>The enums and domains that users have created.</summary>
+    /// <summary>The enums, domains and composite types that users have created.</summary>
     public IReadOnlyList<NamedType> Types { get; init; } = [];
 
     /// <summary>The tables that inherit from each table and are no partitions, all as SCHEMA.TABLE.</summary>
@@ -41,7 +41,7 @@ public sealed record CollationFacts(string Schema, string Name, string Provider,
     public string? Version { get; init; }
 }
 
-/// <summary>An enum, which has labels, or a domain, which has a base type.</summary>
+/// <summary>An enum, which has labels, a domain, which has a base type, or a composite type.</summary>
 /// <param name="Schema">Without quotation marks, like the name.</param>
 public sealed record NamedType(string Schema, string Name)
 {
@@ -52,6 +52,12 @@ public sealed record NamedType(string Schema, string Name)
 
     /// <summary>As the catalog prints it. It may be another named type, with its schema.</summary>
     public string? BaseType { get; init; }
+
+    /// <summary>Whether a domain has NOT NULL or CHECK.</summary>
+    public bool IsChecked { get; init; }
+
+    /// <summary>A composite type's fields, as in row("n" integer, "s" text).</summary>
+    public string? RowType { get; init; }
 
     /// <summary>A domain's own collation, quoted and with its schema.</summary>
     public string? Collation { get; init; }

@@ -2,8 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Millrace.Schemas.Tables;
 
-/// <summary>A source table at one position of its database's log. SQL is in that database's dialect. Immutable.
-/// </summary>
+/// <summary>A table of a source or a target at one moment. SQL is in that database's dialect. Immutable.</summary>
 /// <param name="Schema">Its schema, or its database in MySQL.</param>
 /// <param name="Key">The names of the record key's columns.</param>
 internal sealed record TableDefinition(
@@ -112,7 +111,7 @@ internal sealed record TableDefinition(
     private string TypeOf(string column) => Find(column)?.Type ?? "";
 }
 
-/// <param name="Id">Equal before and after a migration for the same column, whatever its name. Never 0.</param>
+/// <param name="Id">Equal before and after a migration for the same column, whatever its name; 0 if unknown.</param>
 /// <param name="Type">As the source's catalog prints it.</param>
 internal sealed record ColumnDefinition(int Id, string Name, string Type)
 {
@@ -155,6 +154,14 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
     /// <summary>What a pipeline's rules do to it in the target. A source does not set it.</summary>
     public ColumnCast? Cast { get; init; }
 
+    /// <summary>PostgreSQL: what only its own capture needs. No migration carries it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
+    public CatalogRow Catalog { get; init => field = value ?? CatalogRow.None; } = CatalogRow.None;
+
+    /// <summary>Whether it is generated on read, so that the log cannot have a whole old row.</summary>
+    [JsonIgnore]
+    public bool IsVirtual => Generated?.EndsWith(" VIRTUAL", StringComparison.Ordinal) == true;
+
     public ColumnDefinition Remembered() => new(Id, Name, Type)
     {
         BaseType = BaseType,
@@ -163,6 +170,7 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
         Default = Default,
         Generated = Generated,
         Cast = Cast,
+        Catalog = Catalog,
     };
 }
 

@@ -46,6 +46,10 @@ public sealed record DataType(LogicalKind Kind)
     /// <summary>Whether the type was guessed from one value, so that the field's next value may have another.</summary>
     public bool IsInferred { get; init; }
 
+    /// <summary>Whether the type is a part of the value, as in a document, so that text of digits is no number.
+    /// </summary>
+    public bool KeepsKind { get; init; }
+
     /// <summary>The unit of a time that is a number; 0 for all other types.</summary>
     public long NanosPerUnit { get; init; }
 

@@ -44,6 +44,7 @@ public sealed class ConversionException(DataType from, DataType to, Loss loss, s
         >= Loss.Mismatch => "it is no value of that type",
         >= Loss.Overflow => to.Length is null ? "it is out of range" : "it is too long",
         >= Loss.Infinity => "it is infinite",
+        >= Loss.Guess when from.KeepsKind => "it would become a value of another type",
         >= Loss.Guess when to.Kind == LogicalKind.Bytes => "its type does not tell whether it is Base64, hex or text",
         >= Loss.Guess when from.IsNumeric => "it is a number without a logical type, so its unit is unknown",
         >= Loss.Guess => to.IsTemporal ? "it is not in ISO 8601" : "its format is unknown",

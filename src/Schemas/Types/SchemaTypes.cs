@@ -11,6 +11,9 @@ public static class SchemaTypes
     private const string Data = "io.debezium.data.";
     private const string Source = "__debezium.source.column.";
 
+    /// <summary>The parameter of a schema whose type has <see cref="DataType.KeepsKind"/>.</summary>
+    public const string KeepsKind = "millrace.keeps.kind";
+
     extension(Schema schema)
     {
         /// <summary>The schema's logical type, which is resolved once for each schema object.</summary>
@@ -23,7 +26,13 @@ public static class SchemaTypes
         var type = OfTime(schema) ?? Named(schema) ?? Plain(schema, source);
         var subtype = schema.Name is { } name && name.StartsWith("io.debezium.", StringComparison.Ordinal)
             ? name[(name.LastIndexOf('.') + 1)..] : null;
-        return type with { IsInferred = schema.IsInferred, SourceType = source, Subtype = subtype };
+        return type with
+        {
+            IsInferred = schema.IsInferred,
+            KeepsKind = Parameter(schema, KeepsKind) is not null,
+            SourceType = source,
+            Subtype = subtype,
+        };
     }
 
     private static DataType? OfTime(Schema schema) => schema.Name switch

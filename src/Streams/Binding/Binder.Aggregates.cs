@@ -57,7 +57,7 @@ public sealed partial class Binder
             (AggregateCall.LastingCount or AggregateCall.FirstValues, 1) when frame is null => Make(name, value),
             ("nth_value", 2) => Make(name, value, value.Type, Number(Constant(term.Args[1], SqlType.BigInt, 1)!.Value)),
             ("ntile", 1) or ("percent_rank" or "cume_dist", 0) => BindDistribution(term, frame!),
-            _ => throw Functions.Undefined(name, args),
+            _ => DerivedAggregate(term, args, (of, arg) => Make(of, arg, of == "min" ? arg.Type : null)),
         };
 
         Expr Make(string function, Expr arg, SqlType? type = null, Expr? constant = null)
@@ -77,6 +77,17 @@ public sealed partial class Binder
                 Functions.Call(">", Make("row_number", Expr.True, SqlType.BigInt), Number(offset)), lag, args[2]);
         }
     }
+
+    private static Expr DerivedAggregate(Term call, Expr[] args, Func<string, Expr, Expr> aggregate) =>
+        (call.Text, args) switch
+        {
+            ("any_value", [var value]) => aggregate("min", value.Typed()),
+            ("bit_and" or "bit_or" or "bit_xor", [{ Type.IsInteger: true } value]) =>
+                Functions.CombinedBits(call.Text, aggregate("array_agg", value)),
+            (var name, [_, _]) when Functions.RegressionNames.Contains(name) && !call.IsDistinct =>
+                Functions.Regression(name, args, aggregate),
+            _ => throw Functions.Undefined(call.Text, args),
+        };
 
     private static void CheckOperands(List<Expr> operands, bool isWindow)
     {

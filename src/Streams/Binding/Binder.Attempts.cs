@@ -16,6 +16,8 @@ public sealed partial class Binder
     /// <summary>Whether an error would be that of a stored definition, which has had its own attempts.</summary>
     private bool _isLookingUp;
 
+    private bool _repeatsSubquery;
+
     private static T Attempt<T>(BindContext context, Func<Binder, T> bind)
     {
         for (var approach = new Approach { ClockStep = context.ClockStep }; ;)
@@ -40,6 +42,8 @@ public sealed partial class Binder
         // An error may be the missing watermark.
         if (!_approach.ExpandsViews && MustExpandViews())
             return _needed with { ExpandsViews = true };
+        if (_repeatsSubquery && error?.State is SqlState.GroupingError or SqlState.SyntaxError)
+            return _needed with { MergesSubqueries = true };
         return error?.State == SqlState.TooComplex && _relations > 0 ? _needed with { Shares = true } : _needed;
     }
 
@@ -50,6 +54,9 @@ public sealed partial class Binder
 
         /// <summary>Whether each view and WITH query is computed once, and not for each place that names it.</summary>
         public bool Shares { get; init; }
+
+        /// <summary>Whether subqueries with the same text over the same row are one expression.</summary>
+        public bool MergesSubqueries { get; init; }
 
         /// <inheritdoc cref="QueryPlan.ClockStep"/>
         public long? ClockStep { get; init; }

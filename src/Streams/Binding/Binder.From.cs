@@ -15,7 +15,7 @@ public sealed partial class Binder
         FromRelation { AsOf: not null } => throw SqlException.Unsupported(
             "FOR SYSTEM_TIME AS OF anywhere but on the right side of an inner or left join"),
         FromRelation relation => BindRelation(relation.Name),
-        FromQuery { IsLateral: true } query => Scope.Of(BindQuery(query.Query)),
+        FromQuery { IsLateral: true } query when !_keepsOrder => Scope.Of(BindQuery(query.Query)),
         FromQuery query => BindSubselect(query.Query, null),
         FromWindow window => BindWindow(window, BindFrom(window.Input)),
         FromMatch match => BindMatch(match, BindFrom(match.Input)),
@@ -112,7 +112,7 @@ public sealed partial class Binder
     /// <summary>Keeps a query's sort keys as hidden columns. The plans of release 0.2.0 do not have them.</summary>
     private Scope BindSubselect(Query query, string? table)
     {
-        var plan = BindOrdered(query);
+        var plan = BindOrdered(query, _keepsOrder);
         if (plan.OrderBy.Count == 0 || !_context.OrdersJoins)
             return Scope.Of(Limit(plan), table);
         var scope = Scope.Of(FirstRows(plan), table);
@@ -196,7 +196,10 @@ public sealed partial class Binder
         if (right.Columns.FirstOrDefault(it => it.Table is not null && left.HasTable(it.Table)) is { } twice)
             throw new SqlException(
                 SqlState.DuplicateAlias, $"table name \"{twice.Table}\" specified more than once", join.Right.At);
-        var both = new Scope(left.Node, [.. left.Columns, .. right.Columns]);
+        var both = new Scope(left.Node, [.. left.Columns, .. right.Columns])
+        {
+            OrderBy = LateralOrder(left, lateral is null ? [] : right.OrderBy),
+        };
         var pairs = UsingOf(join, left, right).Select(name => new UsingColumn(
             BindName(null, name.Text, name.At, left),
             BindName(null, name.Text, name.At, right).Shift(left.Columns.Count))).ToList();

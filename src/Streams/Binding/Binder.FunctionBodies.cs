@@ -36,7 +36,7 @@ public sealed partial class Binder
     private Expr BindFirstRow(CreateFunction function, Scope scope)
     {
         var correlation = new Correlation(scope, null);
-        var plan = Within(correlation, () => BindOrdered(function.Body));
+        var plan = Within(correlation, () => BindOrdered(function.Body, isOrderUsed: true));
         var hasOneRow = plan.Root.Keys.Any(key => key.Length == 0);
         var rows = FirstRows(hasOneRow ? plan : plan with { Limit = Math.Min(plan.Limit, 1) });
         var value = AsOneValue(ResultsOf(function, [.. rows.References().Take(plan.Columns.Count)]));
@@ -49,7 +49,7 @@ public sealed partial class Binder
     private Expr BindSetBody(CreateFunction function, Scope scope, Expr? lacksArgument)
     {
         var correlation = new Correlation(scope, null);
-        var plan = Within(correlation, () => BindOrdered(function.Body));
+        var plan = Within(correlation, () => BindOrdered(function.Body, isOrderUsed: true));
         var rows = FirstRows(plan);
         if (lacksArgument is not null)
         {
@@ -114,7 +114,7 @@ public sealed partial class Binder
         var named = Renamed(rows with { Columns = [.. columns] }, function.ColumnAliases).Columns;
         return new Scope(node, [.. left.Columns, .. named.Select(column => column with { IsOptional = keepsAll })])
         {
-            OrderBy = left.Columns.Count == 0 ? rows.OrderBy : [],
+            OrderBy = left.Columns.Count == 0 ? rows.OrderBy : LateralOrder(left, rows.OrderBy),
         };
     }
 }

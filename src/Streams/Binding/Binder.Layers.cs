@@ -7,8 +7,8 @@ namespace Millrace.Streams.Binding;
 // Views, WITH queries and functions, whose definitions are bound where they are used.
 public sealed partial class Binder
 {
-    private readonly Dictionary<(Query Query, Emission Emit), Scope> _sharedViews = [];
-    private readonly Dictionary<Definitions, Scope> _sharedQueries = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<(Query Query, Emission Emit), SharedRows> _sharedViews = [];
+    private readonly Dictionary<Definitions, SharedRows> _sharedQueries = new(ReferenceEqualityComparer.Instance);
     private int _layer;
 
     private static Scope Called(Scope scope, string table) =>
@@ -45,15 +45,16 @@ public sealed partial class Binder
             named.Query.IsRecursive ? BindRecursive(named) : BindSubselect(named.Query.Query, name)));
     }
 
-    private Scope Once<TKey>(Dictionary<TKey, Scope> known, TKey key, Func<Scope> bind)
+    private Scope Once<TKey>(Dictionary<TKey, SharedRows> known, TKey key, Func<Scope> bind)
         where TKey : notnull
     {
-        if (known.TryGetValue(key, out var scope))
+        if (known.TryGetValue(key, out var shared) && (shared.KeepsOrder || !_keepsOrder))
+            return shared.Scope;
+        var scope = bind();
+        if (!_approach.Shares || scope.Node.IsCorrelated)
             return scope;
-        scope = bind();
-        if (_approach.Shares && !scope.Node.IsCorrelated)
-            known[key] = scope = scope with { Node = new SharedNode(scope.Node) };
-        return scope;
+        known[key] = shared = new SharedRows(scope with { Node = new SharedNode(scope.Node) }, _keepsOrder);
+        return shared.Scope;
     }
 
     /// <summary>Binds a part of another statement's text. An error says where in that text it is.</summary>
@@ -81,4 +82,6 @@ public sealed partial class Binder
         _inlined = inlined;
         return result;
     }
+
+    private sealed record SharedRows(Scope Scope, bool KeepsOrder);
 }

@@ -82,11 +82,13 @@ public sealed partial class Binder
     {
         if (to.Leaf.Kind != TypeKind.Numeric)
             NoteMoney(value);
+        if (value.Type.Variant == TypeVariant.Hstore && to.Kind == TypeKind.Text)
+            Meaning.Current.Differences.Add("the text of an hstore is JSON here. Cast it to jsonb to accept that");
         if (value.Type == to)
             value = value.As(to.Leaf.Variant);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
             return value;
-        if (!to.IsCollatable || other.Locale == "inet")
+        if (!to.IsCollatable || other.Locale == "inet" || (other.Locale == "tstzrange" && Meaning.Current.HasZone()))
             Collations.NoteOtherType(value.Type);
         return Collations.Labeled(value, Meaning.Current.DefaultCollation());
     }
@@ -98,6 +100,12 @@ public sealed partial class Binder
             or "count";
         if (!onlyTests)
             Array.ForEach(args, NoteMoney);
+
+        // A text that is made from a range is no range.
+        if (name is "concat" or "concat_ws" or "format" or "quote_literal" or "quote_nullable" or "array_to_string"
+            || (name == "||" && Array.TrueForAll(args, arg => arg.Type.Element is null)))
+            return Array.ConvertAll(
+                args, arg => Functions.SubtypeOf(arg.Type.Leaf) is null ? arg : OperandOfCast(arg, SqlType.Text));
         return name is "min" or "max" or "string_agg" or "nullif" && !Array.Exists(args, arg => arg.Type.IsPadded)
             ? Array.ConvertAll(args, arg => arg.As(TypeVariant.None)) : args;
     }
@@ -113,6 +121,8 @@ public sealed partial class Binder
     private static Expr? OwnOrderOf(Term call, Expr value) => call switch
     {
         { Text: "min" or "max" } when value.Type.Labels is not null => value.AsOrdered(),
+        { Text: "array_agg", IsDistinct: true, OrderBy: [] } when !Meaning.Current.IsReleased
+            && (value.Type.Labels is not null || Functions.AsSortable(value) != value) => value.AsOrdered(),
         { Text: "min" or "max" } or { Text: "array_agg" or "string_agg", IsDistinct: true, OrderBy: [] } =>
             Collations.SortKeyOf(value),
         _ => null,

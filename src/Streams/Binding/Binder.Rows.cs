@@ -41,7 +41,8 @@ public sealed partial class Binder
         var witnesses = lacking.Select(table => ScopeColumn.Unnamed(table, SqlType.Boolean) with { IsWitness = true });
         var node = lacking.Count == 0 ? side.Node
             : _rewriter.Project(side.Node, [.. side.Node.References(), .. lacking.Select(_ => Expr.True)]);
-        return new Scope(node, [.. side.Columns.Concat(witnesses).Select(column => column with { IsOptional = true })]);
+        var columns = side.Columns.Concat(witnesses).Select(column => column with { IsOptional = true });
+        return side with { Node = node, Columns = [.. columns] };
     }
 
     /// <summary>Binds IS NULL or IS NOT NULL; null for any other call.</summary>

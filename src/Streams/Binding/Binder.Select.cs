@@ -13,9 +13,10 @@ public sealed partial class Binder
     /// Binds every expression over the FROM clause first. Then grouping, HAVING, window functions and subqueries each
     /// add a node, and replace their parts of the expressions by its columns.
     /// </summary>
-    private QueryPlan BindSelect(SelectQuery select, Scope? from = null)
+    private QueryPlan BindSelect(SelectQuery select, bool keepsOrder, Scope? from = null)
     {
-        from ??= select.From is null ? NoTable() : BindFrom(select.From);
+        var seesOrder = select.Items.Any(item => SeesInputOrder(item.Term)) && CanKeepOrder();
+        from ??= BindInput(select.From, seesOrder || (keepsOrder && KeepsOrderOfInput(select, [])));
         var scope = BindWhere(Conjuncts(select.Where), from);
         var groupBy = select.GroupBy.ToList();
         scope = BindGroupWindow(groupBy, scope);
@@ -29,7 +30,9 @@ public sealed partial class Binder
         if (select.IsDistinct && exprs.Count > items.Count)
             throw new SqlException(
                 SqlState.SyntaxError, "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
-        var inherited = KeepsOrderOfInput(select, exprs) ? scope.OrderBy : [];
+        var numbersSets = keepsOrder && select is { IsDistinct: false, DistinctOn: [] }
+            && exprs.Exists(expr => expr.Has(ExprKind.Set));
+        var inherited = !KeepsOrderOfInput(select, exprs) ? [] : numbersSets ? OrderOfRows(scope) : scope.OrderBy;
         exprs.AddRange(inherited.Select(key => key.Expr));
         var sets = groupBy.Exists(GroupingSets.IsSpecial) ? GroupingSets.Of(groupBy) : [[.. groupBy]];
         var keysOfSets = BindGroupKeys(sets, items, scope);
@@ -43,18 +46,22 @@ public sealed partial class Binder
             computation.GroupBySets(keysOfSets);
         else if (groupBy.Count > 0 || select.Having is not null || exprs.Exists(expr => expr.Has(ExprKind.Aggregate)))
             computation.Group(groups, scope.IsDetermined);
+        else if (seesOrder)
+            computation.NumberRowsBy(scope.OrderBy);
         foreach (var condition in computation.Exprs.TakeLast(byClock.Count + 1))
             Clauses.Forbid(condition, "HAVING", ExprKind.Window, ExprKind.Set);
         computation.AddSubqueriesAndModels();
         computation.FilterByLast();
         computation.FilterByClock(byClock);
         computation.AddWindowFunctions(ordersTies: !_context.HasReleasedFunctions);
-        computation.AddSets();
+        var width = computation.Exprs.Count;
+        computation.AddSets(numbersSets);
         var names = computation.Exprs.Select((expr, i) => i < items.Count ? items[i].Name : $"{expr}");
         var node = _rewriter.Project(computation.Node, computation.Exprs, names);
         node = select.IsDistinct ? Distinct(node) : node;
         var keys = order.ConvertAll(it => SortKeyOf(node.Reference(it.Index), it.key));
         keys.AddRange(inherited.Select((key, i) => key with { Expr = node.Reference(items.Count + i) }));
+        keys.AddRange(node.References().Take(computation.Exprs.Count).Skip(width).Select(Ascending));
         if (distinctOn.Count > 0)
             node = new TopNode(node, [.. distinctOn.Select(i => node.Reference(i).AsKey())], keys, 1, _emit.OnClose);
         return new QueryPlan(node, [.. node.Columns.Take(items.Count)]) { OrderBy = keys };
@@ -76,9 +83,8 @@ public sealed partial class Binder
             Located(term.At, () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of HAVING"));
     }
 
-    private static SortKey SortKeyOf(Expr expr, OrderTerm term) => expr.Type.Kind == TypeKind.Json
-        ? throw SqlException.Unsupported("ordering jsonb values", term.Term.At, "Cast the value to its type.")
-        : new SortKey(expr.AsKey().AsOrdered(), term.IsDescending, term.NullsFirst);
+    private static SortKey SortKeyOf(Expr expr, OrderTerm term) =>
+        new(expr.AsKey().AsOrdered(), term.IsDescending, term.NullsFirst);
 
     private static string NameOf(Term term) => term.Kind switch
     {

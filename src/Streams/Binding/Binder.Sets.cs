@@ -21,12 +21,21 @@ public sealed partial class Binder
             var fields = _context.Resolve(call.Type ?? throw FromFunction.NoColumnDefinitions(call)).Fields;
             return Pending(Functions.Records(name, args, fields), [.. fields.Select(field => field.Name)]);
         }
+        var populates = FromFunction.ReturnsRecords(name.Replace("_populate_", "_to_", StringComparison.Ordinal));
+        if (populates && args is [{ Kind: ExprKind.Literal, Value.IsNull: true, Type.Fields: [_, ..] own }, var json])
+            return Pending(Functions.Records(name, [json], own), [.. own.Select(field => field.Name)]);
         if (name == "unnest" && args.Length > 1)
         {
             var arrays = Array.ConvertAll(args, arg => Functions.Set(name, arg));
             return Pending(Functions.Zipped(arrays), [.. args.Select(_ => name)]);
         }
-        return Functions.ReturnsSet(name) ? Pending(Functions.Set(name, args), [.. Functions.SetColumns(name)]) : null;
+        if (!Functions.ReturnsSet(name))
+            return null;
+        var set = Functions.Set(name, args);
+        if (call.Args is [var argument] && (argument.Kind == TermKind.Cast ? argument.Args[0] : argument)
+            is { Kind: TermKind.String, Text: var written })
+            set = Functions.AsWritten(name, set, written);
+        return Pending(set, [.. Functions.SetColumns(name)]);
 
         Expr Pending(Expr array, string[] columns) =>
             new(ExprKind.Set, array.Type.Element!, name, array) { Detail = new PendingSet(columns), At = call.At };
@@ -74,10 +83,12 @@ public sealed partial class Binder
             return JoinRowsOf(call, rows, left, function, keepsAll);
         var input = Compute(left.Node, [array]);
         input.AddSubqueriesAndModels();
-        array = function.HasOrdinality ? Functions.Numbered(input.Exprs[0]) : input.Exprs[0];
+        var hasHiddenNumbers = _keepsOrder && call.Kind == ExprKind.Set && !function.HasOrdinality;
+        var isNumbered = function.HasOrdinality || hasHiddenNumbers;
+        array = isNumbered ? Functions.Numbered(input.Exprs[0]) : input.Exprs[0];
         PlanNode node = new UnnestNode(input.Node, keepsAll ? Functions.OrNullElement(array) : array);
         var element = node.Reference(node.Columns.Count - 1);
-        var row = function.HasOrdinality ? Functions.FieldOf(element, 0) : element;
+        var row = isNumbered ? Functions.FieldOf(element, 0) : element;
         var table = function.Alias ?? function.Call.Text;
         var names = row.Type is { IsRow: true, Fields.Count: > 1 } ? [.. row.Type.Fields.Select(field => field.Name)]
             : (call.Detail as PendingSet)?.Columns ?? [function.Call.Text];
@@ -89,6 +100,12 @@ public sealed partial class Binder
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", function.At);
         var columns = items.Select((item, i) => new ScopeColumn(
             table, function.ColumnAliases.ElementAtOrDefault(i)?.Text ?? item.Name, item.Expr.Type)).ToList();
+        if (hasHiddenNumbers)
+        {
+            items.Add(new Item("", Functions.FieldOf(element, 1)));
+            columns.Add(ScopeColumn.Unnamed(table, SqlType.BigInt));
+        }
+        SortKey[] order = isNumbered ? [Ascending(Expr.Column(items.Count - 1, SqlType.BigInt, "ordinality"))] : [];
 
         // The alias also stands for the value of a function whose one column has a name of its own.
         if (names is [var own] && own != function.Call.Text && columns[0].Name != table)
@@ -98,6 +115,9 @@ public sealed partial class Binder
         }
         if (items is not [{ Expr.Kind: ExprKind.Column }] || input.Node != left.Node)
             node = _rewriter.Project(node, [.. left.Node.References(), .. items.Select(item => item.Expr)]);
-        return new Scope(node, [.. left.Columns, .. columns.Select(column => column with { IsOptional = keepsAll })]);
+        return new Scope(node, [.. left.Columns, .. columns.Select(column => column with { IsOptional = keepsAll })])
+        {
+            OrderBy = LateralOrder(left, order),
+        };
     }
 }

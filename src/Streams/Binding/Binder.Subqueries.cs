@@ -91,9 +91,7 @@ public sealed partial class Binder
             ?? [.. inner.Node.References().Select(it => it.Shift(outer.Columns.Count))];
         if (term.Text == "in")
         {
-            var equal = values.Count == 1
-                ? Functions.Call(term.Comparison, BindOperand(term.Args[0], outer, "IN"), values[0])
-                : throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
+            var equal = Compared(term, values, it => BindOperand(it, outer, "IN"));
 
             // NOT IN is not true if a comparison is NULL, so such a row counts as a match.
             conditions.Add(isNegated ? Functions.Call("not", Functions.Call("is false", equal)) : equal);
@@ -110,6 +108,8 @@ public sealed partial class Binder
     {
         if (correlation is not { Arguments: [_, ..] arguments })
             return _rewriter.Join(kind, left, right, conditions);
+        foreach (var argument in arguments)
+            Clauses.Forbid(argument, "FROM or WHERE", ExprKind.Aggregate);
         if (kind is JoinKind.Right or JoinKind.Full)
             throw new SqlException(
                 SqlState.SyntaxError, "the combining JOIN type must be INNER or LEFT for a LATERAL reference");
@@ -150,12 +150,12 @@ public sealed partial class Binder
     {
         var correlation = new Correlation(scope, _correlation);
         if (term.Text == "array")
-            return ArrayOf(Within(correlation, () => BindOrdered(term.Query!)));
+            return ArrayOf(Within(correlation, () => BindOrdered(term.Query!, isOrderUsed: true)));
         var rows = Within(correlation, () => BindQuery(term.Query!));
         if (term.Text == "exists")
             return HasRows(rows);
         if (rows.Columns.Count != 1)
-            throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
+            return RowIn(Compared(term, [.. rows.References()], it => Passed(BindTerm(it, scope))));
         var column = rows.Reference(0);
         if (term.Text == "in")
             return In(BindTerm(term.Args[0], scope));
@@ -179,17 +179,23 @@ public sealed partial class Binder
         // Without a match, IN is NULL if there are rows and the value or one of them is NULL.
         Expr In(Expr value)
         {
-            Clauses.Forbid(
-                value, "the operand of IN with a subquery", ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
-
             // The subquery is 0 if a row is NULL, 1 if none is, and NULL if there are no rows.
             var known = Aggregated(rows, AggregateCall.Min(IsNotNull(column).Cast(SqlType.Integer)));
-            var operand = value.Kind is ExprKind.Literal or ExprKind.Parameter ? value : correlation.Pass(value);
-            var hasMatch = HasRows(_rewriter.Filter(rows, [Functions.Call(term.Comparison, operand, column)]));
+            var hasMatch = HasRows(_rewriter.Filter(rows, [Functions.Call(term.Comparison, Passed(value), column)]));
             var bothKnown = Functions.Call("*", known, IsNotNull(value).Cast(SqlType.Integer));
             var isDecided = Functions.Call("is distinct from", bothKnown, Functions.Integer(0));
             var no = Expr.Literal(Datum.Of(false), SqlType.Boolean);
             return Functions.Call("case", hasMatch, Expr.True, isDecided, no, Null);
+        }
+
+        Expr RowIn(Expr equal) => Functions.Call("or", HasRows(_rewriter.Filter(rows, [equal])),
+            Functions.Call("and", HasRows(_rewriter.Filter(rows, [Functions.Call("is null", equal)])), Null));
+
+        Expr Passed(Expr value)
+        {
+            Clauses.Forbid(
+                value, "the operand of IN with a subquery", ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
+            return value.Kind is ExprKind.Literal or ExprKind.Parameter ? value : correlation.Pass(value);
         }
 
         static Expr IsNotNull(Expr value) => Functions.Call("not", Functions.Call("is null", value));

@@ -50,8 +50,8 @@ public sealed partial class Binder
             TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
             TermKind.Name => BindName(null, term.Text, term.At, scope),
             TermKind.Member => BindMemberOrCall(term, scope),
-            TermKind.Cast => BindCast(term, scope),
-            TermKind.Subquery => BindSubquery(term, scope),
+            TermKind.Cast => BindCastToLackingType(term, scope) ?? BindCast(term, scope),
+            TermKind.Subquery => BindRepeatableSubquery(term, scope),
             TermKind.Call => BindNullTest(term, scope) ?? BindCall(term, scope),
             _ => BindStar(term, scope),
         };
@@ -131,6 +131,16 @@ public sealed partial class Binder
         : term.Kind == TermKind.Name && !scope.HasTable(term.Text)
             && (term.Text == "public" || scope.Find(null, term.Text, term.At) is null);
 
+    /// <summary>Binds the few casts to types that SQL here lacks; null for any other.</summary>
+    private Expr? BindCastToLackingType(Term cast, Scope scope) => cast switch
+    {
+        { Args: [{ Kind: TermKind.Null }], Type.Leaf.Name: { } name } when name.Split('.')[^1] is "tsvector" or "xml"
+            or "hstore" or "geometry" or "geography" or "point" or "money" && _context.FindType(name) is null => Null,
+        { Text: "cast", Type.IsInteger: true, Args: [{ Type: { Name: "bit" } bits, Args: [var text] }] } =>
+            Functions.IntegerOfBits(BindTerm(text, scope), bits.Precision, cast.Type),
+        _ => null,
+    };
+
     private Expr BindCast(Term term, Scope scope)
     {
         // PostgreSQL before version 10 stored CURRENT_DATE as 'now'::text::date, and its views keep that.
@@ -141,8 +151,13 @@ public sealed partial class Binder
         if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
             return value;
         var type = Resolve(term.Type!);
+        if (term.Text == "cast" && Functions.RangeCast(value, type) is { } range)
+            return range;
         value = OperandOfCast(value, type);
-        if (value.Type.IsRow && type.Kind == TypeKind.Text)
+
+        // Over topics, ROW(...) is a struct, whose text is JSON.
+        var isNewRow = term.Args[0] is { Kind: TermKind.Call, Text: "row" } && Meaning.Current.Source() is not null;
+        if ((value.Type.IsRow || isNewRow) && type.Kind == TypeKind.Text)
             value = Functions.RowText(value);
         if (term.Text == "cast")
         {
@@ -182,8 +197,10 @@ public sealed partial class Binder
             return Functions.ObjectOfPairs(BindCall(
                 term with { Text = "array_agg", Args = [Term.Call("row", term.At, term.Args)] }, scope));
         if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg") && !OverloadsOf(term).Any(IsFold))
-            throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
-        return BindAnyFunction(term, Array.ConvertAll(term.Args, arg => BindTerm(arg, scope)), scope);
+            return AggregateCall.Names.Contains(term.Text) && term.Text != "any_value"
+                ? BindCall(term with { OrderBy = [] }, scope)
+                : throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
+        return BindArgumentsAndCall(term, scope);
     }
 
     private Expr BindBuiltIn(Term term, Expr[] args, Scope scope)
@@ -204,6 +221,8 @@ public sealed partial class Binder
                 SqlState.WrongObjectType, $"{term.Text} needs WITHIN GROUP (ORDER BY ...)"),
             "random" or "setseed" or "gen_random_uuid" =>
                 throw NotInThisQuery(term, "A result depends only on the records."),
+            "current_setting" when _context.Function is null =>
+                throw NotInThisQuery(term, "A view has the same rows for every session. Filter them when you read it."),
             "current_time" => throw SqlException.Unsupported("current_time", hint: "Use localtime or now()."),
             "row_number" or "rank" or "dense_rank" or "lag" or "lead" =>
                 throw new SqlException(
@@ -212,6 +231,7 @@ public sealed partial class Binder
                 new Expr(ExprKind.Aggregate, SqlType.Integer, term.Text, args) { At = term.At },
             "predict" => BindPredict(term, args),
             _ => BindNavigation(term, args) ?? BindSet(term, args)
+                ?? (OverloadsOf(term) is [] ? Functions.ExtensionCall(term.Text, args) : null)
                 ?? (_context.HasReleasedFunctions ? null : Functions.Revised(term.Text, args))
                 ?? Functions.Call(term.Text, args),
         };

@@ -8,7 +8,7 @@ namespace Millrace.Streams.Binding;
 public sealed partial class Binder
 {
     /// <param name="into">The columns of an INSERT; null to find each column's common type.</param>
-    private Scope BindValues(ValuesQuery values, IReadOnlyList<Column>? into)
+    private Scope BindValues(ValuesQuery values, IReadOnlyList<Column>? into, bool keepsOrder = false)
     {
         var scope = NoTable();
         var width = into?.Count ?? values.Rows[0].Count;
@@ -21,7 +21,8 @@ public sealed partial class Binder
             i => new Column($"column{i + 1}", Coercions.CommonType(rows.Select(row => row[i].Type), "VALUES")))];
         rows = [.. rows.Zip(values.Rows, (row, terms) => row.Select(
             (value, i) => Located(terms[i].At, () => value.Assign(columns[i].Type, columns[i].Name))).ToArray())];
-        return rows.Exists(HasSubquery) ? UnionOfRows(columns, rows) : Scope.Of(new ValuesNode(columns, rows));
+        return keepsOrder || rows.Exists(HasSubquery) ? UnionOfRows(columns, rows)
+            : Scope.Of(new ValuesNode(columns, rows));
     }
 
     private static bool HasSubquery(Expr[] row) => Array.Exists(row, value => value.Has(ExprKind.Subquery));
@@ -40,7 +41,7 @@ public sealed partial class Binder
         var node = parts.Aggregate((union, part) => new UnionNode(union, part));
         return new Scope(node, [.. Scope.Of(node).Columns.Select((it, i) => it with { IsHidden = i == columns.Count })])
         {
-            OrderBy = [new SortKey(node.Reference(columns.Count), IsDescending: false, NullsFirst: false)],
+            OrderBy = [Ascending(node.Reference(columns.Count))],
         };
 
         PlanNode Computed(Expr[] row)

@@ -162,19 +162,23 @@ public sealed partial class Binder
         return node;
     }
 
-    private QueryPlan BindOrdered(Query query) => Nested(query.At, () =>
+    /// <param name="isOrderUsed">Whether the caller's result depends on the order, also without ORDER BY.</param>
+    private QueryPlan BindOrdered(Query query, bool isOrderUsed = false) => Nested(query.At, () =>
     {
+        var picksRows = _correlation is not null && query is not { Limit: null, Offset: null };
+        var keepsOrder = (isOrderUsed || picksRows) && CanKeepOrder();
         var before = _with;
         Define(query.With);
         var plan = query switch
         {
-            SelectQuery select => BindSelect(select),
+            SelectQuery select => BindSelect(select, keepsOrder),
             _ => BindSelect(
                 new SelectQuery(query.At, [new(new Term(TermKind.Star, "", query.At), null)], null)
                 {
                     OrderBy = query.OrderBy,
                 },
-                query is SetQuery set ? Scope.Of(BindSetQuery(set)) : BindValues((ValuesQuery)query, null)),
+                keepsOrder,
+                query is SetQuery set ? Scope.Of(BindSetQuery(set)) : BindValues((ValuesQuery)query, null, keepsOrder)),
         };
         _with = before;
         plan = plan with { Limit = CountOf(query.Limit) ?? long.MaxValue, Offset = CountOf(query.Offset) ?? 0 };

@@ -93,6 +93,16 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         Exprs.RemoveRange(first, comparisons.Count);
     }
 
+    /// <summary>Gives an order to the calls with OVER () that count rows.</summary>
+    public void NumberRowsBy(IReadOnlyList<SortKey> order) => Replace(expr =>
+    {
+        if (expr is not { Kind: ExprKind.Window, Name: "row_number" or "lag" }
+            || PendingCall.Of(expr) is not { Window: { PartitionBy: [], OrderBy: [] } frame } pending)
+            return null;
+        var keys = frame.IsReversed ? [.. order.Select(key => key.Reversed())] : order;
+        return new PendingCall(pending.Call, frame with { OrderBy = keys }).ToExpr(expr.At);
+    });
+
     /// <summary>Adds a node for each distinct window.</summary>
     /// <param name="ordersTies">False for the views of release 0.2.0, whose state has each call's own order.</param>
     public void AddWindowFunctions(bool ordersTies)
@@ -117,9 +127,10 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
     }
 
     /// <summary>Repeats each row for the rows that its set-returning calls give.</summary>
-    public void AddSets()
+    /// <param name="areNumbered">Whether the places of those rows are added to the expressions.</param>
+    public void AddSets(bool areNumbered)
     {
-        AddSets(first: 0);
+        AddSets(first: 0, areNumbered);
         Replace(JoinSubquery);
     }
 
@@ -129,7 +140,7 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         var keys = Distinct(keysOfSets.SelectMany(set => set).Where(key => key.Has(ExprKind.Set)));
         var first = Exprs.Count;
         Exprs.AddRange(keys);
-        AddSets(first);
+        AddSets(first, areNumbered: false);
         var computed = Exprs[first..];
         Exprs.RemoveRange(first, keys.Count);
         return keysOfSets.ConvertAll(
@@ -181,18 +192,22 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
 
     /// <summary>As in PostgreSQL, the calls of one depth advance together, and the shorter ones end in NULLs.</summary>
     /// <param name="first">The first expression whose calls count.</param>
-    private void AddSets(int first)
+    private void AddSets(int first, bool areNumbered)
     {
         while (Innermost() is [_, ..] calls)
         {
             var arrays = JoinSubqueries(calls.Select(call => call.Args[0]));
             arrays.ForEach(array => Clauses.RequireScalar(array, "a set-returning function"));
-            Node = new UnnestNode(Node, arrays is [var only] ? only : Functions.Zipped([.. arrays]));
+            var rows = arrays is [var only] ? only : Functions.Zipped([.. arrays]);
+            Node = new UnnestNode(Node, areNumbered ? Functions.Numbered(rows) : rows);
+            var row = areNumbered ? Functions.FieldOf(LastColumn(), 0) : LastColumn();
             Replace(expr => calls.FindIndex(expr.IsSame) switch
             {
                 < 0 => null,
-                var index => calls.Count == 1 ? LastColumn() : Functions.FieldOf(LastColumn(), index),
+                var index => calls.Count == 1 ? row : Functions.FieldOf(row, index),
             });
+            if (areNumbered)
+                Exprs.Add(Functions.FieldOf(LastColumn(), 1));
         }
 
         List<Expr> Innermost() => Distinct(Clauses.Limited(

@@ -53,6 +53,14 @@ internal sealed class Correlation(Scope outer, Correlation? parent)
     public bool HasRow(string name) => !outer.HasTable(name)
         && (outer.Columns.Any(it => it.Name == name && it.Type.IsRow) || parent?.HasRow(name) == true);
 
+    /// <summary>Passes a value that is bound in the query around, in place of all but the first arguments.</summary>
+    public Expr PassInstead(int kept, Func<Scope, Correlation?, Expr> bind)
+    {
+        if (Carrier is null)
+            _arguments.RemoveRange(kept, _arguments.Count - kept);
+        return Pass(bind(outer, parent));
+    }
+
     /// <summary>Returns the expression by which the subquery reads a value.</summary>
     public Expr Pass(Expr value)
     {

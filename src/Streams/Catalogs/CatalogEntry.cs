@@ -265,8 +265,16 @@ public sealed record TableFacts(string? Id, string? Alias, IReadOnlyList<ColumnF
     /// <summary>Its name in the database before it was last renamed.</summary>
     public string? FormerName { get; init; }
 
+    /// <summary>Changes when the database is restored or replaced, which gives its ids other meanings.</summary>
+    public int Era { get; init; }
+
+    /// <summary>Equal only for the same table; null in a product whose tables have only names.</summary>
+    internal TableOid? Identity => Id is null ? null : new(Era, Id);
+
     internal bool IsLike(TableFacts? other) => JsonSerializer.Serialize(this) == JsonSerializer.Serialize(other);
 }
+
+internal readonly record struct TableOid(int Era, string Id);
 
 /// <param name="Connector">The connector, which pipelines and other sources may share.</param>
 /// <param name="Declared">The database's tables that were declared once. One that a user drops stays away.</param>

@@ -14,5 +14,7 @@ public sealed record SinkInput(string Topic, IReadOnlyDictionary<string, string>
     /// <summary>Returns null if the sink still fits its input.</summary>
     internal string? DifferenceFrom(Relation input) => input.Topic != Topic ? $"has the new topic {input.Topic}"
         : Of(input).Types.Where(it => Types.GetValueOrDefault(it.Key, it.Value) != it.Value)
-            .Select(it => $"has the new type {it.Value} in column \"{it.Key}\"").FirstOrDefault();
+            .Select(it => $"has the new type {it.Value} in column \"{it.Key}\"").FirstOrDefault()
+            ?? Types.Keys.Except(input.Columns.Select(column => column.Name))
+                .Select(name => $"has lost its column \"{name}\"").FirstOrDefault();
 }

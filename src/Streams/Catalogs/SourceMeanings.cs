@@ -47,6 +47,7 @@ internal static class SourceMeanings
     {
         "character varying" when type.Kind == TypeKind.Text => TypeVariant.Varchar,
         "money" when type.Kind == TypeKind.Numeric => TypeVariant.Money,
+        { } name when type.Kind == TypeKind.Json && name.Split('.')[^1] == "hstore" => TypeVariant.Hstore,
         _ => TypeVariant.None,
     };
 

@@ -1,10 +1,11 @@
 using Millrace.Schemas.Tables;
+using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Catalogs;
 
-/// <summary>An enum or a domain of a source's database, from one generation of the catalog on.</summary>
+/// <summary>A named type of a source's database, from one generation of the catalog on.</summary>
 /// <param name="Type">What it stands for, which can name another one.</param>
 public sealed record SourceType(string Schema, string Name, string Type, int Generation)
 {
@@ -12,7 +13,7 @@ public sealed record SourceType(string Schema, string Name, string Type, int Gen
 }
 
 /// <summary>
-/// A source's enums and domains by name. An enum has the labels that its columns have. Its earlier versions stay, since
+/// A source's types by name. An enum has the labels that its columns have. Its earlier versions stay, since
 /// a view over topics keeps the types that it was created with. A domain is its base type, without its constraints.
 /// </summary>
 internal static class SourceTypes
@@ -26,6 +27,9 @@ internal static class SourceTypes
         var found = (capture.Facts?.SearchPath ?? []).Select(schema => SchemaNames.Key(schema, name)).Prepend(name)
             .Select(key => known.FindLast(it => it.Key == key)).FirstOrDefault(it => it is not null)
             ?? (known.Where(it => it.Name == name).GroupBy(it => it.Key).ToList() is [var only] ? only.Last() : null);
+        if (capture.Facts?.Types.Any(it => it.IsChecked && SchemaNames.Key(it.Schema, it.Name) == found?.Key) == true)
+            Meaning.Current.Differences.Add(
+                $"the constraints of its domain {name} are not checked here. Use the base type to accept that");
         return found is null || depth > Limits.Depth ? null : Resolve(Parser.ParseType(found.Type));
 
         SqlType Resolve(SqlType type) => type switch
@@ -33,6 +37,7 @@ internal static class SourceTypes
             { Kind: TypeKind.Unknown, Name: { } other } => Find(capture, other, generation, depth + 1)
                 ?? Catalog.Empty.Context.Resolve(type),
             { Element: { } element } => type with { Element = Resolve(element) },
+            { Kind: TypeKind.Struct } => SqlType.RowOf(type.Fields.Select(it => it with { Type = Resolve(it.Type) })),
             _ => type,
         };
     }
@@ -60,6 +65,7 @@ internal static class SourceTypes
     }
 
     private static IEnumerable<SourceType> Of(IEnumerable<NamedType> types, int generation) =>
-        types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null })
-            .Select(it => new SourceType(it.Schema, it.Name, it.BaseType ?? $"{SqlType.Enum(it.Labels!)}", generation));
+        types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null } or { RowType: not null })
+            .Select(it => new SourceType(
+                it.Schema, it.Name, it.BaseType ?? it.RowType ?? $"{SqlType.Enum(it.Labels!)}", generation));
 }

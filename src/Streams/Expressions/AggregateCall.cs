@@ -21,6 +21,7 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
     [
         "count", "sum", "avg", "min", "max", "bool_and", "bool_or", "every", "array_agg", "string_agg", "stddev",
         "stddev_samp", "stddev_pop", "variance", "var_samp", "var_pop",
+        "any_value", "bit_and", "bit_or", "bit_xor", .. Functions.RegressionNames,
     ];
 
     /// <summary>The delimiter of string_agg, the offset of lag, or the fractions of a percentile.</summary>

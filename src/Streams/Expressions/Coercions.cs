@@ -57,11 +57,12 @@ public static class Coercions
         _ => Collations.Equatable(value.Typed())[0],
     };
 
-    /// <summary>Replaces an enum or text with a collation by a key that sorts as it does.</summary>
+    /// <summary>Replaces an enum, jsonb, a range or text with a collation by a key that sorts as it does.</summary>
     public static Expr AsOrdered(this Expr value) => AsOrdered([value])[0];
 
     /// <summary>The same for values that are compared with each other, and so need one collation.</summary>
-    internal static Expr[] AsOrdered(Expr[] values) => Array.ConvertAll(Collations.Ordered(values), AsPosition);
+    internal static Expr[] AsOrdered(Expr[] values) =>
+        Array.ConvertAll(Collations.Ordered(Array.ConvertAll(values, Functions.AsSortable)), AsPosition);
 
     private static Expr AsPosition(Expr value)
     {

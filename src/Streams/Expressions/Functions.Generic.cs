@@ -131,8 +131,6 @@ public static partial class Functions
         if (args.Any(arg => arg.Type.IsPadded))
             return ComparablePadded(args);
         var type = Coercions.CommonType(args.Select(arg => arg.Type), name).Plain;
-        if (type.Kind == TypeKind.Json && name is not ("=" or "<>"))
-            throw SqlException.Unsupported("ordering jsonb values", hint: "Cast the value to its type.");
         if (type.Kind == TypeKind.Real && args.Any(arg => arg.Type.IsNumber && !arg.Type.IsFloat))
             type = SqlType.Double;
         return Array.ConvertAll(args, arg => arg.Widen(type));

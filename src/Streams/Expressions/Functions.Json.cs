@@ -89,9 +89,9 @@ public static partial class Functions
             all => Lax(all, a => Jsonb.ObjectOf(a.Chunk(2).Select(pair => (pair[0], pair[1])))));
     }
 
-    /// <summary>Earlier releases wrote the times of a struct in the form of a topic.</summary>
+    /// <summary>A struct's times have the form of a topic, except in a query that must equal its source's.</summary>
     private static bool HasJsonByField(SqlType type) => type.IsRow || (type.Kind == TypeKind.Struct
-        && type.Fields.Any(it => it.Type.HasInstant || it.Type.IsTimestamp) && !Meaning.Current.IsReleased);
+        && type.Fields.Any(it => it.Type.HasInstant || it.Type.IsTimestamp) && Meaning.Current.Source() is not null);
 
     private static Datum KeyOf(Datum key, SqlType type) => key.IsNull ? key : Jsonb.AsText(ToJsonb(key, type));
 

@@ -11,7 +11,9 @@ public static partial class Functions
         if (args is not [{ Type.Kind: TypeKind.Json or TypeKind.Unknown } argument])
             throw new SqlException(SqlState.UndefinedFunction, $"function {name} takes one argument of type jsonb");
         var json = argument.Cast(SqlType.Json);
-        var type = SqlType.ArrayOf(columns is [var only] ? only.Type : SqlType.StructOf(columns));
+        var record = name.Contains("populate", StringComparison.Ordinal) ? SqlType.RowOf(columns)
+            : SqlType.StructOf(columns);
+        var type = SqlType.ArrayOf(columns is [var only] ? only.Type : record);
         var types = columns.Select(column => InZone(column.Type)).ToArray();
         var keys = columns.Select(column => Datum.Of(column.Name)).ToArray();
         return name.EndsWith("set", StringComparison.Ordinal)

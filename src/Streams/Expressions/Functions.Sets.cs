@@ -26,6 +26,8 @@ public static partial class Functions
     public static Expr Set(string name, params Expr[] args) => (name, args) switch
     {
         ("unnest", [{ Type.Kind: TypeKind.Json } json]) => json.Cast(SqlType.ArrayOf(SqlType.Json)),
+        ("unnest", [var array]) when Dimensions(array.Type) > 1 && Meaning.Current.Source()?.Product == "postgresql" =>
+            Flattened(array),
         ("unnest", [var array]) when IsArray(array) => array,
         ("string_to_table", _) => Call("string_to_array", args),
         ("regexp_split_to_table", _) => Call("regexp_split_to_array", args),
@@ -38,6 +40,19 @@ public static partial class Functions
             Set(name, [start.Cast(SqlType.TimestampTz), .. args[1..]]),
         _ => CitextCall(name, args) ?? Overloaded(Sets, name, args) ?? throw Undefined(name, args),
     };
+
+    /// <summary>The members of a json constant keep their order and repeated keys, unlike those of jsonb.</summary>
+    /// <param name="rows">What the function returns for the constant as jsonb.</param>
+    internal static Expr AsWritten(string name, Expr rows, string json)
+    {
+        if (name is not ("json_each" or "json_each_text" or "json_object_keys") || rows.Kind != ExprKind.Literal
+            || Meaning.Current.IsReleased)
+            return rows;
+        var members = Jsonb.Members(Datum.Of(json))
+            .Select(it => Jsonb.ObjectOf([(it.Key, JsonValues.Normalize(it.Value.Bytes))]))
+            .Select(member => Set(name, Expr.Literal(member, SqlType.Json)).Value.Items[0]);
+        return Expr.Literal(Datum.Of([.. members]), rows.Type);
+    }
 
     private static IEnumerable<Overload> SeriesFunctions()
     {

@@ -34,8 +34,8 @@ public static partial class Functions
     /// <exception cref="SqlException">There is no such function for these types.</exception>
     public static Expr Call(string name, params Expr[] args)
     {
-        if (TreeCall(name, args) is { } ofTree)
-            return ofTree;
+        if ((TreeCall(name, args) ?? RangeCall(name, args) ?? NetworkCall(name, args)) is { } ofOtherType)
+            return ofOtherType;
         foreach (var arg in Table.Contains(name) ? args : [])
             Collations.NoteOtherType(arg.Type);
         var special = CitextCall(name, args) ?? ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args)
@@ -44,7 +44,7 @@ public static partial class Functions
             return special;
         if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
             args = [args[0].WithPadding(), .. args[1..]];
-        return Overloaded(Table, name, args) ?? throw Undefined(name, args);
+        return Overloaded(Table, name, args) ?? SpelledCall(name, args) ?? throw Undefined(name, args);
     }
 
     public static Expr And(IEnumerable<Expr> conditions) => conditions.ToArray() switch
@@ -124,7 +124,7 @@ public static partial class Functions
         var type = overload.Parameters[subject];
         evals[subject] = _ => type.Kind switch
         {
-            TypeKind.Text => Datum.Of(""u8),
+            TypeKind.Text or TypeKind.Bytea => Datum.Of(""u8),
             TypeKind.Json => Jsonb.Null,
             TypeKind.Numeric => Datum.OfScaled(0, 0),
             _ => Datum.Of(0),

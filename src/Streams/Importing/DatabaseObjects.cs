@@ -23,7 +23,7 @@ internal sealed record ObjectDefinition(string Text)
     public IReadOnlyList<string> Path { get; init; } = [];
 }
 
-/// <summary>Reads the definitions in a PostgreSQL database, except those of extensions.</summary>
+/// <summary>Reads the definitions in a PostgreSQL database, except those of extensions but unaccent.</summary>
 /// <param name="path">The search path of the connector's login.</param>
 internal sealed class DatabaseObjects(
     ISourceDatabase database, IReadOnlyList<string> path, CancellationToken cancellation)
@@ -38,7 +38,8 @@ internal sealed class DatabaseObjects(
         SELECT id, kind, nspname, name, format('%I.%I', nspname, name) FROM (
           SELECT oid, CASE relkind WHEN 'v' THEN 'View' WHEN 'm' THEN 'MaterializedView' ELSE 'Table' END,
             relnamespace, relname FROM pg_class o WHERE relkind IN ('v', 'm', 'r', 'p', 'f') AND {IsUsers}
-          UNION ALL SELECT oid, 'Function', pronamespace, proname FROM pg_proc o WHERE {IsUsers}
+          UNION ALL SELECT oid, 'Function', pronamespace, proname FROM pg_proc o
+            WHERE {IsUsers} OR prosrc = '{DatabaseFunction.Unaccent}'
         ) objects (id, kind, namespace, name) JOIN pg_namespace n ON n.oid = namespace ORDER BY id
         """;
 
@@ -47,6 +48,14 @@ internal sealed class DatabaseObjects(
         SELECT concat('CREATE OR REPLACE AGGREGATE ', p.oid::regprocedure, ' (SFUNC = ', aggtransfn,
           ', STYPE = ', aggtranstype::regtype, ', FINALFUNC = ' || nullif(aggfinalfn::text, '-'),
           ', INITCOND = ' || quote_literal(agginitval), ')') FROM pg_aggregate WHERE aggfnoid = p.oid AND aggkind = 'n'
+        """;
+
+    /// <summary>What unaccent replaces in Unicode's first two planes, which differs between releases.</summary>
+    private const string Accents = """
+        SELECT json_object_agg(chr(code), plain[1] ORDER BY code)::text
+        FROM (SELECT generate_series(1, x'D7FF'::int) UNION ALL SELECT generate_series(x'E000'::int, x'1FFFF'::int))
+            codes (code), ts_lexize((SELECT oid FROM pg_ts_dict WHERE dictname = 'unaccent'), chr(code)) plain
+        WHERE plain IS NOT NULL
         """;
 
     private List<DatabaseObject> _all = [];
@@ -83,7 +92,8 @@ internal sealed class DatabaseObjects(
                 (SELECT 'operator ' || min(oid)::regoperator FROM pg_operator o
                   WHERE (tableoid, oid) IN (TABLE used) AND oid >= 16384 AND NOT EXISTS (
                     SELECT FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
-                    WHERE objid = o.oid AND extname IN ('citext', 'ltree', 'intarray'))),
+                    WHERE objid = o.oid AND (extname IN ('citext', 'ltree', 'intarray')
+                            OR extname = 'hstore' AND oprname IN ('->', '?', '?|', '?&')))),
                 (SELECT 'cast by ' || min(castfunc)::regprocedure FROM pg_cast o
                   WHERE ('pg_proc'::regclass, castfunc) IN (TABLE used) AND {IsUsers}))
             """))[0];
@@ -102,6 +112,7 @@ internal sealed class DatabaseObjects(
         {
             Settings = settings.Split('\n', StringSplitOptions.RemoveEmptyEntries),
             UsualPath = path,
+            Accents = body == DatabaseFunction.Unaccent ? (await QueryAsync(Accents))[0][0] : null,
         }
         : throw SqlException.Unsupported("a procedure or a user's window function");
 

@@ -8,6 +8,9 @@ namespace Millrace.Streams.Importing;
 // A table here lacks its generated columns and the rows of its heirs. A view that completes it stands in for it.
 internal sealed partial class ImportPlan
 {
+    /// <summary>By their names, why some generated columns are missing.</summary>
+    private readonly Dictionary<string, string> _missingColumns = [];
+
     /// <summary>The name here of a table that a statement reads.</summary>
     private async Task<string> NameOfAsync(DatabaseObject table, string statement, List<Name> uses)
     {
@@ -36,7 +39,8 @@ internal sealed partial class ImportPlan
         {
             var item = $"{expression} AS {SqlType.Quote(column)}";
             if (await ObstacleToAsync(Selecting([item])) is { } obstacle)
-                Notices.Add($"generated column {table.Quoted}.{column} cannot be computed here: {obstacle}");
+                Notices.Add(_missingColumns[column] =
+                    $"generated column {table.Quoted}.{column} cannot be computed here: {obstacle}");
             else
                 columns.Add(item);
         }

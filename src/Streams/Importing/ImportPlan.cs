@@ -44,7 +44,9 @@ internal sealed partial class ImportPlan(
         catch (SqlException e)
         {
             var failed = _open.Peek();
-            throw new SqlException(e.State, $"cannot import {string.Join(", for ", _open)}: {e.Message}", at, e)
+            var why = e.InnerException is SqlException { State: SqlState.UndefinedColumn, UnknownName: { } column }
+                ? _missingColumns.GetValueOrDefault(column, e.Message) : e.Message;
+            throw new SqlException(e.State, $"cannot import {string.Join(", for ", _open)}: {why}", at, e)
             {
                 Hint = _open.Count == 1 ? e.Hint
                     : $"{e.Hint} An import uses {failed} if you create it here first.".Trim(),
@@ -70,7 +72,10 @@ internal sealed partial class ImportPlan(
         catch (SqlException e) when (e.At.Line > 0)
         {
             var near = string.Concat(sql.Skip(e.At.Offset).TakeWhile(c => c != '\n').Take(MaxQuoted));
-            throw new SqlException(e.State, $"{e.Message}, in line {e.At.Line} at \"{near}\"") { Hint = e.Hint };
+            throw new SqlException(e.State, $"{e.Message}, in line {e.At.Line} at \"{near}\"", cause: e)
+            {
+                Hint = e.Hint,
+            };
         }
     }
 

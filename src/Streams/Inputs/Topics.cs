@@ -83,12 +83,12 @@ internal static class Topics
     /// <summary>Whether any of some topics is encrypted on disk.</summary>
     public static async Task<bool> IsAnyEncryptedAsync(
         this RequestRouter router, IEnumerable<string> topics, CancellationToken cancellation) =>
-        (await router.SettingAsync(topics, Encryption, cancellation))
+        (await router.SettingsAsync(topics, [Encryption], cancellation))
             .Any(value => bool.TryParse(value, out var isOn) && isOn);
 
     public static async Task<bool> IsCompactedAsync(
         this RequestRouter router, string topic, CancellationToken cancellation) =>
-        (await router.SettingAsync([topic], "cleanup.policy", cancellation))
+        (await router.SettingsAsync([topic], ["cleanup.policy"], cancellation))
             .Any(value => value.Contains("compact", StringComparison.Ordinal));
 
     /// <summary>Has a topic's later records encrypted on disk.</summary>
@@ -235,14 +235,16 @@ internal static class Topics
         }
     }
 
-    /// <summary>The same for many topics of one partition, with few requests while none has an open transaction.
+    /// <summary>The same for many topics, with few requests while none has an open transaction.
     /// </summary>
     public static async Task AwaitAllMarkersAsync(
         this RequestRouter router, IEnumerable<string> topics, CancellationToken cancellation)
     {
-        var partitions = topics.Select(topic => new TopicPartition(topic, 0)).ToList();
-        if (partitions.Count == 0)
+        if (topics.Distinct().ToList() is not [_, ..] names)
             return;
+        var partitions = (await router.MetadataAsync(names, cancellation)).Topics
+            .SelectMany(topic => topic.Partitions, (topic, it) => new TopicPartition(topic.Name!, it.PartitionIndex))
+            .ToList();
         var ends = await router.OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
         while (partitions.Count > 0)
         {
@@ -290,9 +292,9 @@ internal static class Topics
     public static Task Blocking(Action calls) =>
         Task.Factory.StartNew(calls, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>Returns a setting of each topic that exists.</summary>
-    private static async Task<IEnumerable<string>> SettingAsync(
-        this RequestRouter router, IEnumerable<string> topics, string name, CancellationToken cancellation)
+    /// <summary>Returns some settings of each topic that exists.</summary>
+    public static async Task<IEnumerable<string>> SettingsAsync(
+        this RequestRouter router, IEnumerable<string> topics, string[] names, CancellationToken cancellation)
     {
         var request = new DescribeConfigsRequest
         {
@@ -300,13 +302,13 @@ internal static class Topics
             {
                 ResourceType = TopicResource,
                 ResourceName = topic,
-                ConfigurationKeys = [name],
+                ConfigurationKeys = [.. names],
             })],
         };
         var response = await router.AnyAsync(
             new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
             cancellation);
-        return response.Results.SelectMany(result => result.Configs).Where(setting => setting.Name == name)
+        return response.Results.SelectMany(result => result.Configs).Where(setting => names.Contains(setting.Name))
             .Select(setting => setting.Value ?? "");
     }
 

@@ -32,6 +32,13 @@ internal sealed class MomentInputs(CancellationToken cancellation) : IStoredInpu
         return hasPushed;
     }
 
+    /// <summary>Builds a relation's indexes in another store, from which later calls will read it.</summary>
+    public void BuildIndexes(string relation, Moment moment)
+    {
+        foreach (var scan in _scans.Where(it => it.Name == relation))
+            scan.BuildIndex(moment);
+    }
+
     public void Dispose() => _scans.ForEach(scan => scan.Dispose());
 
     private sealed class StoredScan(string name, RowShape shape, Push next, CancellationToken cancellation)
@@ -43,6 +50,10 @@ internal sealed class MomentInputs(CancellationToken cancellation) : IStoredInpu
 
         /// <summary>The moment whose rows the scan has pushed; null for none.</summary>
         public Moment? At { get; set; }
+
+        public string Name => name;
+
+        public void BuildIndex(Moment moment) => _index?.Build(moment, cancellation);
 
         public Lookup Index(IReadOnlyList<Expr> keys, Push found)
         {
@@ -58,7 +69,7 @@ internal sealed class MomentInputs(CancellationToken cancellation) : IStoredInpu
                 return false;
 
             // A fill builds the index even if it reads none of it, so that the writer's thread need not.
-            _index?.Build(to, cancellation);
+            BuildIndex(to);
             if (from is null || _changes?.TryRestart(from, to, name) != true)
                 _changes = to.ChangesSince(from, name, shape);
             var hasPushed = false;

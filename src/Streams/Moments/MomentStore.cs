@@ -19,7 +19,10 @@ internal abstract class MomentStore : IDisposable
     protected MomentStore(CatalogEntry source, string directory, StateLimits limits, TimeProvider time)
     {
         var memory = long.CreateSaturating((Int128)limits.MemoryBytes * MemoryOfViews);
-        State = new LoggedState(source, directory, limits with { MemoryBytes = memory }, time);
+
+        // Like their topics, tables and results do not count as the state of any query.
+        var unbounded = limits with { MemoryBytes = memory, MaxBytes = long.MaxValue };
+        State = new LoggedState(source, directory, unbounded, time);
         Versions = new Versions(State, limits.MaxBytes / StateToHistory);
     }
 

@@ -30,6 +30,8 @@ internal sealed class RowChanges(RowCursor? earlier, RowCursor later)
 
     public long CopiesAfter { get; private set; }
 
+    public ReadOnlySpan<byte> Key => CopiesAfter > 0 ? later.Key : earlier!.Key;
+
     /// <summary>Starts again between two other moments, if the relation is defined in them as in the last.</summary>
     public bool TryRestart(Moment from, Moment to, string name)
     {
@@ -46,10 +48,17 @@ internal sealed class RowChanges(RowCursor? earlier, RowCursor later)
     {
         while (_isListed ? NextListed(earlier!) : NextCompared())
         {
-            if (CopiesBefore != CopiesAfter || (CopiesAfter > 0 && !HasSameRow()))
+            if (Differs())
                 return true;
         }
         return false;
+    }
+
+    /// <summary>Instead of the walk: reads one key at both moments, and returns whether its rows differ.</summary>
+    public bool MoveTo(ReadOnlySpan<byte> key)
+    {
+        Read(key);
+        return Differs();
     }
 
     /// <summary>Pushes the current change, with its retraction first.</summary>
@@ -65,6 +74,14 @@ internal sealed class RowChanges(RowCursor? earlier, RowCursor later)
         if (After is { } after)
             next(after, CopiesAfter);
     }
+
+    private void Read(ReadOnlySpan<byte> key)
+    {
+        CopiesBefore = earlier?.MoveTo(key) == true ? earlier.Copies : 0;
+        CopiesAfter = later.MoveTo(key) ? later.Copies : 0;
+    }
+
+    private bool Differs() => CopiesBefore != CopiesAfter || (CopiesAfter > 0 && !HasSameRow());
 
     private bool HasSameRow()
     {
@@ -85,8 +102,7 @@ internal sealed class RowChanges(RowCursor? earlier, RowCursor later)
             if (!later.Table.TryFindChange(_position, old.Moment.Epoch, later.Moment.Epoch, _key, out isFirst))
                 return false;
         }
-        CopiesBefore = old.MoveTo(_key.Span) ? old.Copies : 0;
-        CopiesAfter = later.MoveTo(_key.Span) ? later.Copies : 0;
+        Read(_key.Span);
         return true;
     }
 

@@ -17,7 +17,7 @@ internal sealed class SourceStore(CatalogEntry source, string directory, StateLi
     : MomentStore(source, directory, limits, time)
 {
     private readonly (string Directory, StateLimits Limits) _staging =
-        (directory, limits with { MemoryBytes = limits.MemoryBytes / 4 });
+        (directory, limits with { MemoryBytes = limits.MemoryBytes / 4, MaxBytes = long.MaxValue });
 
     private readonly Dictionary<string, RelationWriter> _writers = [];
     private EpochLog _log = null!;
@@ -63,6 +63,16 @@ internal sealed class SourceStore(CatalogEntry source, string directory, StateLi
     /// <param name="key">Null for a multiset.</param>
     public void Create(string name, IReadOnlyList<Column> columns, IReadOnlyList<int>? key) =>
         Install(name, StoredRelation.Of(columns, key), _log.NewTable());
+
+    /// <summary>Returns a table that no moment has until it is installed. It is kept until its release.</summary>
+    public RelationWriter Reserve(IReadOnlyList<Column> columns, IReadOnlyList<int>? key) =>
+        new LoggedWriter(StoredRelation.Of(columns, key) with { Table = _log.Reserve() }, Versions, _log);
+
+    public void Release(RelationWriter reserved) => _log.Release(reserved.Relation.Table);
+
+    /// <summary>Gives a relation the form of some rows and their table.</summary>
+    public void Install(string name, StoredRelation rows, int table) => Define(
+        name, (Find(name) ?? rows) with { Columns = rows.Columns, Key = rows.Key, Width = rows.Width, Table = table });
 
     public void Truncate(string name) => Install(name, Open.Require(name), _log.NewTable());
 
@@ -163,9 +173,6 @@ internal sealed class SourceStore(CatalogEntry source, string directory, StateLi
         if (!HasChanges && Versions.Newest.Epoch == Versions.Published.Epoch)
             State.Snapshot(isStopping, Versions.Gate);
     }
-
-    private void Install(string name, StoredRelation rows, int table) => Define(
-        name, (Find(name) ?? rows) with { Columns = rows.Columns, Key = rows.Key, Width = rows.Width, Table = table });
 
     private void Define(string name, StoredRelation? relation)
     {

@@ -83,7 +83,8 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
             _ when name.Split('.')[^1] == SqlType.Citext.Name => SqlType.Citext,
             _ when name.Split('.')[^1] is ("ltree" or "lquery" or "inet" or "cidr" or "macaddr") and var other =>
                 SqlType.Other(other),
-            "name" or "jsonpath" => SqlType.Text,
+            _ when SqlRange.Subtypes.ContainsKey(name) => SqlType.Other(name),
+            "name" or "jsonpath" or "cstring" or "regdictionary" or "regconfig" => SqlType.Text,
             "char" => SqlType.Text with { IsPadded = true, Precision = 1 },
             _ => throw SqlException.Unknown(SqlState.UndefinedObject, "type", name, Parser.KnownTypes, type.At),
         },

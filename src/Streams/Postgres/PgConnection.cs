@@ -21,7 +21,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private readonly Dictionary<string, Prepared> _statements = [];
     private readonly Dictionary<string, Portal> _portals = [];
-    private readonly ConcurrentQueue<string> _notices = [];
+    private readonly ConcurrentQueue<(string Text, bool IsWarning)> _notices = [];
     private readonly PgSettings _settings = new(user);
     private readonly Lock _lock = new();
     private CancellationTokenSource? _running;
@@ -59,7 +59,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     /// <exception cref="IOException">The connection is lost.</exception>
     public async Task RunAsync(IEnumerable<KeyValuePair<string, string>> parameters)
     {
-        session.Notice = _settings.Warn = _notices.Enqueue;
+        session.Notice = _settings.Warn = text => _notices.Enqueue((text, IsWarning: true));
+        session.Inform = text => _notices.Enqueue((text, IsWarning: false));
         foreach (var (name, value) in parameters)
         {
             try
@@ -69,7 +70,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
             catch (SqlException refused) when (!name.Equals("client_encoding", StringComparison.OrdinalIgnoreCase))
             {
                 // Drivers send the time zone of their machine unasked.
-                _notices.Enqueue($"ignored a connection parameter: {refused.Message}");
+                session.Notice($"ignored a connection parameter: {refused.Message}");
             }
         }
         _settings.Report(wire);
@@ -166,10 +167,12 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private void WriteNotices()
     {
-        while (_notices.TryDequeue(out var text))
+        while (_notices.TryDequeue(out var notice))
         {
-            if (_settings.ShowsNotices)
-                wire.Report("WARNING", new SqlException(PgState.Warning, text));
+            if (notice.IsWarning && _settings.ShowsWarnings)
+                wire.Report("WARNING", new SqlException(PgState.Warning, notice.Text));
+            else if (_settings.ShowsNotices)
+                wire.Report("NOTICE", new SqlException(PgState.Success, notice.Text));
         }
     }
 

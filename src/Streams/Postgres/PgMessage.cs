@@ -8,6 +8,7 @@ namespace Millrace.Streams.Postgres;
 /// <summary>The SQLSTATE codes that only the wire protocol uses.</summary>
 public static class PgState
 {
+    public const string Success = "00000";
     public const string Warning = "01000";
     public const string ProtocolViolation = "08P01";
     public const string InvalidEncoding = "22021";

@@ -55,6 +55,7 @@ internal sealed class PgSettings(string user)
     private readonly Dictionary<string, Definition> _custom = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, string> _initial = [], _reported = [];
     private Changes? _reportedChanges;
+    private (string? Text, string[] Schemas) _path = (null, []);
 
     /// <summary>What SET has changed. A savepoint keeps it, and a rollback puts it back.</summary>
     public Changes Changed { get; set; } = new([], []);
@@ -71,8 +72,15 @@ internal sealed class PgSettings(string user)
 
     public bool IsSerializable => this["transaction_isolation"] == Serializable;
 
-    public IReadOnlyList<string> SearchPath =>
-        [.. this["search_path"].Split(',', StringSplitOptions.TrimEntries).Select(SchemaOf)];
+    public IReadOnlyList<string> SearchPath
+    {
+        get
+        {
+            if (this["search_path"] is var text && text != _path.Text)
+                _path = (text, [.. text.Split(',', StringSplitOptions.TrimEntries).Select(SchemaOf)]);
+            return _path.Schemas;
+        }
+    }
 
     /// <summary>
     /// Whether information_schema has materialized views. Metabase adds their columns from pg_class, as it must on
@@ -83,7 +91,9 @@ internal sealed class PgSettings(string user)
 
     public SqlTimeZone TimeZone => this["TimeZone"] is var name && field?.Name == name ? field : field = ZoneOf(name);
 
-    public bool ShowsNotices => this["client_min_messages"] != "error";
+    public bool ShowsNotices => this["client_min_messages"] is "log" or "notice";
+
+    public bool ShowsWarnings => this["client_min_messages"] != "error";
 
     /// <summary>Null for no limit.</summary>
     public TimeSpan? StatementTimeout =>

@@ -58,8 +58,11 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
         { IsPadded: true } => Find(Padded)!,
         { Kind: TypeKind.Text, Precision: not null } => Find(Varchar)!,
         { Kind: TypeKind.Unknown } => Of(SqlType.Text),
-        _ => Scalars.First(it => it.Type.Kind == type.Kind),
+        _ => ByKind[type.Kind],
     };
+
+    private static Dictionary<TypeKind, PgType> ByKind =>
+        field ??= Scalars.DistinctBy(it => it.Type.Kind).ToDictionary(it => it.Type.Kind);
 
     /// <summary>The precision and the scale as one number, PostgreSQL's typmod.</summary>
     public static int ModifierOf(SqlType type) => type.Precision is not { } precision ? -1 : type.Kind switch

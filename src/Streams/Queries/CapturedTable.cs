@@ -16,8 +16,17 @@ namespace Millrace.Streams.Queries;
 public sealed record CapturedTable(string FullName, string Name, string Topic,
     [property: JsonConverter(typeof(SchemaJson))] Schema Row, IReadOnlyList<string> Key)
 {
+    /// <summary>A stored row is one record of the changelog, which must fit a segment of 64 MiB.</summary>
+    internal const int MaxRowBytes = 60 << 20;
+
     /// <summary>Stays the same when it is renamed; null in a product whose tables have only names.</summary>
     public string? Id { get; init; }
+
+    /// <inheritdoc cref="TableFacts.Era"/>
+    public int Era { get; init; }
+
+    /// <inheritdoc cref="TableFacts.Identity"/>
+    internal TableOid? Identity => Id is null ? null : new(Era, Id);
 
     /// <summary>Its schema, or its database in a product without schemas.</summary>
     public string Schema { get; init; } = "";
@@ -47,7 +56,7 @@ public sealed record CapturedTable(string FullName, string Name, string Topic,
         Misfits.Values.SelectMany(columns => columns).Min(StringComparer.Ordinal) is not { } column ? null
         : $"column \"{column}\" of {FullName} has values that its type here does not hold, and "
         + (Key.Contains(column) ? "their rows are missing" : "they are NULL")
-        + " (ALTER TABLE can give it the type text)";
+        + $" (ALTER TABLE can give it the type text, unless its row exceeds {MaxRowBytes >> 20} MiB)";
 }
 
 internal sealed class SchemaJson : JsonConverter<Schema>

@@ -113,7 +113,7 @@ internal sealed class AlterStatements(SessionContext session)
         }
     }
 
-    private Catalog Apply(Catalog catalog, string table, ColumnAction action)
+    public Catalog Apply(Catalog catalog, string table, ColumnAction action)
     {
         var (name, at) = action.Column;
         var columns = catalog.RelationOf(catalog.Entries[table]).Columns;

@@ -65,6 +65,8 @@ internal sealed class CatalogChanges(SessionContext session)
     public async Task<CatalogEntry> CreateChangelogAsync(
         CatalogEntry entry, IEnumerable<string> topics, List<Func<Task>> undo, CancellationToken cancellation)
     {
+        if (session.IsRehearsal)
+            return entry;
         var isEncrypted = await session.Engine.Server.IsAnyEncryptedAsync(topics, cancellation);
         if (undo.Count == 0)
             undo.Add(() => session.Engine.Server.DeleteTopicAsync(entry.Changelog, CancellationToken.None));

@@ -48,7 +48,7 @@ internal sealed class ConnectorDefinitions(SessionContext session)
             foreach (var (name, value) in ConnectorDefaults.OfSource(properties))
                 properties.TryAdd(name, value);
         }
-        if (undo.Count == 0)
+        if (undo.Count == 0 && !session.IsRehearsal)
         {
             await session.Permissions.Connectors(statement).CreateAsync(entry.Name, properties);
             undo.Add(() => session.Permissions.Connectors(statement).DeleteAsync(entry.Name));

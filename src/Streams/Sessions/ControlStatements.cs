@@ -54,7 +54,7 @@ internal sealed class ControlStatements(SessionContext session)
         {
             if (!done.Add(query.Name))
                 return;
-            foreach (var writer in catalog.WritersFor(query))
+            foreach (var writer in query.Source is null ? catalog.WritersFor(query) : [])
                 await AfterInputsAsync(writer);
             if (await session.Lifecycle.CatchUpAsync(
                 query, catalog, visible.Contains(query.Name), cancellation) is { } error

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
@@ -19,24 +20,12 @@ internal sealed class CreateStatements(SessionContext session)
     {
         var name = statement.Name;
         var result = new SqlResult($"CREATE {statement.Kind.Keywords()}");
-        if (name.Schema is not null && statement is CreateSource or CreateType)
-            throw SqlException.Unsupported($"CREATE {statement.Kind.Keywords()} outside the schema public", name.At,
-                $"Call it public.{name.Text}.");
-        if (statement is { OrReplace: true } and not (CreateView or CreateFunction))
-            throw SqlException.Unsupported($"CREATE OR REPLACE {statement.Kind.Keywords()}", statement.At);
+        var draft = DraftOf(statement);
         if (statement.IfNotExists && (await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey($"{name}"))
         {
             session.Notice($"relation \"{name}\" already exists, skipping");
             return result;
         }
-        var draft = new CatalogEntry($"{name}", statement.Kind, statement.Text, "")
-        {
-            Schema = name.Schema,
-            Bindings = statement.Bindings,
-            Owner = session.Caller.User,
-            Rules = CatalogEntry.SourceRules,
-            ImportedFrom = ImportedFrom,
-        };
         if (statement is CreateSource source)
         {
             await new SourceStatements(session).CreateAsync(source, draft, cancellation);
@@ -53,6 +42,35 @@ internal sealed class CreateStatements(SessionContext session)
         if (entry.IsContinuous)
             await session.Lifecycle.AwaitCreatedAsync(entry, cancellation);
         return result;
+    }
+
+    /// <summary>Returns the catalog that the statement would leave.</summary>
+    public async Task<Catalog> RehearseAsync(CreateStatement statement, Catalog catalog, CancellationToken cancellation)
+    {
+        Invariant.That(session.IsRehearsal);
+        var draft = DraftOf(statement);
+        if (statement is CreateSource source)
+            return await new SourceStatements(session).RehearseAsync(source, draft, catalog, cancellation);
+        draft = draft with { Id = CatalogEntry.NewId(), Generation = catalog.Generation };
+        return catalog.With(draft.Name, await DefineAsync(statement, draft, catalog, undo: [], cancellation));
+    }
+
+    private CatalogEntry DraftOf(CreateStatement statement)
+    {
+        var name = statement.Name;
+        if (name.Schema is not null && statement is CreateSource or CreateType)
+            throw SqlException.Unsupported($"CREATE {statement.Kind.Keywords()} outside the schema public", name.At,
+                $"Call it public.{name.Text}.");
+        if (statement is { OrReplace: true } and not (CreateView or CreateFunction))
+            throw SqlException.Unsupported($"CREATE OR REPLACE {statement.Kind.Keywords()}", statement.At);
+        return new CatalogEntry($"{name}", statement.Kind, statement.Text, "")
+        {
+            Schema = name.Schema,
+            Bindings = statement.Bindings,
+            Owner = session.Caller.User,
+            Rules = CatalogEntry.SourceRules,
+            ImportedFrom = ImportedFrom,
+        };
     }
 
     /// <summary>Checks a definition, and creates what it needs unless an earlier call has.</summary>
@@ -94,7 +112,16 @@ internal sealed class CreateStatements(SessionContext session)
             _ => await new ViewDefinitions(session)
                 .DefineViewAsync(statement, entry, replacement, catalog, undo, cancellation),
         };
-        return replacement is null ? entry : WithAwaitedViews(entry, replacement, catalog);
+        if (replacement is null)
+            return entry;
+        entry = WithAwaitedViews(entry, replacement, catalog);
+        foreach (var sink in ReplacesModel ? replacement.UnfitSinks(catalog.Define(statement, entry)) : [])
+        {
+            await session.Permissions.Connectors(statement).PauseAsync(sink.Name);
+            session.Notice($"sink {sink.Name} is paused, because \"{entry.Name}\" loses its key or a column; adapt "
+                + "the target, and create the sink again. If this statement fails, resume its connector instead");
+        }
+        return entry;
     }
 
     /// <summary>An import can materialize a view that it has created before, which then counts as a new one.</summary>

@@ -21,33 +21,43 @@ internal sealed class DropStatements(SessionContext session)
         var before = Catalog.Empty;
         await session.Engine.ChangeAsync(async catalog =>
         {
-            var entry = (before = catalog).Require(name);
-            if (entry.Kind != statement.Kind
-                && !(entry.Kind == ObjectKind.MaterializedView && statement.Kind < entry.Kind))
-                throw new SqlException(SqlState.WrongObjectType,
-                    $"\"{name}\" is not a {statement.Kind.Keywords().ToLowerInvariant()}", name.At)
-                {
-                    Hint = $"Use DROP {entry.Kind.Keywords()}.",
-                };
-            dropped = catalog.WithDependents(entry);
-            if (dropped.Skip(1).FirstOrDefault(it => it.CapturedTable is null) is { } dependent && !statement.Cascades)
-                throw new SqlException(SqlState.DependentObjects,
-                    $"cannot drop \"{name}\" because \"{dependent.Name}\" depends on it", name.At)
-                {
-                    Hint = "Add CASCADE to drop the dependent objects too.",
-                };
-            foreach (var each in dropped.Where(it => it.Kind is not (ObjectKind.Sink or ObjectKind.Source)))
-                await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
+            dropped = await CheckAsync(statement, before = catalog, cancellation);
             foreach (var each in dropped.Where(it => it.Kind is ObjectKind.Sink or ObjectKind.Source))
                 await DeleteConnectorAsync(each, catalog, session.Permissions.Connectors(statement), cancellation);
             return WithoutEmptySchemas(dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null)));
         }, cancellation);
-        dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
+        dropped.Skip(1).ToList().ForEach(each => session.Inform($"drop cascades to \"{each.Name}\""));
         foreach (var query in dropped.Where(entry => entry.IsContinuous || entry.Capture is not null))
             await session.Lifecycle.DeleteTopicsAsync(query, before);
         if (dropped[0].Capture is not null)
             await ForgetAsync(dropped[0], session.Permissions.Connectors(statement));
         return result;
+    }
+
+    /// <summary>Returns the objects that a statement drops.</summary>
+    public async Task<List<CatalogEntry>> CheckAsync(
+        DropStatement statement, Catalog catalog, CancellationToken cancellation)
+    {
+        var name = statement.Name;
+        var entry = catalog.Require(name);
+        if (entry.Kind != statement.Kind
+            && !(entry.Kind == ObjectKind.MaterializedView && statement.Kind < entry.Kind))
+            throw new SqlException(SqlState.WrongObjectType,
+                $"\"{name}\" is not a {statement.Kind.Keywords().ToLowerInvariant()}", name.At)
+            {
+                Hint = $"Use DROP {entry.Kind.Keywords()}.",
+            };
+        var dropped = catalog.WithDependents(entry);
+        if (dropped.Skip(1).FirstOrDefault(it => it.CapturedTable is null) is { } dependent && !statement.Cascades)
+            throw new SqlException(SqlState.DependentObjects,
+                $"cannot drop \"{name}\" because \"{dependent.Name}\" depends on it", name.At)
+            {
+                Hint = session.IsRehearsal ? "Delete both, or keep both."
+                    : "Add CASCADE to drop the dependent objects too.",
+            };
+        foreach (var each in dropped.Where(it => it.Kind is not (ObjectKind.Sink or ObjectKind.Source)))
+            await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
+        return dropped;
     }
 
     private static Catalog WithoutEmptySchemas(Catalog catalog)
@@ -81,10 +91,10 @@ internal sealed class DropStatements(SessionContext session)
         var user = catalog.Entries.Values.FirstOrDefault(other => other.Name != entry.Name && other.Input != entry.Name
             && (other.Capture?.Connector ?? catalog.RelationOf(other).Connector()?.Name) == entry.Connector);
         if (user is not null && !await session.Permissions.MayDescribeAsync(user, catalog, cancellation))
-            session.Notice($"connector {entry.Connector} continues, because another object reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because another object reads its topics");
         else if (user is not null)
-            session.Notice($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
         else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } sink)
-            session.Notice($"connector {entry.Connector} continues, because {sink} reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because {sink} reads its topics");
     }
 }

@@ -76,7 +76,7 @@ internal sealed class IndexStatements(SessionContext session)
             Datum.Of(session.Engine.Replicas.LookupsOf(view, index) + session.Engine.Indexes.LookupsOf(view, index)),
         });
 
-    private static CatalogEntry? ViewOf(string index, Catalog catalog) =>
+    public static CatalogEntry? ViewOf(string index, Catalog catalog) =>
         catalog.Entries.Values.FirstOrDefault(entry => entry.Indexes?.Any(it => it.Name == index) == true);
 
     private static Catalog With(Catalog catalog, CatalogEntry view, List<ViewIndex> indexes) => view.Previous is null
@@ -90,7 +90,7 @@ internal sealed class IndexStatements(SessionContext session)
         string.Join(", ", index.AllParts().Zip(index.Columns, (part, column) => part.Describe(column)));
 
     /// <summary>Returns the index without its name.</summary>
-    private static ViewIndex IndexOf(CreateIndex statement, Relation view, Catalog catalog)
+    public static ViewIndex IndexOf(CreateIndex statement, Relation view, Catalog catalog)
     {
         if (view is not ({ Kind: ObjectKind.MaterializedView, Key: not null } or { Source: not null, Topic: not null }))
             throw new SqlException(SqlState.WrongObjectType,

@@ -61,40 +61,44 @@ internal sealed class InsertStatements(SessionContext session)
     /// <summary>Stores a continuous INSERT under a new name. It then runs as a materialized view does.</summary>
     public async Task<SqlResult> StartInsertAsync(InsertStatement insert, CancellationToken cancellation)
     {
-        var entry = await session.Changes.StoreAsync(async (catalog, id, undo) =>
-        {
-            var (target, _, plan) = await session.Hidden.BindAsync(
-                catalog, catalog.Context, it => InsertBinder.Bind(insert, it), cancellation);
-            session.Permissions.RequireModels(plan);
-            await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
-            await PrepareTargetAsync(target, cancellation);
-            CatalogChanges.RequireFreePlace(catalog, insert.At);
-            if (catalog.Entries.Values.FirstOrDefault(it => it.Sql == insert.Text
-                && catalog.RelationOf(it).Insertion?.Target.Name == target.Name) is { } same)
-                throw new SqlException(
-                    SqlState.DuplicateTable, $"this statement runs already as \"{same.Name}\"", insert.At);
-            var name = Enumerable.Range(1, CatalogChanges.MaxObjects).Select(number => $"insert_{target.Name}_{number}")
-                .First(it => !catalog.Entries.ContainsKey(it));
-            var query = new CatalogEntry(name, ObjectKind.Query, insert.Text, id)
-            {
-                Owner = session.Caller.User,
-                Bindings = insert.Bindings,
-                Rules = CatalogEntry.SourceRules,
-                Generation = catalog.Generation,
-            };
-            CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);
-            return await session.Changes.CreateChangelogAsync(
-                query, plan.Inputs.Append(target).Select(it => it.Topic!), undo, cancellation);
-        }, cancellation);
+        var entry = await session.Changes.StoreAsync(
+            (catalog, id, undo) => DefineAsync(insert, catalog, id, undo, cancellation), cancellation);
         session.Notice($"the statement runs until DROP QUERY {SqlType.Quote(entry.Name)}");
         await session.Lifecycle.AwaitCreatedAsync(entry, cancellation);
         return new SqlResult("CREATE QUERY");
     }
 
+    public async Task<CatalogEntry> DefineAsync(
+        InsertStatement insert, Catalog catalog, string id, List<Func<Task>> undo, CancellationToken cancellation)
+    {
+        var (target, _, plan) = await session.Hidden.BindAsync(
+            catalog, catalog.Context, it => InsertBinder.Bind(insert, it), cancellation);
+        session.Permissions.RequireModels(plan);
+        await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
+        await PrepareTargetAsync(target, cancellation);
+        CatalogChanges.RequireFreePlace(catalog, insert.At);
+        if (catalog.Entries.Values.FirstOrDefault(it => it.Sql == insert.Text
+            && catalog.RelationOf(it).Insertion?.Target.Name == target.Name) is { } same)
+            throw new SqlException(
+                SqlState.DuplicateTable, $"this statement runs already as \"{same.Name}\"", insert.At);
+        var name = Enumerable.Range(1, CatalogChanges.MaxObjects).Select(number => $"insert_{target.Name}_{number}")
+            .First(it => !catalog.Entries.ContainsKey(it));
+        var query = new CatalogEntry(name, ObjectKind.Query, insert.Text, id)
+        {
+            Owner = session.Caller.User,
+            Bindings = insert.Bindings,
+            Rules = CatalogEntry.SourceRules,
+            Generation = catalog.Generation,
+        };
+        CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);
+        return await session.Changes.CreateChangelogAsync(
+            query, plan.Inputs.Append(target).Select(it => it.Topic!), undo, cancellation);
+    }
+
     /// <summary>Creates a missing topic, and checks the user's permission, since the server writes it.</summary>
     private async Task PrepareTargetAsync(Relation target, CancellationToken cancellation)
     {
-        if ((await session.Router.PartitionsAsync(target.Topic!, cancellation)).Count == 0)
+        if (!session.IsRehearsal && (await session.Router.PartitionsAsync(target.Topic!, cancellation)).Count == 0)
             await session.Router.CreateTopicAsync(target.Topic!, target.Key is not null, cancellation, partitions: -1);
         await session.Permissions.RequireAsync(TopicOperation.Write, [target], cancellation);
     }

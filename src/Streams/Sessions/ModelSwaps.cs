@@ -2,13 +2,14 @@ using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
 /// <summary>
 /// dbt deploys a model M by creating M__dbt_tmp, renaming M to M__dbt_backup and M__dbt_tmp to M, and dropping the
 /// backup with all that depends on it. For a view of a source, the second renaming instead gives the backup its name
-/// again and replaces its query. So its topic, sinks and dependents stay, even if the replacement is refused.
+/// again and replaces its query. So its topic, sinks and dependents stay wherever they can.
 /// </summary>
 internal sealed class ModelSwaps(SessionContext session)
 {
@@ -21,6 +22,10 @@ internal sealed class ModelSwaps(SessionContext session)
     public static bool IsBackup(CatalogEntry entry, string newName, Catalog catalog) =>
         newName == WithSuffix(entry.LocalName, BackupSuffix) && catalog.RelationOf(entry).IsViewOfSource;
 
+    /// <summary>Whether dbt backs up a model. It may not know that the drop of another has cascaded to it.</summary>
+    public static bool BacksUp(RenameStatement statement) =>
+        statement.NewName?.Text == WithSuffix(statement.Name.Text, BackupSuffix);
+
     /// <summary>Returns the backup if a renaming is dbt's second; otherwise null.</summary>
     public static CatalogEntry? BackupFor(CatalogEntry staged, string newName, Catalog catalog) =>
         staged.Kind is ObjectKind.View or ObjectKind.MaterializedView
@@ -30,6 +35,29 @@ internal sealed class ModelSwaps(SessionContext session)
 
     /// <param name="model">The backup, which has its name again.</param>
     public async Task SwapAsync(CatalogEntry model, CatalogEntry staged, Name name, CancellationToken cancellation)
+    {
+        try
+        {
+            await ReplaceAsync(model, staged, name, cancellation);
+        }
+        catch (SqlException e) when (e.State is SqlState.DependentObjects or SqlState.InvalidDefinition
+            && session.Engine.Catalog.Current.WithDependents(model).All(it => it.Kind != ObjectKind.Sink))
+        {
+            var backup = WithSuffix(model.LocalName, BackupSuffix);
+            await session.Engine.ChangeAsync(catalog =>
+            {
+                if (catalog.Entries.GetValueOrDefault(model.Name) is not { Previous: null } old || old.Id != model.Id
+                    || catalog.Entries.ContainsKey(SchemaNames.Key(model.Schema, backup)))
+                    throw e;
+                catalog = catalog.Renamed(old, model.Schema, backup);
+                return Task.FromResult(
+                    catalog.Renamed(catalog.Require(new Name(staged.Name, name.At)), model.Schema, model.LocalName));
+            }, cancellation);
+            session.Notice($"{e.Message}. So its topic and dependents stay with \"{backup}\"");
+        }
+    }
+
+    private async Task ReplaceAsync(CatalogEntry model, CatalogEntry staged, Name name, CancellationToken cancellation)
     {
         if (model.Kind != staged.Kind)
         {
@@ -85,7 +113,7 @@ internal sealed class ModelSwaps(SessionContext session)
             await session.Permissions.RequireOwnerAsync(old, catalog, TopicOperation.Write, cancellation);
             var replacement = new Replacement(catalog, old, name.At, isModel: true);
             replacement.CheckOrder(catalog.RelationOf(entry));
-            if (replacement.Consumer is { } consumer)
+            if (replacement.Consumers.FirstOrDefault() is { } consumer)
                 throw replacement.InUse($"\"{consumer.Name}\" reads its topic", consumer.Name);
             entry = replacement.WithHistory(entry, catalog.RelationOf(entry));
             var exchanged = catalog

@@ -12,7 +12,7 @@ internal sealed class RenameStatements(SessionContext session)
     {
         var name = statement.Name;
         var result = new SqlResult($"ALTER {statement.Kind.Keywords()}");
-        if (statement.IfExists && !before.Entries.ContainsKey($"{name}"))
+        if ((statement.IfExists || ModelSwaps.BacksUp(statement)) && !before.Entries.ContainsKey($"{name}"))
         {
             session.Notice($"relation \"{name}\" does not exist, skipping");
             return result;

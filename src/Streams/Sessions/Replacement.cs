@@ -20,12 +20,20 @@ internal sealed class Replacement(Catalog catalog, CatalogEntry old, Position at
     /// <summary>Whether columns may go or change. Views that need them then fail until they are replaced too.</summary>
     public bool MayReshape => isModel || (Before.Problem is not null && (old.Source is not null || !old.IsContinuous));
 
-    /// <summary>A sink or a query that reads the view's topic; null if there is none.</summary>
-    public CatalogEntry? Consumer => !old.IsContinuous ? null : catalog.DependentsOf(old.Name)
-        .FirstOrDefault(it => it is { Kind: ObjectKind.Sink } or { IsContinuous: true, Source: null });
+    /// <summary>The sinks and queries that read the view's topic.</summary>
+    public IEnumerable<CatalogEntry> Consumers => !old.IsContinuous ? [] : catalog.DependentsOf(old.Name)
+        .Where(it => it is { Kind: ObjectKind.Sink } or { IsContinuous: true, Source: null });
 
     /// <summary>The views that cannot be planned after <see cref="Affected"/>, though they could before.</summary>
     public List<string> Broken { get; } = [];
+
+    /// <summary>One of them that forbids another key or a lost column. A model's sinks are paused instead.</summary>
+    private CatalogEntry? Consumer => Consumers.FirstOrDefault(it => !isModel || it.Kind != ObjectKind.Sink);
+
+    /// <summary>The sinks whose targets would not equal the view's new definition.</summary>
+    public IEnumerable<CatalogEntry> UnfitSinks(Relation view) => Consumers.Where(sink => sink.Kind == ObjectKind.Sink
+        && (LostColumn(view) is not null || !HasSameKey(view)
+            || (sink.PartialKey is { } key && !ViewKeys.Identify(view, key))));
 
     /// <summary>Keeps the columns that the dependents know, so that their * does not grow.</summary>
     public CatalogEntry WithHistory(CatalogEntry entry, Relation view)
@@ -109,13 +117,18 @@ internal sealed class Replacement(Catalog catalog, CatalogEntry old, Position at
             throw InUse($"the state of \"{was.Name}\" depends on its definition", was.Name);
     }
 
+    private Column? LostColumn(Relation view) =>
+        Before.Columns.FirstOrDefault(column => !view.Columns.Any(it => AreAlike(it, column)));
+
+    private bool HasSameKey(Relation view) =>
+        KeyNamesOf(Before).SequenceEqual(KeyNamesOf(view)) && Before.HasCopies == view.HasCopies;
+
     private string? ObstacleInColumns(Relation view)
     {
         if (!MayReshape)
             return Before.Columns.Zip(view.Columns, AreAlike).Count(isKept => isKept) == Before.Columns.Count
                 ? null : "its columns must keep their names and types, and new ones must follow them";
-        var lost = Before.Columns.FirstOrDefault(column => !view.Columns.Any(it => AreAlike(it, column)));
-        return lost is null || Consumer is not { } consumer ? null
+        return LostColumn(view) is not { } lost || Consumer is not { } consumer ? null
             : $"\"{consumer.Name}\" reads its column \"{lost.Name}\" of type {lost.Type}; keep that column, even as "
                 + $"NULL, or drop \"{consumer.Name}\" first";
     }
@@ -137,13 +150,11 @@ internal sealed class Replacement(Catalog catalog, CatalogEntry old, Position at
         var kept = KeyNamesOf(Before);
         var isDeclared = view.View!.Options.Any(it => it.Name.Text == Definitions.KeyOption);
         var mayChange = MayReshape || (isDeclared && old.Source is not null);
-        var isSame = kept.SequenceEqual(KeyNamesOf(view)) && Before.HasCopies == view.HasCopies;
-        if (!isSame && (!mayChange || Consumer is not null))
+        if (!HasSameKey(view) && (!mayChange || Consumer is not null))
             return "its key cannot change" + (mayChange ? $" while \"{Consumer!.Name}\" reads its topic" : "")
                 + (Before.HasCopies || kept.Count == 0 ? ""
                     : $"; to keep it, add WITH (key = '{string.Join(", ", kept)}')");
-        var broken = catalog.Entries.Values.FirstOrDefault(
-            sink => sink.Input == old.Name && sink.PartialKey is { } key && !ViewKeys.Identify(view, key));
-        return broken is null ? null : $"several rows could share the key of sink \"{broken.Name}\"";
+        return isModel || UnfitSinks(view).FirstOrDefault() is not { } broken ? null
+            : $"several rows could share the key of sink \"{broken.Name}\"";
     }
 }

@@ -22,25 +22,9 @@ internal sealed class SchemaStatements(SessionContext session)
 
     public async Task<SqlResult> CreateAsync(CreateSchema statement, CancellationToken cancellation)
     {
-        var (name, at) = statement.Name;
-        var entry = new CatalogEntry(Catalog.KeyOfSchema(name), ObjectKind.Schema, statement.Text, CatalogEntry.NewId())
-        {
-            Schema = name,
-            Owner = session.Caller.User,
-        };
-        var after = await session.Engine.ChangeAsync(catalog =>
-        {
-            if (catalog.Entries.GetValueOrDefault(entry.Name) is { IsImplicit: true } made)
-                return Task.FromResult(catalog.With(made.Name, made with { IsImplicit = false }));
-            if (catalog.HasSchema(name) || catalog.Entries.ContainsKey(entry.Name))
-                return statement.IfNotExists ? Task.FromResult(catalog)
-                    : throw new SqlException(SqlState.DuplicateSchema, $"schema \"{name}\" already exists", at);
-            if (name.Contains('.') || name.StartsWith("pg_", StringComparison.Ordinal))
-                throw new SqlException(
-                    SqlState.InvalidName, "a schema's name must have no dot, and must not begin with pg_", at);
-            CatalogChanges.RequireFreePlace(catalog, at);
-            return Task.FromResult(catalog.With(entry.Name, entry));
-        }, cancellation);
+        var name = statement.Name.Text;
+        var entry = EntryOf(statement);
+        var after = await session.Engine.ChangeAsync(it => Task.FromResult(With(it, statement, entry)), cancellation);
         if (after.Entries.GetValueOrDefault(entry.Name)?.Id != entry.Id)
             session.Notice($"schema \"{name}\" already exists, skipping");
         return new SqlResult("CREATE SCHEMA");
@@ -67,16 +51,40 @@ internal sealed class SchemaStatements(SessionContext session)
                 continue;
             var drop = new DropStatement(member.Kind, new Name(member.Name, at), IfExists: true, Cascades: true);
             await new DropStatements(session).DropAsync(drop, cancellation);
-            session.Notice($"drop cascades to \"{member.Name}\"");
+            session.Inform($"drop cascades to \"{member.Name}\"");
         }
-        await session.Engine.ChangeAsync(latest => !MembersOf(latest, name).Any()
-            ? Task.FromResult(latest.With(key, null))
-            : throw new SqlException(SqlState.DependentObjects, $"cannot drop schema \"{name}\": it is not empty", at)
-            {
-                Hint = "Add CASCADE to drop its objects too.",
-            }, cancellation);
+        await session.Engine.ChangeAsync(latest => Task.FromResult(Without(latest, name, at)), cancellation);
         return result;
     }
+
+    public CatalogEntry EntryOf(CreateSchema statement) =>
+        new(Catalog.KeyOfSchema(statement.Name.Text), ObjectKind.Schema, statement.Text, CatalogEntry.NewId())
+        {
+            Schema = statement.Name.Text,
+            Owner = session.Caller.User,
+        };
+
+    public static Catalog With(Catalog catalog, CreateSchema statement, CatalogEntry entry)
+    {
+        var (name, at) = statement.Name;
+        if (catalog.Entries.GetValueOrDefault(entry.Name) is { IsImplicit: true } made)
+            return catalog.With(made.Name, made with { IsImplicit = false });
+        if (catalog.HasSchema(name) || catalog.Entries.ContainsKey(entry.Name))
+            return statement.IfNotExists ? catalog
+                : throw new SqlException(SqlState.DuplicateSchema, $"schema \"{name}\" already exists", at);
+        if (name.Contains('.') || name.StartsWith("pg_", StringComparison.Ordinal))
+            throw new SqlException(
+                SqlState.InvalidName, "a schema's name must have no dot, and must not begin with pg_", at);
+        CatalogChanges.RequireFreePlace(catalog, at);
+        return catalog.With(entry.Name, entry);
+    }
+
+    public static Catalog Without(Catalog catalog, string name, Position at) => !MembersOf(catalog, name).Any()
+        ? catalog.With(Catalog.KeyOfSchema(name), null)
+        : throw new SqlException(SqlState.DependentObjects, $"cannot drop schema \"{name}\": it is not empty", at)
+        {
+            Hint = "Add CASCADE to drop its objects too.",
+        };
 
     private static IEnumerable<CatalogEntry> MembersOf(Catalog catalog, string schema) =>
         catalog.Entries.Values.Where(it => it.Schema == schema && it.Kind != ObjectKind.Schema);

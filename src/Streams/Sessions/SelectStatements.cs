@@ -61,11 +61,9 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
         return Result(cached.Query.Plan, token => cached.Query.RunAsync(snapshot, token), cancellation);
     }
 
-    /// <param name="runs">Whether to run the query too, and count what it reads.</param>
-    public async Task<List<string>> ExplainAsync(StoredQuery query, bool runs, CancellationToken cancellation)
+    /// <summary>Runs a query, and returns its steps and how many rows it has read.</summary>
+    public async Task<List<string>> AnalyzeAsync(StoredQuery query, CancellationToken cancellation)
     {
-        if (!runs)
-            return [.. query.Explain()];
         var returned = 0L;
         await foreach (var batch in (await SelectAsync(query.Plan, query, cancellation)).Batches)
             returned += batch.Rows.Count;

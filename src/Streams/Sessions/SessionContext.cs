@@ -16,6 +16,9 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
 
     public SqlCaller Caller => caller;
 
+    /// <summary>Whether it is that of a <see cref="Rehearsal"/>, and so creates no topic or connector.</summary>
+    public bool IsRehearsal { get; init; }
+
     public string UserName => caller.User ?? "ANONYMOUS";
 
     /// <inheritdoc cref="SqlSession.Reads"/>
@@ -26,6 +29,9 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
 
     /// <inheritdoc cref="SqlSession.Notice"/>
     public Action<string> Notice { get; set; } = _ => { };
+
+    /// <inheritdoc cref="SqlSession.Inform"/>
+    public Action<string> Inform { get => field ?? Notice; set; }
 
     /// <summary>The zone of statements. Views do not take it.</summary>
     public SqlTimeZone TimeZone { get; set; } = SqlTimeZone.Utc;

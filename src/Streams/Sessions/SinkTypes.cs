@@ -18,7 +18,7 @@ internal sealed record SinkTypes(Schema? Key, Schema Value)
     {
         var classes = $"{given.GetValueOrDefault("connector.class")} {given.GetValueOrDefault("format.class")}";
         var row = TypedEncoder.SchemaOf(view, null);
-        if (IsFor("jdbc", "redshift", "iceberg", "bigquery", "snowflake", "parquet", "avro"))
+        if (IsFor("jdbc", "redshift", "iceberg", "bigquery", "snowflake", "clickhouse", "parquet", "avro"))
             return new((view.Key ?? view.Plan?.Key) is [_, ..] key ? TypedEncoder.SchemaOf(view, key) : null, row);
         if (IsFor("elasticsearch", "opensearch"))
             return OfDocuments((type, schema) => type.HasJson ? null : schema);

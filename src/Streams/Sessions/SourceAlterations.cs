@@ -60,7 +60,7 @@ internal sealed class SourceAlterations(SessionContext session)
         }
     }
 
-    private static void RequireFree(Dictionary<string, string?> names, CatalogEntry source, Catalog catalog)
+    public static void RequireFree(Dictionary<string, string?> names, CatalogEntry source, Catalog catalog)
     {
         foreach (var same in names.Values.OfType<string>().CountBy(name => name))
         {
@@ -71,7 +71,7 @@ internal sealed class SourceAlterations(SessionContext session)
         }
     }
 
-    private static SourceCapture WithStatement(
+    public static SourceCapture WithStatement(
         SourceCapture capture, AlterSource statement, Dictionary<string, string?> names)
     {
         var aliases = new Dictionary<string, string>(capture.Aliases ?? new Dictionary<string, string>());

@@ -20,17 +20,12 @@ internal sealed class SourceStatements(SessionContext session)
         RequireFreeName(await session.Engine.CatalogAsync(cancellation), statement);
         var capture = await connectors.PlanCaptureAsync(statement, cancellation);
         var connector = capture.Capture.Connector;
-        var source = draft with
-        {
-            Id = CatalogEntry.NewId(),
-            Sql = TextOf(statement, capture.Database),
-            Capture = capture.Capture with { Aliases = AliasesOf(statement, capture.Tables) },
-        };
+        var source = EntryOf(statement, draft, capture);
         Declare(await session.Engine.CatalogAsync(cancellation));
         await capture.Start();
         try
         {
-            await session.Engine.ChangeAsync(it => Task.FromResult(Declare(it).Catalog), CancellationToken.None);
+            await session.Engine.ChangeAsync(it => Task.FromResult(Declare(it)), CancellationToken.None);
         }
         catch (SqlException)
         {
@@ -41,16 +36,21 @@ internal sealed class SourceStatements(SessionContext session)
             throw;
         }
         if (capture.IsShared)
-            session.Notice($"source \"{source.Name}\" shares connector {connector}");
+            session.Inform($"source \"{source.Name}\" shares connector {connector}");
         foreach (var warning in capture.Warnings)
             session.Notice(warning);
 
-        SourceTables Declare(Catalog catalog)
-        {
-            RequireFreeName(catalog, statement);
-            var tables = new SourceTables(catalog.With(source.Name, source), source.Name, capture.Tables).Follow();
-            return tables.Problems is [var first, ..] ? throw first : tables;
-        }
+        Catalog Declare(Catalog catalog) => With(catalog, statement, source, capture);
+    }
+
+    /// <inheritdoc cref="CreateStatements.RehearseAsync"/>
+    public async Task<Catalog> RehearseAsync(
+        CreateSource statement, CatalogEntry draft, Catalog catalog, CancellationToken cancellation)
+    {
+        var capture = await session.Permissions.Connectors(statement).PlanCaptureAsync(statement, cancellation);
+        foreach (var warning in capture.Warnings)
+            session.Notice(warning);
+        return With(catalog, statement, EntryOf(statement, draft, capture), capture);
     }
 
     /// <summary>Reads the option rename. A table without an alias gets its own name again.</summary>
@@ -88,6 +88,21 @@ internal sealed class SourceStatements(SessionContext session)
         from option in options
         where option.Name.Text != "password"
         select $"{option.Name.Text} = {SqlText.Quote(option.Name.Text == "url" ? "..." : option.Value)}");
+
+    private static CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture) =>
+        draft with
+        {
+            Id = CatalogEntry.NewId(),
+            Sql = TextOf(statement, capture.Database),
+            Capture = capture.Capture with { Aliases = AliasesOf(statement, capture.Tables) },
+        };
+
+    private static Catalog With(Catalog catalog, CreateSource statement, CatalogEntry source, PlannedCapture capture)
+    {
+        RequireFreeName(catalog, statement);
+        var tables = new SourceTables(catalog.With(source.Name, source), source.Name, capture.Tables).Follow();
+        return tables.Problems is [var first, ..] ? throw first : tables.Catalog;
+    }
 
     private static void RequireFreeName(Catalog catalog, CreateSource statement)
     {

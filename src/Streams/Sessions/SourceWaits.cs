@@ -154,9 +154,8 @@ internal sealed class SourceWaits(SessionContext session)
         .Where(entry => entry.Capture is not null);
 
     /// <summary>A connector's commit is acknowledged before its markers are written.</summary>
-    private Task AwaitMarkersAsync(IEnumerable<Relation> tables, CancellationToken cancellation) => Task.WhenAll(
-        tables.Select(table => table.Topic).OfType<string>().Distinct()
-            .Select(Task (topic) => session.Engine.Server.AwaitMarkersAsync(topic, cancellation)));
+    private Task AwaitMarkersAsync(IEnumerable<Relation> tables, CancellationToken cancellation) =>
+        session.Engine.Server.AwaitAllMarkersAsync(tables.Select(table => table.Topic).OfType<string>(), cancellation);
 
     private string WarningOf(SourceDelay delay, string relation, string? owner)
     {

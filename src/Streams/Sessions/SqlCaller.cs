@@ -51,6 +51,10 @@ public interface ISqlConnectors
     /// <exception cref="Values.SqlException">The user may not.</exception>
     Task DeleteAsync(string name);
 
+    /// <summary>Pauses a connector if it exists.</summary>
+    /// <exception cref="Values.SqlException">The user may not.</exception>
+    Task PauseAsync(string name);
+
     /// <summary>Checks a database and finds the connector that would capture it. It changes nothing.</summary>
     /// <exception cref="Values.SqlException">A check fails, or the user may not.</exception>
     Task<PlannedCapture> PlanCaptureAsync(CreateSource statement, CancellationToken cancellation);

@@ -117,11 +117,11 @@ public sealed partial class SqlSession
         Snapshot snapshot, CancellationToken cancellation)
     {
         var selects = new SelectStatements(_session, catalog, snapshot);
-        if (statement is { Name: null, IsOfView: false, Emit: { OnClose: null, Grace: null } }
+        if (statement is { Analyzes: true, Emit: { OnClose: null, Grace: null } }
             && await PlanAsync(statement.Query, catalog, context, snapshot, cancellation) is var plan
             && selects.AsStored(plan) is { } query)
         {
-            var lines = await selects.ExplainAsync(query, statement.Analyzes, cancellation);
+            var lines = await selects.AnalyzeAsync(query, cancellation);
             return ShowStatements.TextRows("EXPLAIN", statement, lines.Select(line => new[] { line }));
         }
         return statement.Analyzes

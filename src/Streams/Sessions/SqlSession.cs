@@ -25,6 +25,13 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
         set => _session.Notice = value;
     }
 
+    /// <summary>Receives the messages that need no action. By default they go to <see cref="Notice"/>.</summary>
+    internal Action<string> Inform
+    {
+        get => _session.Inform;
+        set => _session.Inform = value;
+    }
+
     /// <summary>Null in a session without pg_catalog.</summary>
     internal ISystemCatalog? SystemCatalog { get; set; }
 
@@ -145,6 +152,21 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
     /// <inheritdoc cref="Permissions.VisibleAsync"/>
     internal Task<VisibleObjects> VisibleAsync(bool hasPrivileges, CancellationToken cancellation) =>
         _session.Guard(() => _session.Permissions.VisibleAsync(SearchPath, hasPrivileges, cancellation), cancellation);
+
+    internal async Task<Rehearsal> RehearseAsync(CancellationToken cancellation)
+    {
+        var catalog = await _session.Engine.CatalogAsync(cancellation);
+        var context = new SessionContext(_session.Engine, _session.Caller)
+        {
+            IsRehearsal = true,
+            Notice = text => Notice(text),
+        };
+        return new Rehearsal(context, catalog, cancellation);
+    }
+
+    /// <summary>Waits until a source has declared its database's tables and columns.</summary>
+    internal Task AwaitDefinitionsAsync(CatalogEntry source, CancellationToken cancellation) =>
+        _session.Sources.AwaitTablesAsync(source, SourceGoal.Definitions, cancellation);
 
     private static BindContext Continuous(BindContext context) =>
         context with { IsBatch = false, Function = null };

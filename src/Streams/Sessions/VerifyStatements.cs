@@ -112,7 +112,7 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
         }
         var difference = $"{extra} of its {count} row(s) are not in the database's result, and it lacks {missing}";
         if (extra + missing == 0)
-            session.Notice($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");
+            session.Inform($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");
         else if (view.Doubts().ToList() is [_, ..] doubts)
             throw Undecided(difference, $"Both results may be right, because {string.Join(", and ", doubts)}.");
         else

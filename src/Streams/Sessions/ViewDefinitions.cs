@@ -50,7 +50,7 @@ internal sealed class ViewDefinitions(SessionContext session)
                 Result = ViewResult.Of(relation),
                 IsEncrypted = await session.Engine.Server.IsAnyEncryptedAsync(topics, cancellation),
             };
-        if (isFirstCall)
+        if (isFirstCall && !session.IsRehearsal)
         {
             var isRebuilt = old is not null && relation is { Key: not null, Source: null };
             await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isRebuilt);

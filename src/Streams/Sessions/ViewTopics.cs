@@ -8,6 +8,28 @@ public sealed record ViewTopics(IReadOnlyList<string> Inputs, string Output, str
 
 public static class ViewTopicListing
 {
+    /// <summary>Whether a source's view has published its first result; null if none writes the topic.</summary>
+    public static async Task<bool?> IsFilledAsync(this SqlEngine engine, string topic, CancellationToken cancellation)
+    {
+        var catalog = await engine.CatalogAsync(cancellation);
+        if (catalog.Entries.Values.FirstOrDefault(Writes) is not { Source: { } source } view)
+            return null;
+        using var moment = engine.Sources.TryMoment(catalog.Entries[source]);
+        return moment?.Relations.ContainsKey(view.StoreId) == true;
+
+        bool Writes(CatalogEntry entry)
+        {
+            try
+            {
+                return entry.IsContinuous && catalog.RelationOf(entry).OutputTopic == topic;
+            }
+            catch (Values.SqlException)
+            {
+                return false;
+            }
+        }
+    }
+
     /// <summary>Lists the queries of the latest catalog, with the definitions that they replace.</summary>
     public static async Task<List<ViewTopics>> ViewTopicsAsync(this SqlEngine engine, CancellationToken cancellation)
     {

@@ -202,6 +202,28 @@ internal sealed class ChangeDecoder
             }
         }
         fields.Overrides.Clear();
+        while (SizeOf(row) > CapturedTable.MaxRowBytes)
+        {
+            var largest = Enumerable.Range(0, row.Length).MaxBy(index => SizeOf(row[index]));
+            row[largest] = default;
+            _misfits.Add(_table.Layout[largest].Name);
+        }
+    }
+
+    /// <summary>Counts only texts and bytes, since no other value is large.</summary>
+    private static long SizeOf(Datum value) => value.Kind switch
+    {
+        DatumKind.Bytes => value.Bytes.Length,
+        DatumKind.List => SizeOf(value.Items),
+        _ => 0,
+    };
+
+    private static long SizeOf(Datum[] values)
+    {
+        var bytes = 0L;
+        foreach (var value in values)
+            bytes += SizeOf(value);
+        return bytes;
     }
 
     private Datum[] ReadDocument(MongoDocuments whole, string document)

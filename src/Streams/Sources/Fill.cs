@@ -25,7 +25,11 @@ internal sealed class Fill : IDisposable
     private readonly List<Member> _members = [];
     private readonly Task _thread;
     private volatile bool _isDone;
+    private volatile Action? _slice;
     private Moment? _at;
+
+    /// <summary>The commits of the source and of the results at which all rows were compared.</summary>
+    private (Moment Stored, Moment Filled)? _compared;
     private bool _hasJoined;
 
     /// <param name="views">Each after those that it reads.</param>
@@ -51,6 +55,9 @@ internal sealed class Fill : IDisposable
 
     public bool IsDone => _isDone;
 
+    /// <summary>Whether it waits for <see cref="WriteSlice"/>.</summary>
+    public bool HasSlice => _slice is not null && !IsCancelled;
+
     public bool IsCancelled => _stop.IsCancellationRequested;
 
     /// <summary>The view on which it has last worked, and so the one to which an error belongs.</summary>
@@ -62,6 +69,9 @@ internal sealed class Fill : IDisposable
 
     public void Cancel() => _stop.Cancel();
 
+    /// <summary>Between two epochs of the run: writes a part of a large result.</summary>
+    public void WriteSlice() => Interlocked.Exchange(ref _slice, null)?.Invoke();
+
     /// <summary>
     /// Between two epochs of the run: brings the views to the last commit, and returns them with their differences in
     /// their outboxes. The caller then owns their flows. Returns none after an <see cref="Error"/>.
@@ -72,7 +82,8 @@ internal sealed class Fill : IDisposable
             Attempt(() =>
             {
                 Advance();
-                Each(it => it.Swap.Prepare(_run.Store.Last, _results.Last, it.Flow.Outbox));
+                var stored = new Step(_compared?.Stored, _run.Store.Last);
+                Each(it => it.Swap.Prepare(stored, new Step(_compared?.Filled, _results.Last)));
             });
         _hasJoined = Error is null;
         return _hasJoined ? _members : [];
@@ -86,10 +97,14 @@ internal sealed class Fill : IDisposable
         foreach (var (flow, swap) in _members)
         {
             swap.Dispose();
-            if (!_hasJoined)
-                flow.Dispose();
+            if (_hasJoined)
+                continue;
+            _run.Guard.Forget(flow.View);
+            flow.Dispose();
         }
         _at?.Dispose();
+        _compared?.Stored.Dispose();
+        _compared?.Filled.Dispose();
         _results.Dispose();
 
         // The operators of views that have joined keep its token, which must still follow the run's.
@@ -128,7 +143,8 @@ internal sealed class Fill : IDisposable
             Add(Current = view);
         Advance();
         Each(it => it.Flow.Outbox.OmitsDropped = false);
-        Each(it => Wait(it.Swap.ReadTopicAsync()));
+        CatchUp();
+        Compare();
         CatchUp();
         if (_views.All(view => view.Predecessor is null))
             return;
@@ -139,8 +155,8 @@ internal sealed class Fill : IDisposable
     private void Add(PlannedView view)
     {
         Wait(_run.Guard.AdmitAsync(view, _stop.Token));
-        var member = new Member(new ViewFlow(Services, view, _views.Select(it => it.Id).ToHashSet(), _stop.Token),
-            new ViewSwap(Services, view, _stop.Token));
+        var flow = new ViewFlow(_run, view, _views.Select(it => it.Id).ToHashSet(), _stop.Token);
+        var member = new Member(flow, new ViewSwap(_run, view, flow.Outbox, _stop.Token));
         _members.Add(member);
         using var moment = _run.Store.Read();
 #pragma warning disable CA2025 // Wait blocks until the task has ended.
@@ -148,8 +164,29 @@ internal sealed class Fill : IDisposable
 #pragma warning restore CA2025
         var continues = moment.Relations.GetValueOrDefault(view.Id) is { Error: null } stored
             && stored.Entry?.Fingerprint == view.Fingerprint;
-        member.Flow.Outbox.OmitsDropped = continues || view.Predecessor?.Sql == view.Entry.Sql;
+        flow.Outbox.OmitsDropped = continues || view.Predecessor?.Sql == view.Entry.Sql;
         _results.Create(view.Id, view.Relation.Columns, PlannedView.KeyOf(view.Relation));
+    }
+
+    private void Compare()
+    {
+        _compared = (_run.Store.Read(), _results.Read());
+        var (stored, filled) = _compared.Value;
+        Each(it => it.Swap.Compare(stored, filled, Commit));
+        foreach (var kept in _members.Where(it => it.Swap.KeepsRows))
+            Each(it => it.Flow.IndexPeer(kept.Flow.View.Id, stored));
+    }
+
+    private void Commit(Action write)
+    {
+        var written = new TaskCompletionSource();
+        _slice = () =>
+        {
+            write();
+            written.SetResult();
+        };
+        _run.Wake();
+        written.Task.Wait(_stop.Token);
     }
 
     private void CatchUp()

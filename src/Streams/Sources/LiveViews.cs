@@ -1,6 +1,5 @@
 using Millrace.Client;
 using Millrace.Protocol;
-using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sources;
 
@@ -26,7 +25,7 @@ internal sealed class LiveViews(RunContext run) : IDisposable
         for (var i = 0; i < _flows.Count;)
         {
             if (TryCompute(_flows[i], step, now))
-                Send(_flows[i++]);
+                _flows[i++].Outbox.Send();
         }
         return _flows.Count == count;
     }
@@ -43,8 +42,8 @@ internal sealed class LiveViews(RunContext run) : IDisposable
         foreach (var (flow, swap) in members)
         {
             run.Failures.Remove(flow.View);
-            swap.Install(run.Store);
-            Send(flow);
+            swap.Install();
+            flow.Outbox.Send();
         }
     }
 
@@ -70,16 +69,13 @@ internal sealed class LiveViews(RunContext run) : IDisposable
         Stop([view.Id]);
     }
 
-    /// <summary>A record that a view's topic refuses ends the run, so the next run leaves that view out.</summary>
+    /// <summary>A refusal that was not foreseen ends the run. The next one leaves that view out.</summary>
     public void Blame(ClusterException error)
     {
         var isRefusal = error.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge
-            or ErrorCode.InvalidRecord or ErrorCode.TopicAuthorizationFailed;
+            or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp or ErrorCode.TopicAuthorizationFailed;
         if (isRefusal && _flows.Find(it => it.View.Topic == error.Subject) is { } flow)
-            run.Failures.Add(flow.View, new SqlException(SqlState.IoError, error.Message)
-            {
-                Hint = "Change the topic's settings, and then PAUSE and RESUME the view.",
-            });
+            run.Failures.Add(flow.View, RecordLimit.Refusal(error.Message));
     }
 
     public void Dispose() => _flows.ForEach(flow => flow.Dispose());
@@ -96,19 +92,6 @@ internal sealed class LiveViews(RunContext run) : IDisposable
         {
             Fail(flow.View, e);
             return false;
-        }
-    }
-
-    private void Send(ViewFlow flow)
-    {
-        try
-        {
-            flow.Outbox.Send(run.Store, run.Producer);
-        }
-        catch (SqlException full) // The store has a part of the result, so only the next run can do without it.
-        {
-            run.Failures.Add(flow.View, full);
-            throw;
         }
     }
 }

@@ -10,12 +10,13 @@ namespace Millrace.Streams.Sources;
 /// What one view is about to write. All views share a transaction, so a view writes nothing until it has computed and
 /// encoded its whole epoch, and its failure leaves the others' records alone.
 /// </summary>
-internal sealed class Outbox(
-    SourceServices services, PlannedView view, StateStore state, CancellationToken cancellation)
+internal sealed class Outbox(RunContext run, PlannedView view, StateStore state, CancellationToken cancellation)
 {
     private readonly StateTable _items = state.Scratch();
+    private readonly StateTable _droppedRows = state.Scratch();
     private readonly DroppedEncoder _droppedEncoder = new();
-    private readonly DroppedWriter _dropped = new(services.Host, services.Server, view.Entry, view.Relation);
+    private readonly DroppedWriter _dropped = new(run.Services.Host, run.Services.Server, view.Entry, view.Relation);
+    private readonly RecordLimit _limit = new(run.Services, view.Topic);
     private readonly RowWriter _key = new();
     private readonly RowWriter _value = new();
     private readonly Datum[] _row = new Datum[view.Relation.Columns.Count];
@@ -27,7 +28,6 @@ internal sealed class Outbox(
         Tombstone,
         Record,
         Row,
-        Dropped,
     }
 
     public ViewEncoder Encoder { get; } = new(view.Entry, view.Relation);
@@ -41,52 +41,75 @@ internal sealed class Outbox(
 
     public long Epochs { get; private set; }
 
+    /// <summary>The size of the changes that it holds.</summary>
+    public long Bytes { get; private set; }
+
     private Cursor Items => field ??= new Cursor(_items);
+
+    private Cursor DroppedRows => field ??= new Cursor(_droppedRows);
 
     /// <summary>Adds a change of the result, for both the store and the topic.</summary>
     public void Add(Change change)
     {
-        AddRow((change.After ?? change.Before)!, change.After is null ? -1 : 1);
+        AddRow(change);
         AddRecord(Encoder.KeyOf(change), Encoder.ValueOf(change));
     }
 
-    /// <param name="sign">Negative to delete the row, or one of its copies.</param>
-    public void AddRow(Datum[] row, int sign) =>
-        Add(Item.Row, _value.Reset().Long(sign).Values(row.AsSpan(0, _row.Length)).Span);
+    public void AddRow(Change change)
+    {
+        var row = (change.After ?? change.Before).AsSpan(0, _row.Length);
+        Add(Item.Row, _value.Reset().Long(change.After is null ? -1 : 1).Values(row).Span);
+    }
 
     /// <param name="value">Empty for a tombstone.</param>
-    public void AddRecord(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+    public void AddRecord(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        _limit.RequireFit(key.Length + value.Length, cancellation);
         Add(value.IsEmpty ? Item.Tombstone : Item.Record, _value.Reset().Long(key.Length).Raw(key).Raw(value).Span);
+    }
 
     public void Drop(DroppedRow row)
     {
         if (!OmitsDropped)
-            Add(Item.Dropped, _droppedEncoder.Encode(row, null));
+            _droppedRows.Put(_key.Reset().Long(_count++).Span, _droppedEncoder.Encode(row, null));
     }
 
     /// <summary>Writes everything in the open epoch.</summary>
-    public void Send(SourceStore store, EpochProducer producer)
+    public void Send()
     {
         if (_count == 0)
             return;
-        var rows = store.Write(view.Id);
-        for (Items.Seek([]); Items.MoveNext();)
-        {
-            var item = (Item)new RowReader(Items.Key).Long();
-            if (item == Item.Dropped)
-                _dropped.Write(producer, Items.Value, cancellation);
-            else if (item == Item.Row)
-                Store(new RowReader(Items.Value), rows);
-            else
-                Publish(new RowReader(Items.Value), producer);
-        }
-        _items.Clear();
+        SendChanges(run.Store.Write(view.Id));
+        for (DroppedRows.Seek([]); DroppedRows.MoveNext(); DroppedRows.Delete())
+            _dropped.Write(run.Producer, DroppedRows.Value, cancellation);
         _count = 0;
         Epochs++;
     }
 
-    private void Add(Item item, ReadOnlySpan<byte> value) =>
+    /// <summary>Writes all but the dropped rows.</summary>
+    public void SendChanges(RelationWriter rows)
+    {
+        for (Items.Seek([]); Items.MoveNext();)
+        {
+            if ((Item)new RowReader(Items.Key).Long() == Item.Row)
+                Store(new RowReader(Items.Value), rows);
+            else
+                Publish(new RowReader(Items.Value));
+        }
+        DiscardChanges();
+    }
+
+    public void DiscardChanges()
+    {
+        _items.Clear();
+        Bytes = 0;
+    }
+
+    private void Add(Item item, ReadOnlySpan<byte> value)
+    {
         _items.Put(_key.Reset().Long((int)item).Long(_count++).Span, value);
+        Bytes += _key.Length + value.Length;
+    }
 
     private void Store(RowReader item, RelationWriter rows)
     {
@@ -98,10 +121,10 @@ internal sealed class Outbox(
             rows.Put(_row);
     }
 
-    private void Publish(RowReader item, EpochProducer producer)
+    private void Publish(RowReader item)
     {
         var keyLength = (int)item.Long();
-        producer.Publish(view.Relation, item.Rest[..keyLength], item.Rest[keyLength..], default);
+        run.Producer.Publish(view.Relation, item.Rest[..keyLength], item.Rest[keyLength..], default);
         Records++;
     }
 }

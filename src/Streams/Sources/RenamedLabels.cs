@@ -20,7 +20,7 @@ internal static partial class RenamedLabels
         var renamings = (
             from table in before.TablesOf(source)
             join later in after.TablesOf(source) on table.Id equals later.Id
-            where !ReferenceEquals(table.Table, later.Table)
+            where !ReferenceEquals(table.Table, later.Table) && table.Table?.Era == later.Table?.Era
             from old in EnumsOf(table)
             from now in EnumsOf(later)
             from renaming in Between(old, now)

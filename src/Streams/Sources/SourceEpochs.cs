@@ -109,11 +109,12 @@ internal sealed class SourceEpochs : IDisposable
         _isPlanDue = true;
     }
 
-    /// <summary>Between the pipeline's transactions: follows the catalog, and swaps in one finished fill.</summary>
+    /// <summary>Between the pipeline's transactions: follows the catalog, and writes what fills have ready.</summary>
     public void Reconcile()
     {
         var joins = _schedule.HasFinishedFill;
-        var catalog = joins ? _run.Services.Latest(_run.Source, _run.Cancellation) : _run.Services.Catalog.Current;
+        var writes = joins || _schedule.HasSlices;
+        var catalog = writes ? _run.Services.Latest(_run.Source, _run.Cancellation) : _run.Services.Catalog.Current;
         if (catalog.Entries.GetValueOrDefault(_run.Source.Name)?.Id != _run.Source.Id)
             return; // The supervisor is about to end the run.
         catalog = Adopt(catalog);
@@ -124,10 +125,13 @@ internal sealed class SourceEpochs : IDisposable
         }
         if (_isPlanDue)
             End();
-        if (!joins)
+        if (!writes)
             return;
-        _schedule.JoinFinishedFill();
-        _isPlanDue = true;
+        if (joins)
+            _schedule.JoinFinishedFill();
+        else
+            _schedule.WriteSlices();
+        _isPlanDue = joins;
         End();
         _run.Wake();
     }
@@ -209,6 +213,7 @@ internal sealed class SourceEpochs : IDisposable
         if (_isPlanDue)
             _schedule.Plan();
         _schedule.Describe();
+        var hasOtherStates = _isPlanDue || _store.Open.Relations != _store.Last.Relations;
         if (forces || _store.HasChanges || _run.Producer.IsOpen)
         {
             if (_store.Last.Epoch == 0)
@@ -220,8 +225,19 @@ internal sealed class SourceEpochs : IDisposable
         if (_isPlanDue)
             _schedule.StartFills();
         _isPlanDue = false;
-        _statuses = _schedule.Statuses().ToDictionary(status => status.Id);
+        _statuses = hasOtherStates ? _schedule.Statuses().ToDictionary(status => status.Id) : Recounted();
         Report();
+    }
+
+    private Dictionary<string, QueryStatus> Recounted()
+    {
+        var statuses = new Dictionary<string, QueryStatus>(_statuses);
+        foreach (var flow in Live.All)
+        {
+            if (statuses.TryGetValue(flow.View.Entry.Id, out var status))
+                statuses[status.Id] = flow.WithCounts(status);
+        }
+        return statuses;
     }
 
     private void Report() => _report(new SourceReport(_checkpoint, _store.Last.Epoch, _statuses));

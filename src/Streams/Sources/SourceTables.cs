@@ -73,13 +73,13 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
     /// </summary>
     private Dictionary<string, CatalogEntry> Match()
     {
-        var ids = tables.Where(it => it.Id is not null).ToLookup(it => it.Id, it => it.FullName);
+        var ids = tables.Where(it => it.Id is not null).ToLookup(it => it.Identity, it => it.FullName);
         var present = tables.Select(it => it.FullName).ToHashSet();
         var entries = Catalog.Entries.Values.Where(it => it.Input == _source.Name && it.CapturedTable is not null);
         var matches = new Dictionary<string, CatalogEntry>();
-        foreach (var entry in entries.OrderBy(it => !ids.Contains(it.Table?.Id)))
+        foreach (var entry in entries.OrderBy(it => !ids.Contains(it.Table?.Identity)))
         {
-            var name = ids[entry.Table?.Id].FirstOrDefault() ?? entry.CapturedTable!;
+            var name = ids[entry.Table?.Identity].FirstOrDefault() ?? entry.CapturedTable!;
             var isMatched = present.Contains(name) && matches.TryAdd(name, entry);
             if (!isMatched && AreStored && entry.Table is { WasStored: true })
                 HandleDropped(entry, present, matches);
@@ -148,6 +148,7 @@ internal sealed class SourceTables(Catalog catalog, string source, IReadOnlyList
     {
         var facts = new TableFacts(table.Id, AliasOf(table), table.Columns)
         {
+            Era = table.Era,
             WasStored = AreStored || entry.Table?.WasStored == true,
             FormerName = entry.CapturedTable == table.FullName ? entry.Table?.FormerName : entry.CapturedTable,
         };

@@ -74,7 +74,8 @@ internal sealed class StoredTables
         var entries = catalog.TablesOf(source).ToList();
         var owners = entries.Where(it => _tables.ContainsKey(it.CapturedTable!)).GroupBy(it => it.CapturedTable!)
             .ToDictionary(same => same.Key,
-                same => same.FirstOrDefault(it => it.Table?.Id == _tables[same.Key].Definition.Id) ?? same.First());
+                same => same.FirstOrDefault(it => it.Table?.Identity == _tables[same.Key].Definition.Identity)
+                    ?? same.First());
 
         // Tables can exchange their names, so each leaves another's place before any takes its own.
         var ids = entries.Select(it => it.StoreId).ToHashSet();

@@ -38,7 +38,7 @@ internal static class TableDifference
     {
         var before = LastSeen(entry);
         var now = ColumnsOf(table, entry.Rules);
-        var formerNames = FormerNames(entry.Table, table, before);
+        var formerNames = FormerNames(entry, table, before);
         var renamed = formerNames.Where(it => it.Key != it.Value).ToList();
 
         // Columns can exchange their names, and then each passes through a third.
@@ -68,15 +68,33 @@ internal static class TableDifference
     /// again, or in a restored database, which numbers the same columns without gaps.
     /// </summary>
     private static Dictionary<string, string> FormerNames(
-        TableFacts? last, CapturedTable table, Dictionary<string, string> before)
+        CatalogEntry entry, CapturedTable table, Dictionary<string, string> before)
     {
         var names = table.Row.Fields!.Select(it => it.Name).ToList();
+        var last = entry.Table;
+        if (last is not null && last.Era != table.Era)
+            return NamesBeforeRestore(entry, names, before);
         var hasSameIds = last is { Columns: [_, ..] } && table.Columns.Count > 0 && last.Id == table.Id
             && !last.Columns.Select(it => it.Name).SequenceEqual(names);
         return hasSameIds
             ? table.Columns.Join(last!.Columns, it => it.Id, it => it.Id, (now, old) => (now.Name, Former: old.Name))
                 .Where(it => before.ContainsKey(it.Former)).ToDictionary()
             : names.Where(before.ContainsKey).ToDictionary(name => name);
+    }
+
+    /// <summary>A restored database can have a column under the name that it had before a rename.</summary>
+    private static Dictionary<string, string> NamesBeforeRestore(
+        CatalogEntry entry, List<string> names, Dictionary<string, string> before)
+    {
+        var former = names.Where(before.ContainsKey).ToDictionary(name => name);
+        var renames = (entry.Alterations ?? []).Where(it => it is { IsFollowed: true, NewName: not null }).ToList();
+        foreach (var name in names.Except(before.Keys))
+        {
+            var latest = renames.Aggregate(name, (sofar, rename) => rename.Column == sofar ? rename.NewName! : sofar);
+            if (before.ContainsKey(latest) && !former.ContainsValue(latest))
+                former[name] = latest;
+        }
+        return former;
     }
 
     /// <summary>The types that the database had when the table last followed it. Users' alterations do not count.

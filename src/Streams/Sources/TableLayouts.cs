@@ -25,7 +25,7 @@ internal sealed class TableLayouts(Catalog catalog, CatalogEntry source)
     public CapturedTable WithLayout(CapturedTable table)
     {
         var columns = TableDifference.ColumnsOf(table, source.Rules);
-        var entry = _altered.Find(it => table.Id is not null && it.Table?.Id == table.Id)
+        var entry = _altered.Find(it => table.Id is not null && it.Table?.Identity == table.Identity)
             ?? _altered.Find(it => it.CapturedTable == table.FullName);
         if (entry is null)
             return table with { Layout = columns };

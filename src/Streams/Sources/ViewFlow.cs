@@ -27,15 +27,14 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
     private long _recordsIn;
 
     /// <param name="peers">The views of its fill, whose rows are in the fill's store until they join the run.</param>
-    public ViewFlow(
-        SourceServices services, PlannedView view, IReadOnlySet<string> peers, CancellationToken cancellation)
+    public ViewFlow(RunContext run, PlannedView view, IReadOnlySet<string> peers, CancellationToken cancellation)
     {
         View = view;
         _peerIds = peers;
-        _state = StateStore.Temporary(services.Host.Directory, services.Host.Limits);
+        _state = StateStore.Temporary(run.Services.Host.Directory, run.Services.Host.Limits);
         _stored = new MomentInputs(cancellation);
         _peers = new MomentInputs(cancellation);
-        Outbox = new Outbox(services, view, _state, cancellation);
+        Outbox = new Outbox(run, view, _state, cancellation);
         _context = new OperatorContext(_state, Outbox.Drop, cancellation) { Stored = this };
         _output = new Output(view.Plan, _context);
         _dataflow = new Dataflow(view.Plan.Root, _context, _output.Push);
@@ -76,6 +75,9 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         Warning = DroppedTopics.WarningOf(View.Relation, _context.StaleRows, _context.Failures);
         return _output.Drain();
     }
+
+    /// <summary>Builds the indexes that its joins need of a peer's rows in the source's store.</summary>
+    public void IndexPeer(string id, Moment stored) => _peers.BuildIndexes(id, stored);
 
     public QueryStatus WithCounts(QueryStatus status) => status with
     {

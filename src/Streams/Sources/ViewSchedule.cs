@@ -28,6 +28,10 @@ internal sealed class ViewSchedule(RunContext run, LiveViews live) : IDisposable
 
     public bool HasFinishedFill => _fills.Exists(fill => fill.IsDone);
 
+    public bool HasSlices => _fills.Exists(fill => fill.HasSlice);
+
+    public void WriteSlices() => _fills.FindAll(fill => fill.HasSlice).ForEach(fill => fill.WriteSlice());
+
     public void Want(Catalog catalog)
     {
         Catalog = catalog;

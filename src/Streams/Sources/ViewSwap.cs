@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Moments;
@@ -9,18 +10,33 @@ namespace Millrace.Streams.Sources;
 
 /// <summary>
 /// Puts a filled view in place of what the store and its topic have, with only the difference. That follows from the
-/// stored rows if the topic is known to hold exactly those. Otherwise the topic is read. Its calls block.
+/// stored rows if the topic is known to hold exactly those. Otherwise the topic is read. All rows are compared on the
+/// fill's thread, and only later changes on the run's. Its calls block.
 /// </summary>
-internal sealed class ViewSwap(SourceServices services, PlannedView view, CancellationToken cancellation) : IDisposable
+internal sealed class ViewSwap(RunContext run, PlannedView view, Outbox outbox, CancellationToken cancellation)
+    : IDisposable
 {
-    private readonly StateStore _state = services.Host.TemporaryStore();
+    /// <summary>What the run writes of a large result between two of the source's transactions.</summary>
+    private const int SliceBytes = 256 << 10;
 
-    /// <summary>The topic's records by key; null if the stored rows stand for them.</summary>
-    private StateTable? _published;
+    private readonly StateStore _state = run.Services.Host.TemporaryStore();
+
+    /// <summary>Null if the stored rows stand for the topic's records.</summary>
+    private TopicDifference? _topic;
+
+    /// <summary>The keys under which the stored rows may differ; null if they have another form.</summary>
+    private StateTable? _doubtful;
+
+    /// <summary>The invisible table of the store that has the slices; null if there are none.</summary>
+    private RelationWriter? _loaded;
     private long _offset;
-    private bool _keepsRows;
 
     public string TopicId { get; private set; } = "";
+
+    /// <summary>Whether the stored rows and their indexes stay. It is known after the comparison.</summary>
+    public bool KeepsRows => _doubtful is not null;
+
+    private RequestRouter Server => run.Services.Server;
 
     private Publication Wanted => new(TopicId, ViewResult.Of(view.Relation),
         $"{view.Relation.Encoding} {view.Relation.EmbedsSchemas} {view.Entry.Rules >= CatalogEntry.ExactRules}");
@@ -33,77 +49,137 @@ internal sealed class ViewSwap(SourceServices services, PlannedView view, Cancel
     {
         var stored = moment.Notes.TryGetValue(NoteOf(view.Id), out var json)
             ? JsonSerializer.Deserialize<Publication>(json) : null;
+        var rows = moment.Relations.GetValueOrDefault(view.Id);
 
         // A new definition may come with a new topic, which not every broker knows yet.
-        var isNew = moment.Relations.GetValueOrDefault(view.Id)?.Entry?.Id != view.Entry.Id;
-        var id = isNew ? await services.Server.AwaitTopicAsync(view.Topic, cancellation)
-            : $"{(await services.Server.DescribeAsync(view.Topic, cancellation)).TopicId}";
+        var isNew = rows?.Entry?.Id != view.Entry.Id;
+        var id = isNew ? await Server.AwaitTopicAsync(view.Topic, cancellation)
+            : $"{(await Server.DescribeAsync(view.Topic, cancellation)).TopicId}";
         TopicId = id is not null && (isNew || id == stored?.TopicId) ? id : throw Topics.Deleted(view.Topic);
 
         // A restore from a backup can leave the topic empty.
-        if (stored != Wanted || view.Predecessor is not null
-            || !await services.Server.HasRecordsAsync(view.Topic, cancellation))
-            _published = _state.Scratch();
+        var hasStoredRows = view.Predecessor is null
+            && (await Server.HasRecordsAsync(view.Topic, cancellation) ? stored == Wanted : rows is null);
+        if (!hasStoredRows)
+            _topic = new TopicDifference(_state);
     }
 
-    /// <summary>Reads what the topic has got since the last call, if the difference needs that.</summary>
-    public async Task ReadTopicAsync()
+    /// <summary>
+    /// Compares all rows. A large result that cannot be merged with stored rows goes to the store in slices, and to
+    /// its topic too if it is the view's first.
+    /// </summary>
+    /// <param name="commit">Has the run do something in an epoch of its own, and waits for that.</param>
+    public void Compare(Moment stored, Moment filled, Action<Action> commit)
     {
-        if (_published is not { } published)
-            return;
-        var end = await services.Server.AwaitEndAsync(view.Topic, cancellation);
-        await services.Server.ReadAsync(
-            view.Topic, _offset, end, (in record) => published.Set(record.Key, record.Value), cancellation);
-        _offset = end;
-    }
-
-    /// <summary>Collects the difference. No transaction may be open in the topic.</summary>
-    /// <param name="stored">The source's last commit.</param>
-    /// <param name="filled">Has the view's rows at that commit.</param>
-    public void Prepare(Moment stored, Moment filled, Outbox outbox)
-    {
-        _keepsRows = stored.Relations.GetValueOrDefault(view.Id)?.IsLike(filled.Require(view.Id)) == true;
-        foreach (var change in ChangesOf(filled.ChangesSince(_keepsRows ? stored : null, view.Id)))
+        FollowTopic(new Step(null, filled));
+        if (stored.Relations.GetValueOrDefault(view.Id)?.IsLike(filled.Require(view.Id)) == true)
         {
-            if (_published is null)
-                outbox.Add(change);
-            else
-                outbox.AddRow((change.After ?? change.Before)!, change.After is null ? -1 : 1);
+            Doubt(_doubtful = _state.Scratch(), new Step(stored, filled));
+            return;
         }
-        if (_published is not null)
-            CompareWithTopic(_published, filled, outbox);
+        foreach (var change in ChangesIn(new Step(null, filled)))
+        {
+            Add(change);
+            if (outbox.Bytes >= SliceBytes)
+                commit(Load);
+        }
+        if (_loaded is null)
+            outbox.DiscardChanges(); // A small result is written whole by the swap.
+        else
+            commit(Load);
+    }
+
+    /// <summary>Collects the rest of the difference. No transaction may be open in the topic.</summary>
+    /// <param name="stored">From the compared commit of the source to its last.</param>
+    /// <param name="filled">The same in the store that has the view's new rows.</param>
+    public void Prepare(Step stored, Step filled)
+    {
+        FollowTopic(filled);
+        _topic?.AddTo(outbox);
+        var changes = _doubtful is not null ? DifferencesIn(_doubtful, stored, filled)
+            : ChangesIn(_loaded is null ? filled with { From = null } : filled);
+        foreach (var change in changes)
+            Add(change);
     }
 
     /// <summary>Makes the store ready for the difference.</summary>
-    public void Install(SourceStore store)
+    public void Install()
     {
-        if (!_keepsRows)
-            store.Create(view.Id, view.Relation.Columns, PlannedView.KeyOf(view.Relation));
-        store.Describe(view.Id, view.Stored);
-        store.SetNote(NoteOf(view.Id), JsonSerializer.Serialize(Wanted));
+        if (_loaded is not null)
+            run.Store.Install(view.Id, _loaded.Relation, _loaded.Relation.Table);
+        else if (!KeepsRows)
+            run.Store.Create(view.Id, view.Relation.Columns, PlannedView.KeyOf(view.Relation));
+        run.Store.Describe(view.Id, view.Stored);
+        run.Store.SetNote(NoteOf(view.Id), JsonSerializer.Serialize(Wanted));
     }
 
-    public void Dispose() => _state.Dispose();
-
-    private void CompareWithTopic(StateTable published, Moment filled, Outbox outbox)
+    public void Dispose()
     {
-        ReadTopicAsync().GetAwaiter().GetResult();
-        foreach (var row in ChangesOf(filled.ChangesSince(null, view.Id)))
+        if (_loaded is not null)
+            run.Store.Release(_loaded);
+        _state.Dispose();
+    }
+
+    private void Add(Change change)
+    {
+        if (_topic is null)
+            outbox.Add(change);
+        else
+            outbox.AddRow(change);
+    }
+
+    private void Load()
+    {
+        run.Guard.Watch(view, TopicId);
+        _loaded ??= run.Store.Reserve(view.Relation.Columns, PlannedView.KeyOf(view.Relation));
+        outbox.SendChanges(_loaded);
+    }
+
+    private void FollowTopic(Step filled)
+    {
+        if (_topic is not { } topic)
+            return;
+        var end = Server.AwaitEndAsync(view.Topic, cancellation).GetAwaiter().GetResult();
+        Server.ReadAsync(view.Topic, _offset, end, (in it) => topic.NotePublished(it.Key, it.Value), cancellation)
+            .GetAwaiter().GetResult();
+        _offset = end;
+
+        // Two stored keys can have one text, so deletions come first.
+        var deletions = filled.From is null ? [] : ChangesIn(filled).Where(it => it.After is null);
+        foreach (var change in deletions.Concat(ChangesIn(filled).Where(it => it.After is not null)))
+            topic.Want(outbox.Encoder.KeyOf(change), outbox.Encoder.ValueOf(change));
+    }
+
+    private void Doubt(StateTable keys, Step step)
+    {
+        for (var rows = RowsOf(step); rows.MoveNext(); cancellation.ThrowIfCancellationRequested())
+            keys.Put(rows.Key, []);
+    }
+
+    private IEnumerable<Change> DifferencesIn(StateTable doubtful, Step stored, Step filled)
+    {
+        Doubt(doubtful, stored);
+        Doubt(doubtful, filled);
+        var keys = new Cursor(doubtful).Seek([]);
+        return ChangesOf(RowsOf(new Step(stored.To, filled.To)), rows =>
         {
-            var key = outbox.Encoder.KeyOf(row);
-            var value = outbox.Encoder.ValueOf(row);
-            if (!published.TryGet(key, out var old) || !old.SequenceEqual(value))
-                outbox.AddRecord(key, value);
-            published.Delete(key);
-        }
-        for (var rest = new Cursor(published).Seek([]); rest.MoveNext();)
-            outbox.AddRecord(rest.Key, default);
+            while (keys.MoveNext())
+            {
+                if (rows.MoveTo(keys.Key))
+                    return true;
+            }
+            return false;
+        });
     }
+
+    private RowChanges RowsOf(Step step) => step.To.ChangesSince(step.From, view.Id);
+
+    private IEnumerable<Change> ChangesIn(Step step) => ChangesOf(RowsOf(step), rows => rows.MoveNext());
 
     /// <summary>In a result without a key, each copy of a row is a change with its number.</summary>
-    private IEnumerable<Change> ChangesOf(RowChanges rows)
+    private IEnumerable<Change> ChangesOf(RowChanges rows, Func<RowChanges, bool> move)
     {
-        for (; rows.MoveNext(); cancellation.ThrowIfCancellationRequested())
+        for (; move(rows); cancellation.ThrowIfCancellationRequested())
         {
             if (!view.Relation.HasCopies)
             {

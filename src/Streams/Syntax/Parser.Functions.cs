@@ -6,7 +6,8 @@ public sealed partial class Parser
 {
     /// <summary>As in PostgreSQL, a function's types have no length, precision or scale.</summary>
     private static SqlType WithoutModifiers(SqlType type) =>
-        type.Element is { } element ? type with { Element = WithoutModifiers(element) } : type.Plain;
+        type.Element is { } element ? type with { Element = WithoutModifiers(element) }
+        : type.Kind == TypeKind.Unknown ? type : type.Plain;
 
     /// <summary>Parses a function's name, with or without its parameters.</summary>
     private Name ParseFunctionName()

@@ -9,6 +9,24 @@ public sealed partial class Parser
     private Term ParseInterval(Position at)
     {
         var text = Current.Kind is TokenKind.String or TokenKind.Number ? Advance().Text : throw Unexpected("a length");
+        return ParseIntervalFields(new Term(TermKind.String, text, at), at);
+    }
+
+    /// <summary>PostgreSQL writes INTERVAL '1' DAY as '1 day'::interval day.</summary>
+    private Term WithIntervalFields(Term cast)
+    {
+        var isField =
+            Current is { Kind: TokenKind.Word, Text: "year" or "month" or "day" or "hour" or "minute" or "second" };
+
+        // Stored views of earlier releases can have such a word as a column's name.
+        var mayBeAlias = isField && (Is(",", 1) || Is("from", 1));
+        if (cast.Type != SqlType.Interval || !isField || mayBeAlias)
+            return cast;
+        return ParseIntervalFields(cast.Args[0].Kind == TermKind.String ? cast.Args[0] : cast, cast.At);
+    }
+
+    private Term ParseIntervalFields(Term value, Position at)
+    {
         var type = SqlType.Interval;
         if (AcceptIntervalField() is { } first)
         {
@@ -16,9 +34,12 @@ public sealed partial class Parser
             var last = isRange && Accept("to") ? AcceptIntervalField()!.Value : first;
             if (last == TimeUnit.Second && Is("("))
                 type = type with { Precision = InParentheses(() => ParseInteger(0, 6)) };
-            text = WithFields(text, first, last, at).ToString();
+            if (value.Kind == TermKind.String)
+                value = value with { Text = WithFields(value.Text, first, last, at).ToString() };
+            else if (last != TimeUnit.Second)
+                value = Term.Call("date_trunc", at, new Term(TermKind.String, $"{last}", at), value);
         }
-        return new Term(TermKind.Cast, "cast", at, new Term(TermKind.String, text, at)) { Type = type };
+        return new Term(TermKind.Cast, "cast", at, value) { Type = type };
     }
 
     private TimeUnit? AcceptIntervalField() => Current.Kind == TokenKind.Word && Current.Text.TrimEnd('s')

@@ -261,15 +261,15 @@ public sealed partial class Parser
     {
         if (Accept("analyze") || Accept("(", "analyze", ")"))
             return new ExplainStatement(ParseQuery(), ParseEmit()) { Analyzes = true };
-        var isOfState = Accept("state");
+        Accept("state");
         var at = Current.At;
         if (Accept("create"))
         {
-            return ParseCreate() is CreateView view ? new ExplainStatement(view.Query, view.Emit) { IsOfView = true }
+            return ParseCreate() is CreateView view ? new ExplainStatement(view.Query, view.Emit)
                 : throw SqlException.Unsupported("EXPLAIN of this statement", at);
         }
         if (IsQuery() || Is("("))
-            return new ExplainStatement(ParseQuery(), ParseEmit()) { IsOfView = isOfState };
+            return new ExplainStatement(ParseQuery(), ParseEmit());
         var name = ParseObjectName();
         return new ExplainStatement(SelectAll(new FromRelation(name)), new Emit(), name);
     }

@@ -13,11 +13,19 @@ public sealed partial class Parser
     /// <summary>Parses an expression whose operators bind more strongly than the given precedence.</summary>
     private Term ParseTerm(int weaker) => Nested(() =>
     {
-        var left = ParsePrefix();
+        var start = _index;
+        var left = Spelled(ParsePrefix(), start);
         while (Precedence() is var precedence && precedence > weaker)
-            left = ParseInfix(left, precedence);
+            left = Spelled(ParseInfix(left, precedence), start);
         return left;
     });
+
+    /// <summary>Gives a subquery that has just been parsed its <see cref="Term.Spelling"/>.</summary>
+    private Term Spelled(Term term, int start) => term is not { Kind: TermKind.Subquery, Spelling: null } ? term
+        : term with
+        {
+            Spelling = string.Join(' ', _tokens[start.._index].Select(it => $"{it.Kind:D}{SqlText.Quote(it.Text)}")),
+        };
 
     private Term ParsePrefix()
     {
@@ -49,7 +57,7 @@ public sealed partial class Parser
         "operator" when Is("(", 1) => Other,
         "||" or "->" or "->>" or "#>" or "#>>" or "~" or "~*" or "!~" or "!~*" or "&" or "|" or "#" => Other,
         "@>" or "<@" or "?" or "?|" or "?&" or "#-" or "&&" or "<<" or ">>" or "^@" or "@?" or "@@" => Other,
-        "~~" or "~~*" or "!~~" or "!~~*" => Other,
+        "~~" or "~~*" or "!~~" or "!~~*" or "-|-" or "<<=" or ">>=" => Other,
         "+" or "-" => Sum,
         "*" or "/" or "%" => Product,
         "^" => Power,
@@ -98,7 +106,7 @@ public sealed partial class Parser
                 Expect("time", "zone");
                 return Term.Call("timezone", at, ParseTerm(Zone), left);
             case "::":
-                return new Term(TermKind.Cast, "cast", at, left) { Type = ParseType() };
+                return WithIntervalFields(new Term(TermKind.Cast, "cast", at, left) { Type = ParseType() });
             case "[":
                 return ParseSubscripts(left, at);
             case ".":

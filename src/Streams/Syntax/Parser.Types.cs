@@ -64,6 +64,10 @@ public sealed partial class Parser
         if ((name.Text == "char" && !isQuoted) || name.Text == "bpchar"
             || (name.Text == "character" && !Accept("varying")))
             return ParsePadded(name);
+        if (name.Text == "bit" && !isQuoted && !isQualified)
+            return ParseBits(name);
+        if (name.Text is "geometry" or "geography" && Is("("))
+            InParentheses(() => Separated(Advance));
         if (!TypeNames.TryGetValue(name.Text, out var type))
         {
             _namedTypes.Add(name.Text);
@@ -96,6 +100,13 @@ public sealed partial class Parser
 
     private SqlType Unresolved(Name name) =>
         SqlType.Unresolved($"{name}", name.At) with { Relation = $"{Resolved(name with { IsOptional = true })}" };
+
+    /// <summary>As in PostgreSQL, only the keyword has a length of 1 by default.</summary>
+    private SqlType ParseBits(Name name)
+    {
+        _namedTypes.Add(name.Text);
+        return Unresolved(name) with { Precision = Is("(") ? InParentheses(() => ParseInteger(1, int.MaxValue)) : 1 };
+    }
 
     private SqlType ParseLabels()
     {

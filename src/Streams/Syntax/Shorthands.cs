@@ -30,6 +30,10 @@ internal static class Shorthands
             "<=" => ">",
             ">" => "<=",
             ">=" => "<",
+            "like" => "!~~",
+            "ilike" => "!~~*",
+            "~" or "~*" or "~~" or "~~*" => $"!{comparison}",
+            ['!', .. var positive] => positive,
             _ => throw SqlException.Unsupported($"{comparison} with ANY or ALL of a subquery", at, "Use EXISTS."),
         };
         var any = new Term(TermKind.Subquery, "in", at, value)

@@ -125,9 +125,6 @@ public sealed record SubscribeStatement(Query Query, Emit Emit) : Statement
 /// <param name="Name">Set if the statement has only the name of a relation, all of which the query selects.</param>
 public sealed record ExplainStatement(Query Query, Emit Emit, Name? Name = null) : Statement
 {
-    /// <summary>Whether it asks how a view would compute the query.</summary>
-    public bool IsOfView { get; init; }
-
     public bool Analyzes { get; init; }
 }
 

@@ -34,6 +34,9 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
 
     public Query? Query { get; init; }
 
+    /// <summary>For a subquery, its tokens with those of its operand.</summary>
+    internal string? Spelling { get; init; }
+
     /// <summary>The operator of "in", which is also ANY with a subquery.</summary>
     public string Comparison { get; init; } = "=";
 

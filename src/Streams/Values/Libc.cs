@@ -22,6 +22,8 @@ internal sealed class Libc(nint library)
 
     private delegate nint Transform(ref byte key, in byte text, nint capacity, nint locale);
 
+    private delegate int Compare(in byte left, in byte right, nint locale);
+
     private delegate int OfCharacter(int character, nint locale);
 
     /// <summary>Null on a system with another C library.</summary>
@@ -41,7 +43,15 @@ internal sealed class Libc(nint library)
     {
         var transform = Function<Transform>("strxfrm_l");
         var version = Marshal.PtrToStringUTF8(Function<GetVersion>("gnu_get_libc_version")())!;
-        return Open(name) is { } locale ? new(version, text => KeyOf(text.Bytes, locale, transform)) : null;
+        if (Open(name) is not { } locale)
+            return null;
+
+        // The first text has the earlier accent, and so is the greater one unless that accent is skipped.
+        var skipsAccents = Function<Compare>("strcoll_l")(in "1\u0301 a\0"u8[0], in "1a\u0301\0"u8[0], locale) < 0
+            && Datum.Compare(Key(Datum.Of("1\u0301 a")), Key(Datum.Of("1a\u0301"))) > 0;
+        return new(version, skipsAccents ? new SkippedAccents(Key).KeyOf : Key);
+
+        Datum Key(Datum text) => KeyOf(text.Bytes, locale, transform);
     }
 
     /// <inheritdoc cref="OrderOf"/>

@@ -62,6 +62,7 @@ public static class SqlState
     public const string CardinalityViolation = "21000";
     public const string ConnectionFailure = "08006";
     public const string NotSupported = "0A000";
+    public const string DataException = "22000";
     public const string StringTooLong = "22001";
     public const string OutOfRange = "22003";
     public const string NullNotAllowed = "22004";

@@ -26,12 +26,13 @@ public enum TypeKind
     Struct,
 }
 
-/// <summary>A type of PostgreSQL that is text or numeric here, but has other operators.</summary>
+/// <summary>A type of PostgreSQL that is text, numeric or jsonb here, but has other operators.</summary>
 internal enum TypeVariant
 {
     None,
     Varchar,
     Money,
+    Hstore,
 }
 
 /// <summary>A field of a struct.</summary>

@@ -25,6 +25,8 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     public ConnectorPlugins Plugins => all.Plugins;
 
+    public Task<bool> HasReadStore => all.HasReadStore;
+
     public string BootstrapServers => all.BootstrapServers;
 
     public IReadOnlyList<ConnectorReport> States =>
@@ -42,6 +44,10 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         Refusal("UseConnector", Steering(Alter, connector)) is { } refusal
             ? Task.FromException<ConnectorConfig>(new UnauthorizedAccessException(refusal.Message))
             : all.ConfigAsync(connector, cancellation);
+
+    /// <summary>Whether the caller has a right on a connector, and may act as its principal. Not audited.</summary>
+    public bool MaySteer(AclOperation operation, string connector) =>
+        !Caller.Security.IsRequired || Steering(operation, connector).All(need => Caller.May(need.Needed));
 
     public ConnectorRefusal? Authorize(IReadOnlyDictionary<string, string> properties) =>
         Refusal("CheckConnector", Checking(WithPrincipal(properties)));

@@ -95,7 +95,7 @@ internal sealed class ConfigRoutes(IConnectors connectors)
     }
 
     /// <summary>Returns null if the database accepts a connection, or if the properties are invalid.</summary>
-    private async Task<string?> WhyUnreachableAsync(
+    public async Task<string?> WhyUnreachableAsync(
         string name, Dictionary<string, string> given, CancellationToken aborted)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);

@@ -23,6 +23,14 @@ internal static class ConnectRest
     {
         worker ??= new WorkerInfo(() => null, () => null);
         application.Use(next => context => RestConventions.ApplyAsync(context, next));
+        application.Use(next => async context =>
+        {
+            // Just after a start, the answer would be that a stored connector does not exist.
+            var path = context.Request.Path;
+            if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines"))
+                await connectors.HasReadStore.WaitAsync(context.RequestAborted);
+            await next(context);
+        });
         MapWorker(application, worker, console);
         var topics = new ActiveTopics();
         MapReads(application, connectors, topics);

@@ -10,6 +10,9 @@ public sealed record WorkerInfo(Func<string?> ClusterId, Func<string?> WhyNotRea
     /// <summary>The levels that /admin/loggers reads and changes.</summary>
     public IReadOnlyList<LoggerControl> Loggers { get; init; } = [];
 
+    /// <summary>Null in a process without a backup.</summary>
+    public IBackupControl? Backup { get; init; }
+
     /// <summary>Names a SQL object that reads a source connector's topics; null in a process without SQL.</summary>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 }

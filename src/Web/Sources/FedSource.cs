@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
@@ -16,8 +17,14 @@ namespace Millrace.Web.Sources;
 /// <param name="RepairId">The last request to copy tables that the pipeline has taken.</param>
 internal sealed record FedPosition(JournalPosition At, string Revision, bool IsCopying, long RepairId)
 {
+    /// <summary>Several watchers read each checkpoint, and an idle source keeps one for long.</summary>
+    private static readonly ConditionalWeakTable<SourceCheckpoint, FedPosition> Parsed = [];
+
+    /// <summary>The problem and the fix of each table that the pipeline continues without; null for none.</summary>
+    public IReadOnlyDictionary<string, string>? SetAside { get; init; }
+
     public static FedPosition? Of(SourceCheckpoint? checkpoint) =>
-        checkpoint is null ? null : StoredJson.Read<FedPosition>(checkpoint.Position);
+        checkpoint is null ? null : Parsed.GetValue(checkpoint, it => StoredJson.Read<FedPosition>(it.Position));
 }
 
 /// <summary>A source as one catalog has it.</summary>

@@ -64,14 +64,25 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
             .Where(it => UnfollowedTables.TableOf(it) is not null).Select(it => TextOf(PipelineFinding.Of(it)))];
     }
 
+    /// <summary>The plan of ALTER SOURCE ... SET, and the tables that the source would have.</summary>
+    public async Task<(PipelinePlan Plan, List<CapturedTable> Tables)> PreviewAsync(
+        AlterSource statement, Catalog catalog, CancellationToken cancellation)
+    {
+        var stored = StoredIn(catalog);
+        var change = new PipelineChange(permitted, stored, SourceOptions.Of(statement), cancellation) { Surveyed = [] };
+        var plan = await change.RunForSqlAsync(store: null);
+        var facts = catalog.Entries[name].Capture?.Facts ?? throw new ConnectorException(
+            $"source {name} has not read its database since the upgrade", "try again when it runs");
+        return (plan, change.Surveyed.ConvertAll(it => new TableDescriptions(facts).Of(it, stored: null, missed: [])));
+    }
+
     private async Task<List<string>> ChangeAsync(
         StoredPipeline stored, PipelineRequest request, Func<string?, Task>? store, CancellationToken cancellation)
     {
         if (request is { Source: null } and ({ SourcePassword: not null } or { OverwriteTarget: true }))
             throw new ConnectorException("password and overwrite_target have no effect without url", "give it too");
         var plan = await new PipelineChange(permitted, stored, request, cancellation).RunForSqlAsync(store);
-        if (plan.Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
-            throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
+        plan.RequireNoError();
         List<string> lines = [.. plan.Changes, .. plan.Findings.Select(TextOf)];
         if (plan.Tables.Count > 0)
             lines.Add($"tables to copy: {NameList.Of(plan.Tables)}");
@@ -83,7 +94,7 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
     }
 
     /// <summary>Readers that the user may not see share the capture all the same.</summary>
-    private StoredPipeline StoredIn(Catalog catalog)
+    public StoredPipeline StoredIn(Catalog catalog)
     {
         var source = FedSource.In(catalog, catalog.Entries[name]) ?? throw new InvalidOperationException();
         var connector = source.Capture.Connector;

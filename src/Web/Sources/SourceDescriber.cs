@@ -28,8 +28,8 @@ internal sealed class SourceDescriber(
     private TableDescriptions Descriptions => new(Latest.Capture.Facts ?? new DatabaseFacts(scheme.Name));
 
     /// <inheritdoc cref="TableDescriptions.Of(DescribedTable, CapturedTable, IEnumerable{Migration})"/>
-    public CapturedTable Of(DescribedTable table, CapturedTable? stored, IEnumerable<Migration> missed) =>
-        Latest.Layouts.WithLayout(Descriptions.Of(table, stored, missed));
+    public CapturedTable Of(DescribedTable table, CapturedTable? stored, CopyOrder order) =>
+        Latest.Layouts.WithLayout(Descriptions.Of(table, stored, order.Missed) with { Era = order.Era });
 
     /// <inheritdoc cref="TableDescriptions.After"/>
     public CapturedTable? After(Migration migration, ChangeEntry entry, CapturedTable stored) =>

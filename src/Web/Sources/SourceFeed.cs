@@ -23,7 +23,9 @@ namespace Millrace.Web.Sources;
 internal sealed class SourceFeed(
     IConnectors connectors, SqlEngine engine, CatalogEntry entry, Func<CancellationToken, Task<ISourceSession>> open)
 {
-    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+    private const long ReportedLagMs = 3000;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Errors that last longer count as a stop.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(20);
@@ -71,10 +73,11 @@ internal sealed class SourceFeed(
         {
             Sql = new SqlReader(pipeline, (context, token) => OpenAsync(source, context, token)),
         };
+        var definition = PipelineDefinition.Of(pipeline.AsSink(), new Dictionary<string, string>());
         var policy = new RunPolicy(pipeline.Reader, run.Repairs)
         {
-            Jobs = PipelineDefinition.Of(pipeline.AsSink(), new Dictionary<string, string>()).Jobs
-                ?? PipelineSettings.DefaultJobs,
+            Jobs = definition.Jobs ?? PipelineSettings.DefaultJobs,
+            SetsAside = definition.OnError == PipelineOptions.SetAside,
             Adopts = true,
             Brake = Brake,
             IsOfCapture = true,
@@ -126,17 +129,18 @@ internal sealed class SourceFeed(
                 await source.ChangeAsync(
                     engine.Catalog, it => it.With(it.Capture with { Problem = problem }), cancellation)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await NoteLagAsync(report, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await NoteLagAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Delay(Tick, cancellation);
         }
     }
 
-    /// <summary>Asks the broker only while the tables are behind.</summary>
-    private async Task NoteLagAsync(RunReport report, CancellationToken cancellation)
+    /// <summary>Asks the broker only while the tables are behind. The pipeline's own report has the stored
+    /// position, which an idle source seldom writes.</summary>
+    private async Task NoteLagAsync(CancellationToken cancellation)
     {
         var lag = 0L;
-        if (report.Position is { } position && report.LagSecondsAt(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) > 0
-            && _journal is { } journal)
+        if (FedPosition.Of(engine.Sources.CheckpointOf(entry)) is { At: var position } && _journal is { } journal
+            && DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - position.CurrentAtMs > ReportedLagMs)
         {
             var ends = await engine.Server.OffsetsAsync(journal, OffsetSpec.LastStable, cancellation);
             lag = Math.Max(0, ends.Values.Sum() - position.Offset);
@@ -161,8 +165,10 @@ internal sealed class SourceFeed(
         if (source.Again(engine.Catalog.Current)?.Capture.Facts is not { TimeZone: not null } known)
             return;
         var capture = await connectors.ConfigAsync(entry.Connector, cancellation);
-        var facts = await connectors.Plugins.SourceOf(capture).FactsAsync(capture, cancellation);
-        if (facts.TimeZone != known.TimeZone)
-            await source.ChangeAsync(engine.Catalog, it => it.With(it.Capture with { Facts = facts }), cancellation);
+        var zone = await connectors.Plugins.SourceOf(capture).TimeZoneAsync(capture, cancellation);
+        if (zone != known.TimeZone)
+            await source.ChangeAsync(engine.Catalog,
+                it => it.With(it.Capture with { Facts = (it.Capture.Facts ?? known) with { TimeZone = zone } }),
+                cancellation);
     }
 }

@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
@@ -27,6 +28,7 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
     /// <summary>Between the requests for a mark. A commit that arrives meanwhile ends the wait at once.</summary>
     private static readonly ExponentialBackoff Marks = new(FirstMs: 5, MaxMs: 500);
 
+    private readonly UnseenMigrations _unseen = new(connectors);
     private volatile Look? _look;
     private long _flushedAtMs;
 
@@ -49,8 +51,13 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         if (_look is not { Delay: null } look || Environment.TickCount64 > look.AtMs + TrustMs)
         {
             var report = Connector;
-            _look = look = new Look(Environment.TickCount64, report, StopOf(report) ?? LagOf(report));
+            _look = look = new Look(Environment.TickCount64, report, StopOf(report) ?? LagOf(report))
+            {
+                SetAside = Position?.SetAside,
+            };
         }
+        if (look.Delay is null && look.SetAside?.GetValueOrDefault(table ?? "") is { } problem)
+            return new SourceDelay($"{Subject} has set table {table} aside", SourceOptions.Reword(problem, entry.Name));
         return look is { Delay: null, Connector: { Findings.Count: > 0 } connector } && table is not null
             ? FindingOf(connector, table) : look.Delay;
     }
@@ -58,7 +65,6 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
     /// <inheritdoc cref="ICaptures.AwaitTablesAsync"/>
     public async Task<SourceDelay?> AwaitAsync(SourceGoal goal, Action<string> report, CancellationToken cancellation)
     {
-        _look = null;
         try
         {
             return StopOf(Connector) ?? await ReachAsync(goal, report, cancellation);
@@ -67,21 +73,30 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         {
             return SqlCaptures.Unreachable(entry.Connector, e); // Each driver has its own exceptions.
         }
+        finally
+        {
+            _look = null;
+        }
     }
 
     private async Task<SourceDelay?> ReachAsync(SourceGoal goal, Action<string> report, CancellationToken cancellation)
     {
         var beganAtMs = NowMs;
-        var (covers, stamp) = await end.ReadAsync(cancellation);
+        var (covers, stamp, hidesMigrations, capture) = await end.ReadAsync(cancellation);
         if (await AwaitAsync(Passes(covers, journaled: null), report, cancellation) is { } obstacle)
             return obstacle;
         _flushedAtMs = beganAtMs;
         if (goal == SourceGoal.Rows)
             return null;
-        var probe = new CaptureProbe(connectors, await connectors.ConfigAsync(entry.Connector, cancellation), end);
-        if (stamp != "" && (goal == SourceGoal.Definitions || stamp != _followedStamp))
+        var lacksMigrations = connectors.Plugins.SourceOf(capture) is { HasDefinitions: false, HasDocuments: false };
+        if (lacksMigrations || (stamp != "" && (goal == SourceGoal.Definitions || stamp != _followedStamp)))
         {
-            var hasFoundAll = await probe.AwaitDefinitionsAsync(cancellation);
+            capture = await connectors.ConfigAsync(entry.Connector, cancellation);
+            var probe = new CaptureProbe(connectors, capture, end);
+            var hasFoundAll = lacksMigrations
+                || await new CaptureWait(connectors, capture).AwaitDefinitionsAsync(cancellation);
+            if ((lacksMigrations || hidesMigrations) && FedSource.In(engine.Catalog.Current, entry) is { } source)
+                await _unseen.RequestCopiesAsync(source, capture, cancellation);
             var isMigrated = Passes(covers, await probe.JournalEndAsync(cancellation));
             if ((StopOf(Connector) ?? await AwaitAsync(isMigrated, report, cancellation)) is { } stop)
                 return stop;
@@ -90,8 +105,9 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
             else
                 report($"{Subject} has yet to see the latest migration of its database");
         }
+        var topics = new CaptureProbe(connectors, capture, end);
         return goal == SourceGoal.Flush
-            && await probe.AwaitAsync(covers, Position?.At, report, cancellation) is { } cause ? new(cause) : null;
+            && await topics.AwaitAsync(covers, Position?.At, report, cancellation) is { } cause ? new(cause) : null;
     }
 
     /// <param name="journaled">The migrations that a capture searches for come after the log's end.</param>
@@ -114,6 +130,8 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var reaching =
             engine.Sources.AwaitAsync(entry, it => FedPosition.Of(it) is { } at && isReached(at), ended.Token);
+        if (reaching.IsCompletedSuccessfully)
+            return null;
         var stopping = AwaitStopAsync(report, ended.Token);
         var first = await Task.WhenAny(reaching, stopping);
         await ended.CancelAsync();
@@ -149,7 +167,7 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
 
     /// <summary>Returns null if the source continues by itself.</summary>
     private SourceDelay? StopOf(ConnectorReport? connector) =>
-        connector is null || !CaptureProbe.ContinuesByItself(connector.State) ? StateOf(connector)
+        connector is null || !CaptureWait.ContinuesByItself(connector.State) ? StateOf(connector)
         : FedSource.In(engine.Catalog.Current, entry)?.Capture.Problem is { } problem
             ? new SourceDelay($"{Subject} has stopped", problem) : null;
 
@@ -183,5 +201,8 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         bool HasMigrations() => connectors.Properties(connector.Name) is { } it && MigrationProperties.AreProvided(it);
     }
 
-    private sealed record Look(long AtMs, ConnectorReport? Connector, SourceDelay? Delay);
+    private sealed record Look(long AtMs, ConnectorReport? Connector, SourceDelay? Delay)
+    {
+        public IReadOnlyDictionary<string, string>? SetAside { get; init; }
+    }
 }

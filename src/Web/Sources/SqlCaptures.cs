@@ -8,6 +8,7 @@ using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Running;
+using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Queries;
@@ -37,7 +38,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
         string connector, Action<string> report, CancellationToken cancellation)
     {
         var state = connectors.States.FirstOrDefault(it => it.Name == connector)?.State ?? "MISSING";
-        if (!CaptureProbe.ContinuesByItself(state))
+        if (!CaptureWait.ContinuesByItself(state))
             return new SourceDelay($"connector {connector} is {state}");
         try
         {
@@ -55,7 +56,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
     public Task ResyncAsync(CatalogEntry source, string table) => TranslatedAsync(() =>
     {
         // The request would restart a capture that has failed, which is for its owner to decide.
-        var runs = connectors.States.Any(it => it.Name == source.Connector && CaptureProbe.ContinuesByItself(it.State));
+        var runs = connectors.States.Any(it => it.Name == source.Connector && CaptureWait.ContinuesByItself(it.State));
         if (!runs || FedSource.In(engine().Catalog.Current, source) is not { Capture.Problem: null } fed)
             throw new SqlException(SqlState.NotInPrerequisiteState, $"source \"{source.Name}\" does not run");
         return PipelineRepairs.RequestOfCaptureAsync(

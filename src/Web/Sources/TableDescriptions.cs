@@ -51,6 +51,7 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
             .Any(column => !migration.Added.Any(it => it.Name == column.Name && it.Generated is null));
         return movesMisfits || hasUnknownValues ? null : table with
         {
+            Era = stored.Era,
             Misfits = stored.Misfits,
             MayRepeatRows = stored.MayRepeatRows,
             UniqueKeys = after.Parts is not null ? table.UniqueKeys : [.. stored.UniqueKeys

@@ -2,6 +2,7 @@ using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using Millrace.Streams.Queries;
@@ -26,6 +27,7 @@ internal sealed class TablesTarget : ITarget
     private readonly Dictionary<string, CapturedTable> _tables;
     private readonly Dictionary<string, ChangeDecoder> _decoders = [];
     private (string Text, bool NeedsCopy, long RepairId) _state = ("", true, 0);
+    private Dictionary<string, string>? _setAside;
     private HashSet<string> _outdated = [];
     private volatile bool _isWriting;
 
@@ -64,7 +66,10 @@ internal sealed class TablesTarget : ITarget
             var decoded = await DecodeAsync(changes, cancellation);
             if (state is not null)
                 TakeState(state, decoded);
-            var fed = new FedPosition(position, _describer.Revision, _state.NeedsCopy, _state.RepairId);
+            var fed = new FedPosition(position, _describer.Revision, _state.NeedsCopy, _state.RepairId)
+            {
+                SetAside = _setAside,
+            };
             var checkpoint = new SourceCheckpoint(StoredJson.Write(fed), _state.Text);
             await _session.CommitAsync(decoded, checkpoint, cancellation);
             if (_session.Durable?.Position == checkpoint.Position)
@@ -81,7 +86,7 @@ internal sealed class TablesTarget : ITarget
     {
         await _describer.ReadFactsAsync(cancellation);
         var tables = order.Tables.ToDictionary(table => table.Table,
-            table => _describer.Of(table, _tables.GetValueOrDefault(table.Table.Names.FullName), order.Missed));
+            table => _describer.Of(table, _tables.GetValueOrDefault(table.Table.Names.FullName), order));
         var keyless = tables.Where(table => table.Value.Key.Count == 0).ToList();
         if (keyless.Count > 0 && !order.View.Position.Covers(await order.View.EndAsync(cancellation)))
             keyless.ForEach(table => tables[table.Key] = table.Value with { MayRepeatRows = true });
@@ -184,6 +189,9 @@ internal sealed class TablesTarget : ITarget
     {
         var state = TargetState.Parse(text);
         _state = (text, state.NeedsCopy, state.RepairId);
+        var aside = state.Tables.Where(table => table.Value.Phase == TablePhase.SetAside).ToDictionary(
+            it => it.Key, it => $"{it.Value.Reason}\n  Fix: {it.Value.Remedy ?? PipelineTable.Resync("NAME", it.Key)}");
+        _setAside = aside.Count > 0 ? aside : null;
         foreach (var name in _tables.Keys.ToList())
         {
             if (state.Tables.GetValueOrDefault(name)?.Phase is not (null or TablePhase.Deselected))

@@ -49,6 +49,8 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
 
     public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
 
+    public async Task PauseAsync(string name) => Check(await permitted.TargetAsync(name, TargetState.Paused));
+
     public Task<PlannedCapture> PlanCaptureAsync(CreateSource statement, CancellationToken cancellation) =>
         SqlCaptures.TranslatedAsync(
             () => ControlOf(statement.Name).PlanAsync(statement, cancellation), statement.Name.Text);

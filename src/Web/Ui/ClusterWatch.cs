@@ -2,7 +2,6 @@ using Millrace.Admin;
 using Millrace.Admin.Topics;
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Web.Access;
 
@@ -109,7 +108,7 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
     /// <summary>
     /// The number of offsets in the topic. With compaction or transaction markers there are fewer records.
     /// </summary>
-    public long Records => Partitions.Sum(partition => partition.End - partition.Start);
+    public long Offsets => Partitions.Sum(partition => partition.End - partition.Start);
 
     /// <summary>The size on disk of all replicas; null if no broker reports it.</summary>
     public long? Bytes => Partitions.All(p => p.Bytes is null) ? null : Partitions.Sum(p => p.Bytes);
@@ -120,10 +119,7 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
     public double RecordsPerSecond { get; init; }
 
     /// <summary>Whether the server keeps its own state there: that of groups, connectors, schemas or views.</summary>
-    public bool IsInternal => Topic.IsInternal || IConnectors.HasSecrets(Topic.Name)
-        || Topic.Name is "_schemas" or "connect-offsets" or "millrace-sink-topics"
-        || Topic.Name.StartsWith("__", StringComparison.Ordinal)
-        || Topic.Name.StartsWith("millrace-sql-", StringComparison.Ordinal);
+    public bool IsInternal => Topic.IsInternal || SystemTopics.Include(Topic.Name);
 
     /// <summary>What is wrong with its replicas, and the style of that tag; null if nothing is.</summary>
     public (string Text, string Tone)? Trouble =>

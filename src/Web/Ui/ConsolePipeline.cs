@@ -10,6 +10,7 @@ using MudBlazor;
 using MudBlazor.Services;
 using Millrace.Web.Access;
 using Millrace.Web.Ui.Groups;
+using Millrace.Web.Ui.Pipelines;
 
 namespace Millrace.Web.Ui;
 
@@ -31,6 +32,8 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups,
     private readonly Lock _lock = new();
     private Task<(WebApplication Application, ForwardingServer Requests)>? _started;
 
+    public PipelineSamples Samples { get; } = new(source.Connectors);
+
     /// <summary>Handles a request forwarded from the HTTP port's pipeline.</summary>
     public async Task HandleAsync(HttpContext context)
     {
@@ -42,6 +45,7 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups,
 
     public async ValueTask DisposeAsync()
     {
+        await Samples.DisposeAsync();
         if (_started is not { IsCompletedSuccessfully: true } started)
             return;
         await started.Result.Application.StopAsync();
@@ -68,7 +72,7 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups,
             options.SnackbarConfiguration.PreventDuplicates = false;
         });
         source.AddTo(builder.Services, security);
-        builder.Services.AddSingleton(groups);
+        builder.Services.AddSingleton(groups).AddSingleton(Samples);
         var application = builder.Build();
         application.UsePathBase(Path);
         application.UseRouting();

@@ -8,6 +8,7 @@ using Millrace.Web.Access;
 using Millrace.Web.Rest;
 using Millrace.Web.Sql;
 using Millrace.Web.Subjects;
+using Millrace.Web.Ui.Pipelines;
 
 namespace Millrace.Web.Ui;
 
@@ -28,6 +29,9 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
 
     /// <summary>The server's SQL engine.</summary>
     public required SqlHosting Sql { get; init; }
+
+    /// <summary>For /backup; null on a node without one.</summary>
+    public IBackupControl? Backup { get; init; }
 
     /// <summary>The levels of the server log, for /admin/loggers.</summary>
     public IReadOnlyList<LoggerControl> Loggers { get; init; } = [];
@@ -52,7 +56,9 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
             services.AddScoped<CircuitSession>()
                 .AddScoped<CircuitHandler>(it => it.GetRequiredService<CircuitSession>());
         Add(it => it.GetService<CircuitSession>()?.Caller ?? new Caller(null, IPAddress.Loopback, security));
-        Add<IConnectors>(it => new CallerConnectors(Connectors, it.GetRequiredService<Caller>));
+        Add(it => new CallerConnectors(Connectors, it.GetRequiredService<Caller>));
+        Add<IConnectors>(it => it.GetRequiredService<CallerConnectors>());
+        services.AddScoped<Offers>().AddScoped<PipelineCalls>();
         Add(it => Registry.SessionOf(it.GetRequiredService<Caller>()));
         Add(it => new ClusterWatch(it.GetRequiredService<KafkaCluster>(), it.GetRequiredService<Caller>()));
         Add(it => ClusterOf(it.GetRequiredService<Caller>(), security));

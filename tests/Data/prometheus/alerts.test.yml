@@ -36,6 +36,8 @@ tests:
         values: _x115 0x5
       - series: 'millrace_remote_upload_lag_seconds{instance="a", topic="t", partition="0"}'
         values: 3660x120
+      - series: 'millrace_restore_point_age_seconds{instance="a"}'
+        values: 3660x120
       - series: 'millrace_remote_upload_interval_seconds{instance="a"}'
         values: 3600x120
       - series: 'millrace_remote_requests_total{instance="a", operation="put"}'
@@ -114,6 +116,8 @@ tests:
         values: 1x120
       - series: 'millrace_remote_upload_lag_seconds{instance="a", topic="t", partition="0"}'
         values: 0+60x120
+      - series: 'millrace_restore_point_age_seconds{instance="a"}'
+        values: 0+60x120
       - series: 'millrace_remote_upload_interval_seconds{instance="a"}'
         values: 3600x120
       - series: 'millrace_remote_requests_total{instance="a", operation="put"}'
@@ -149,6 +153,7 @@ tests:
           - {labels: '{alertname="MillraceNodeError"}', value: 1}
           - {labels: '{alertname="MillraceNodeWarning"}', value: 1}
           - {labels: '{alertname="MillraceRemoteStoreErrors"}', value: 1}
+          - {labels: '{alertname="MillraceRestorePointOld"}', value: 1}
           - {labels: '{alertname="MillraceUploadsBehind"}', value: 1}
           - {labels: '{alertname="PipelineBehind"}', value: 1}
           - {labels: '{alertname="PipelineUnhealthy"}', value: 1}

@@ -10,6 +10,9 @@ internal sealed record AppOptions
 
     public string[]? Pairs { get; init; }
 
+    /// <summary>The stores that one replay in PostgreSQL feeds, in place of the pairs.</summary>
+    public string[]? Targets { get; init; }
+
     /// <summary>How many migrations are replayed while the pipeline follows. The earlier ones precede it.</summary>
     public int? Last { get; init; }
 
@@ -27,6 +30,7 @@ internal sealed record AppOptions
     {
         Only = Variable("ONLY")?.Split(','),
         Pairs = Variable("PAIRS")?.Split(','),
+        Targets = Variable("TARGET")?.Split(','),
         Last = Number("LAST"),
         Seed = Number("SEED") ?? 0,
         Jobs = Number("JOBS") ?? Environment.ProcessorCount,
@@ -34,7 +38,12 @@ internal sealed record AppOptions
         IsSourceOnly = Variable("SOURCE_ONLY") is not null,
     };
 
-    public bool Selects(AppFolder app, AppPair pair) =>
+    public IEnumerable<AppPair> PairsOf(AppFolder app) =>
+        from pair in app.Pairs
+        where Selects(app, pair) && (Targets is null || pair.Source == "postgresql")
+        select Targets is null ? pair : pair with { Target = string.Join('+', Targets) };
+
+    private bool Selects(AppFolder app, AppPair pair) =>
         (Only is null || Only.Contains(app.Name) || Only.Contains($"{app.Name}:{pair}"))
         && (Pairs is null || Pairs.Contains($"{pair}"));
 

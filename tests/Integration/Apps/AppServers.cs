@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using Millrace.Integration.Apps.Databases;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Life.Stores;
 using Millrace.Integration.Pipelines;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
@@ -14,18 +14,16 @@ public sealed class AppServers : IAsyncDisposable
     /// <summary>The role in PostgreSQL whose members may set session_replication_role.</summary>
     internal const string ReplicaRole = "loaders";
 
-    private readonly ConcurrentDictionary<string, Lazy<Task<IAsyncDisposable>>> _servers = new();
     private int _databases;
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var server in _servers.Values.Where(server => server.Value.IsCompletedSuccessfully))
-            await (await server.Value).DisposeAsync();
-    }
+    internal SharedServers Pool { get; } = new();
+
+    public ValueTask DisposeAsync() => Pool.DisposeAsync();
 
     /// <summary>A server that finds the pg_dump of the databases' version.</summary>
-    internal Task<MillraceServer> MillraceAsync() => SharedAsync("millrace", () => MillraceServer.StartWithEnvironment(
-        $"PATH={PostgresAppDatabase.Binaries}:{Environment.GetEnvironmentVariable("PATH")}"));
+    internal Task<MillraceServer> MillraceAsync() => Pool.GetAsync("millrace", () =>
+        MillraceServer.StartWithEnvironment(
+            $"PATH={PostgresAppDatabase.Binaries}:{Environment.GetEnvironmentVariable("PATH")}"));
 
     /// <summary>Creates a database whose owner may also read the server's log.</summary>
     internal async Task<AppDatabase> SourceAsync(string product)
@@ -53,19 +51,15 @@ public sealed class AppServers : IAsyncDisposable
         var name = $"{side}{Interlocked.Increment(ref _databases):000}";
         if (product == "postgresql")
         {
-            var postgres = await SharedAsync($"{product} {side}", StartPostgresAsync);
+            var postgres = await Pool.GetAsync($"{product} {side}", StartPostgresAsync);
             await postgres.SqlAsync("postgres", $"CREATE ROLE {name} LOGIN");
             await postgres.CreateDatabaseAsync(name, $"OWNER {name}");
             return new PostgresAppDatabase(postgres, name);
         }
-        var mysql = await SharedAsync($"{product} {side}",
+        var mysql = await Pool.GetAsync($"{product} {side}",
             () => PrivateMySql.StartWithBinlogAsync(product, "--log-bin-trust-function-creators=ON"));
         await mysql.ScriptAsync($"CREATE DATABASE {name}; "
             + $"CREATE USER {name} IDENTIFIED BY '{PipelineCommands.Password}'; GRANT ALL ON {name}.* TO {name}");
         return new MySqlAppDatabase(mysql, name);
     }
-
-    private async Task<T> SharedAsync<T>(string key, Func<Task<T>> start)
-        where T : IAsyncDisposable =>
-        (T)await _servers.GetOrAdd(key, _ => new Lazy<Task<IAsyncDisposable>>(async () => await start())).Value;
 }

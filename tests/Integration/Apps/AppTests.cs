@@ -46,7 +46,7 @@ public sealed class AppTests(AppServers servers, ITestOutputHelper output) : ICl
     private static List<(AppFolder App, AppPair Pair)> MovesIn(string folder, AppOptions options)
     {
         var moves = Directory.GetDirectories(folder).Order(StringComparer.Ordinal).Select(path => new AppFolder(path))
-            .SelectMany(app => app.Pairs.Where(pair => options.Selects(app, pair)).Select(pair => (app, pair)))
+            .SelectMany(app => options.PairsOf(app).Select(pair => (app, pair)))
             .ToList();
         Assert.True(moves.Count > 0, $"{folder} has no selected application with a folder postgresql or mysql.");
         return moves;

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Millrace.Integration.Apps.Databases;
 using Millrace.Integration.Life;
+using Millrace.Integration.Life.Stores;
+using Millrace.Shared;
 using Xunit.Sdk;
 
 namespace Millrace.Integration.Apps;
@@ -32,7 +34,9 @@ internal sealed class Move(AppFolder app, AppPair pair, AppOptions options, AppD
         try
         {
             var migrations = await move.InstallAsync();
-            await (options.IsSourceOnly ? move.ReplayAsync(migrations, null) : move.MoveAsync(servers, migrations));
+            await (options.IsSourceOnly ? move.ReplayAsync(migrations)
+                : options.Targets is { } targets ? move.CopyAsync(servers, targets, migrations)
+                : move.MoveAsync(servers, migrations));
         }
         catch (Exception error) when (error is not SkipException)
         {
@@ -68,17 +72,15 @@ internal sealed class Move(AppFolder app, AppPair pair, AppOptions options, AppD
         await using var mover = new Mover(server, source.Name, Note);
         try
         {
-            await UnderWritesAsync(() => mover.ReplicateAsync(source, target));
-            await ReplayAsync(migrations, mover);
+            await UnderWritesAsync(() => mover.ReplicateAsync(source.Url, target.Url));
+            await ReplayAsync(migrations, mover.AttendMigrationAsync);
             await mover.CutOverAsync(mayAccept: !pair.IsOneDialect);
             await mover.DeleteAsync();
         }
         finally
         {
             _facts.Add($"{mover.Followed.Count} named by messages [{string.Join("; ", mover.Followed)}]");
-            _notes.Add("The server's log:");
-            _notes.AddRange(server.Errors.Split('\n')
-                .Where(line => line.Contains(source.Name, StringComparison.Ordinal)).TakeLast(MaxLogLines));
+            NoteLog(server);
         }
         var judge = new AppJudge(pair, source, target)
         {
@@ -91,14 +93,39 @@ internal sealed class Move(AppFolder app, AppPair pair, AppOptions options, AppD
         _faults.AddRange(judge.Faults);
     }
 
+    private async Task CopyAsync(AppServers servers, string[] targets, string[] migrations)
+    {
+        var server = await servers.MillraceAsync();
+        var copies = Array.ConvertAll(targets, target => new StoreCopy(source, TargetStores.Of(target, servers.Pool),
+            new Mover(server, $"{source.Name}-{target}", text => Note($"{target}: {text}")) { NeedsKeys = true }));
+        try
+        {
+            await Task.WhenAll(copies.Select(copy => copy.StartAsync()));
+            foreach (var copy in copies)
+                await UnderWritesAsync(copy.ReplicateAsync);
+            await ReplayAsync(migrations, copies.Select(Func<Task> (copy) => copy.AttendMigrationAsync));
+            await Task.WhenAll(copies.Select(copy => copy.CatchUpAsync()));
+            foreach (var copy in copies)
+                await copy.JudgeAsync();
+            _facts.AddRange(copies.Select(copy => copy.Summary));
+        }
+        finally
+        {
+            _faults.AddRange(copies.SelectMany(copy => copy.Faults));
+            NoteLog(server);
+            foreach (var copy in copies)
+                await copy.DisposeAsync();
+        }
+    }
+
     /// <summary>Runs the migrations without waiting for the target, as a deployment does.</summary>
-    private async Task ReplayAsync(string[] migrations, Mover? mover)
+    private async Task ReplayAsync(string[] migrations, params IEnumerable<Func<Task>> attendants)
     {
         foreach (var file in migrations)
         {
             await MigrateAsync(Path.GetFileName(file), await File.ReadAllTextAsync(file));
-            if (mover is not null)
-                await mover.AttendMigrationAsync();
+            foreach (var attend in attendants)
+                await attend();
         }
         foreach (var table in _workload.Tables)
             await _workload.WriteAsync(table);
@@ -163,8 +190,18 @@ internal sealed class Move(AppFolder app, AppPair pair, AppOptions options, AppD
 
     private void Note(string text)
     {
-        _notes.Add($"{_clock.Elapsed.TotalSeconds,5:0.0} {text.TrimEnd()}");
-        File.WriteAllLines(ReportFile, _notes);
+        lock (_notes)
+        {
+            _notes.Add($"{_clock.Elapsed.TotalSeconds,5:0.0} {text.TrimEnd()}");
+            File.WriteAllLines(ReportFile, _notes);
+        }
+    }
+
+    private void NoteLog(MillraceServer server)
+    {
+        _notes.Add("The server's log:");
+        _notes.AddRange(server.Errors.Split('\n')
+            .Where(line => line.Contains(source.Name, StringComparison.Ordinal)).TakeLast(MaxLogLines));
     }
 
     private MoveResult Result()

@@ -2,7 +2,6 @@ using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Millrace.Integration.Apps.Databases;
 using Millrace.Integration.Commands;
 using Millrace.Integration.Life;
 using Millrace.Shared;
@@ -22,17 +21,31 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
     /// <summary>The flags and commands that messages have named.</summary>
     public List<string> Followed { get; } = [];
 
-    public async Task ReplicateAsync(AppDatabase source, AppDatabase target)
+    /// <summary>Whether the target refuses tables without a key, so that a message may ask to exclude them.</summary>
+    public bool NeedsKeys { get; init; }
+
+    /// <summary>The full names of those tables.</summary>
+    public IEnumerable<string> Excluded => Followed.SelectMany(fix => CommandLineParser.SplitCommandLine(fix)
+        .SkipWhile(word => word != "--exclude").Skip(1).SelectMany(list => list.Split(',')));
+
+    /// <summary>The names that messages have given in place of those that the target refuses, by full names.</summary>
+    public Dictionary<string, string> Renamed => Followed.Select(fix => fix.Split(' ', '='))
+        .Where(words => words is ["--rename", _, _]).ToDictionary(words => words[1], words => words[2]);
+
+    public async Task ReplicateAsync(string source, string target)
     {
-        string[] command = ["replicate", source.Url, target.Url, "--name", pipeline];
+        string[] command = ["replicate", source, target, "--name", pipeline];
         var (code, text) = await RunAsync(command);
         if (code == 2)
         {
-            Followed.AddRange(NamedFlag().Matches(text).Select(flag => flag.Value.Replace('\'', '"')).Distinct());
+            var flags = NamedFlag().Matches(text).Concat(KeylessExclusion().Matches(NeedsKeys ? text : ""));
+            Followed.AddRange(flags.Select(flag => flag.Value.Replace('\'', '"')).Distinct());
             Assert.True(Followed.Count > 0, $"replicate refuses, and names no flag: {text}");
             (code, text) = await RunAsync([.. command, .. Followed.SelectMany(CommandLineParser.SplitCommandLine)]);
             Assert.True(code != 2, $"replicate still refuses with the flags that it has named: {text}");
         }
+        await ReadStatusAsync(waits: false);
+        Assert.True(code == 0 || _status.State != "unavailable", $"replicate fails: {text}");
         await CatchUpAsync();
     }
 
@@ -57,7 +70,8 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
         if (Followed.Contains(fix) && _sinceFix.Elapsed < FixDelay)
             return false;
         note(_status.Message);
-        Assert.True(fix != "" && !GivesUp().IsMatch(fix), $"It stops without a way on: {_status.Message}");
+        var givesUp = GivesUp().IsMatch(fix) && !(NeedsKeys && KeylessExclusion().IsMatch(_status.Message));
+        Assert.True(fix != "" && !givesUp, $"It stops without a way on: {_status.Message}");
         Assert.False(Followed.Contains(fix), $"The named command does not help: {_status.Message}");
         Followed.Add(fix);
         await RunAsync([.. CommandLineParser.SplitCommandLine(fix)]);
@@ -81,6 +95,12 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
         return text;
     }
 
+    public async Task VerifyAsync()
+    {
+        var (code, text) = await RunAsync(["pipeline", "verify", pipeline]);
+        Assert.True(code == 0, $"verify fails: {text}");
+    }
+
     public async Task DeleteAsync()
     {
         var (code, output, errors) = await InProcess.Try("", "pipeline", "delete", pipeline, "--http", server.Http);
@@ -97,7 +117,8 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
     {
         using var response = await _http.GetAsync(new Uri($"pipelines/{pipeline}?wait={waits}", UriKind.Relative));
         var before = _status.State;
-        _status = new Status(JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
+        var text = await response.Content.ReadAsStringAsync();
+        _status = response.IsSuccessStatusCode ? new Status(JsonNode.Parse(text)!) : Status.Unavailable(text);
         if (_status.State != before)
             note($"{_status.State} {_status.Message}");
         if (_status.State == "retrying")
@@ -120,8 +141,12 @@ internal sealed partial class Mover(MillraceServer server, string pipeline, Acti
         return (code, output + errors);
     }
 
-    [GeneratedRegex("""(?<=Fix:.*)--(set-replica-identity|adopt|allow-drops|cast ("[^"]+"|'[^']+'|[^\s']*[\w)]))""")]
+    [GeneratedRegex(
+        """(?<=Fix:.*)--(set-replica-identity|adopt|allow-drops|rename \S+=\w+|cast ("[^"]+"|'[^']+'|[^\s']*[\w)]))""")]
     private static partial Regex NamedFlag();
+
+    [GeneratedRegex(@"(?<=(no|without a) (primary )?key.*\s*Fix:.*)--exclude [\w.,]*\w")]
+    private static partial Regex KeylessExclusion();
 
     [GeneratedRegex("Fix:.*?'millrace ([^']+)'")]
     private static partial Regex NamedCommand();

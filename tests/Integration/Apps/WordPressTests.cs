@@ -21,7 +21,7 @@ public sealed class WordPressTests(ITestOutputHelper output)
         await using var there = new Mover(server, "blog", output.WriteLine);
         await using var back = new Mover(server, "blog-back", output.WriteLine);
 
-        await there.ReplicateAsync(mariadb, mysql);
+        await there.ReplicateAsync(mariadb.Url, mysql.Url);
         var posts = await WorkAsync(site, round: 2);
         await there.CutOverAsync(mayAccept: false, "--reverse");
         await SwitchAsync(mysql);

@@ -20,9 +20,9 @@ public sealed class PrivatePostgres : IAsyncDisposable
     /// <summary>What initdb writes, by the folder of the binaries. Copying it takes a tenth of the time.</summary>
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Templates = new();
 
-    private readonly string _binaries;
     private readonly DirectoryInfo _directory;
     private readonly string _settings;
+    private string _binaries;
     private Process? _postmaster;
 
     private PrivatePostgres(string binaries, DirectoryInfo directory, string settings)
@@ -135,6 +135,25 @@ public sealed class PrivatePostgres : IAsyncDisposable
         await AsOwnerAsync("pg_ctl", "-D", Data, "-m", "fast", "stop");
         await _postmaster!.WaitForExitAsync();
         _postmaster.Dispose();
+    }
+
+    /// <summary>Moves the server to another major version with pg_upgrade, and keeps its port.</summary>
+    public async Task UpgradeAsync(string binaries)
+    {
+        await StopAsync();
+        var (oldBinaries, oldData) = (_binaries, Data + "-old");
+        Directory.Move(Data, oldData);
+        _binaries = binaries;
+        await AsOwnerAsync("initdb",
+            "-D", Data, "-U", "postgres", "-A", "trust", "--locale=C.UTF-8", "--no-data-checksums", "--no-sync");
+        await File.AppendAllTextAsync(Path.Combine(oldData, "postgresql.conf"), "wal_level=logical");
+        var upgrade = Owner("env",
+        [
+            "-C", SocketDirectory, Path.Combine(binaries, "pg_upgrade"), "-b", oldBinaries, "-d", oldData, "-D", Data,
+            "-U", "postgres", "--no-sync",
+        ]);
+        await RunAsync(upgrade.FileName, [.. upgrade.ArgumentList]);
+        await BootAsync();
     }
 
     /// <summary>Restarts the server as the cluster that a recorded position belongs to.</summary>

@@ -22,6 +22,7 @@ public sealed partial class PageTests
     [Theory(Explicit = true)]
     [InlineData("Totals.java")]
     [InlineData("Totals.cs")]
+    [InlineData("Orders.cs")]
     [InlineData("totals.sql")]
     public async Task AFrameworkComputesTheTotals(string file)
     {

@@ -1,16 +1,17 @@
+using Millrace.Integration.Restoring;
+
 namespace Millrace.Integration.Docs;
 
 public sealed partial class PageTests
 {
-    /// <summary>The lost server had the tiered topic orders. RestoreTests restores a node in every run.</summary>
-    [Fact(Explicit = true)]
-    public Task OperateRestore() => Follow("operate/restore", new() { ["/mnt/archive"] = "$PWD/archive" }, """
-        mkdir -p archive
-        millrace server --data lost --set remote.log.storage.system.enable=true \
-          --set remote.log.storage.url=file:///mnt/archive > lost.log 2>&1 &
-        until grep -qs ^ready lost.log; do sleep 0.1; done
-        millrace topic create orders -c remote.storage.enable=true
-        echo tea | millrace produce orders
-        kill $! && wait $!
-        """);
+    [Fact]
+    public async Task OperateRestore()
+    {
+        using var bucket = new Bucket();
+        await FollowWithPostgres("operate/restore", replacements: new() { ["file:///mnt/archive"] = bucket.Url },
+            before: $"""
+            export PGHOST=127.0.0.1 PGPORT=5432 PGUSER=postgres MILLRACE_HTTP_URL={Http}
+            export MILLRACE_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS=1000 # shortens the restore's wait for silence
+            """);
+    }
 }

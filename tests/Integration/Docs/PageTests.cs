@@ -42,20 +42,19 @@ public sealed partial class PageTests
 
     /// <summary>The demo takes less time than it would by itself; what runs this test is not run by it.</summary>
     [Fact]
-    public Task Readme() => FollowWithPostgres(
-        "README",
-        async postgres =>
-        {
-            await MakeShop(postgres);
-            await postgres.SqlAsync("postgres", "CREATE DATABASE copy");
-        },
-        new()
+    public Task Readme()
+    {
+        PrivatePostgres.Require();
+        var (kafka, http, sql, postgres) = (FreePort.Next(), FreePort.Next(), FreePort.Next(), FreePort.Next());
+        return Follow("README", new()
         {
             ["./test "] = "true ",
             ["./millrace demo "] = "./millrace demo --seconds 10 ",
-            ["9432"] = $"{FreePort.Next()}",
-        },
-        before: $"export MILLRACE_HTTP_URL={Http}");
+            ["./millrace playground\n"] = $"./millrace playground --ports {kafka},{http},{sql},{postgres}\n",
+            [":5544/"] = $":{postgres}/",
+            [Kafka] = $"127.0.0.1:{kafka}",
+        }, $"export XDG_STATE_HOME=$PWD/state MILLRACE_HTTP_URL=127.0.0.1:{http} MILLRACE_SQL_ADDRESS=127.0.0.1:{sql}");
+    }
 
     [Fact]
     public Task StartQuickStart() => FollowWithPostgres("start/quick-start");

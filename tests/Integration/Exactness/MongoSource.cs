@@ -57,7 +57,7 @@ internal sealed class MongoSource(MongoTarget server, string database) : ValueSo
     private static IEnumerable<BsonDocument> Documents(ColumnCase column, int firstId) => column.Values.Append("null")
         .Select((value, i) => BsonDocument.Parse($"{{_id: {firstId + i}, id: {firstId + i}, n: 0, v: {value}}}"));
 
-    private static JsonNode? JsonOf(BsonValue value, bool countsTimes) => value switch
+    public static JsonNode? JsonOf(BsonValue value, bool countsTimes) => value switch
     {
         BsonNull => null,
         BsonArray items => new JsonArray([.. items.Select(item => JsonOf(item, countsTimes))]),

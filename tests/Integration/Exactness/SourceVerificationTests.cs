@@ -62,8 +62,11 @@ public sealed class SourceVerificationTests(Servers servers)
         await Poll.Until(async () => (lines = await VerifyAsync(http, "", "named")) is [var only]
             && only.EndsWith("1 keys, 0 differ", StringComparison.Ordinal), () => string.Join('\n', lines));
         await servers.Postgres.SqlAsync($"{_name}_copy", "INSERT INTO unread VALUES (-1)");
-        Assert.EndsWith("the target has 1 rows that are not in the topic",
-            Assert.Single(await VerifyAsync(http, "", "named")), StringComparison.Ordinal);
+        Assert.Equal(
+        [
+            $"{_name}.public.unread: key -1 is not in the topic, but the target has it",
+            $"{_name}.public.unread: 1 keys, 0 differ; the target has 1 rows that are not in the topic",
+        ], await VerifyAsync(http, "", "named"));
 
         await http.PutAsync("source/stop", null, TestContext.Current.CancellationToken);
         await Poll.Until(() => servers.Postgres.ScalarAsync<bool>(_name,

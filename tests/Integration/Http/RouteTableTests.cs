@@ -25,6 +25,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "PUT /connector-plugins/{plugin}/config/validate", "GET /ui/session", "POST /ui/session",
             "* /ui/_blazor/{**transport}", "GET /ui/", "GET /ui/topics", "GET /ui/groups", "GET /ui/connectors",
             "GET /ui/connectors/new", "GET /ui/brokers", "GET /ui/{*Path}", "POST /ui/logout",
+            "GET /manifest", "POST /manifest/plan", "POST /manifest/apply",
             "* /subjects/{**rest}", "* /schemas/{**rest}", "* /compatibility/{**rest}", "* /config/{**rest}",
             "* /mode/{**rest}", "* /contexts/{**rest}", "* /v1/{**rest}", "GET /ui/schemas",
             "GET /ui/schemas/{*Subject}", "GET /ui/sql", "GET /views/{name}/rows", "GET /views/{name}/events",
@@ -52,11 +53,11 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "POST /pipelines/{name}/cutover", "PATCH /pipelines/{name}", "GET /pipelines/{name}/diff",
             "DELETE /pipelines/{name}/cutover", "PUT /pipelines/{name}/cutover/confirm",
         ],
-        ["-+-+-"] = ["* /metrics", "GET /ui/access"],
+        ["-+-+-"] = ["* /metrics", "GET /ui/access", "GET /backup"],
         ["---+-"] =
         [
             "GET /clients", "GET /admin/loggers", "GET /admin/loggers/{logger}", "PUT /admin/loggers/{logger}",
-            "GET /ui/groups/{*Id}", "GET /ui/brokers/{Id:int}", "GET /ui/audit", "GET /ui/log",
+            "GET /ui/groups/{*Id}", "GET /ui/brokers/{Id:int}", "GET /ui/audit", "GET /ui/log", "POST /backup",
         ],
     };
 

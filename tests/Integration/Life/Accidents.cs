@@ -10,7 +10,7 @@ internal sealed class Accidents(Scene scene, Judge judge, Random random)
 
     public Task KillMillraceAsync() => RestartAsync(AnyNode(), MeanwhileAsync);
 
-    public Task KillAsync(Database database) =>
+    public Task KillAsync(Store database) =>
         RestartAsync(database, () => database == scene.Target ? MeanwhileAsync() : Task.CompletedTask);
 
     public Task LoseLogAsync() => scene.Source.DisconnectedAsync(async () =>
@@ -67,17 +67,27 @@ internal sealed class Accidents(Scene scene, Judge judge, Random random)
     public async Task EmptyDirectoryAsync()
     {
         var node = AnyNode();
+        var tables = scene.Copied.ToList();
         await RestartAsync(node, async () =>
         {
             await MeanwhileAsync();
             scene.Note("delete its directory");
             node.Wipe();
         });
-        if (scene.Millrace.Nodes.Count == 1)
+        if (scene.Millrace.Nodes.Count > 1)
+            return;
+        if (scene.Target is Database)
+        {
             scene.Replicate();
+            return;
+        }
+        // Other targets lack the pipeline's state, so the manual has a new pipeline adopt their tables.
+        await scene.Source.LoseLogAsync();
+        scene.Definition.Abandoned.UnionWith(tables.Except(scene.Copied).Select(table => table.Name));
+        scene.Replicate([.. scene.Definition.Rules(), "--adopt"]);
     }
 
-    public Task FreezeAsync(Database database)
+    public Task FreezeAsync(Store database)
     {
         scene.Note($"freeze the open connections to {database}");
         database.Proxy.Freeze();
@@ -98,8 +108,11 @@ internal sealed class Accidents(Scene scene, Judge judge, Random random)
         for (var week = 0; week < 2; week++)
         {
             await MeanwhileAsync();
-            scene.Note("restart Millrace 8 days later");
-            await scene.Millrace.SkipDaysAsync(8);
+
+            // Only Millrace's clock is moved, and S3 refuses a request that is signed with another day.
+            var days = scene.Target.Product == "iceberg" ? 0 : 8;
+            scene.Note($"restart Millrace {days} days later");
+            await scene.Millrace.SkipDaysAsync(days);
             Application.Writer.Start();
             var tick = Application.Tick + 20;
             await Poll.Until(() => Application.Tick >= tick, () => "The application does not write.");
@@ -149,7 +162,7 @@ internal sealed class Accidents(Scene scene, Judge judge, Random random)
         scene.Note("it has restarted");
     }
 
-    private Task RestartAsync(Database database, Func<Task> whileDown) => Application.Writer.SuspendedAsync(async () =>
+    private Task RestartAsync(Store database, Func<Task> whileDown) => Application.Writer.SuspendedAsync(async () =>
     {
         await Application.WriteAsync(2); // so that changes are on their way
         scene.Note($"kill -9 {database}");

@@ -11,7 +11,8 @@ internal sealed class Application : IAsyncDisposable
     private int _lastTable;
     private int _lastNumber = 1000;
 
-    public Application(Database source, int seed, bool hasOddTables)
+    /// <param name="hasStore">Whether the target needs keys, and names that differ in their ASCII characters.</param>
+    public Application(Database source, int seed, bool hasOddTables, bool hasStore)
     {
         _source = source;
         _random = new Random(seed);
@@ -29,13 +30,14 @@ internal sealed class Application : IAsyncDisposable
         // With GTIDs, MySQL refuses a transaction that writes both MyISAM and InnoDB.
         Oddities = (hasOddTables ? source.Product : null) switch
         {
+            not null when hasStore => [Oddity.UniqueIndex],
             "postgresql" => [Oddity.Keyless, Oddity.UniqueIndex, Oddity.Deferrable, Oddity.Inherits],
             "mariadb" => [Oddity.Keyless, Oddity.UniqueIndex, Oddity.MyIsam],
             "mysql" => [Oddity.Keyless, Oddity.UniqueIndex],
             _ => [],
         };
         if (Oddities.Count > 0)
-            Tables = [.. Tables, NewOddTable("größe", _random), NewOddTable("grüße", _random)];
+            Tables = [.. Tables, NewOddTable("größe", _random), NewOddTable(hasStore ? "süß" : "grüße", _random)];
         foreach (var oddity in Oddities)
             Tables = [.. Tables, NewOddTable($"odd_{(int)oddity}", _random, oddity)];
     }

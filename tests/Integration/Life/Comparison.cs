@@ -1,4 +1,5 @@
 using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
 using Row = System.Collections.Generic.Dictionary<string, string?>;
 
 namespace Millrace.Integration.Life;
@@ -10,18 +11,21 @@ internal sealed class Comparison(Scene scene)
 
     public async Task<string?> OfTargetAsync(IReadOnlyCollection<Table> ignored)
     {
-        var unjudged = scene.Definition.Excluded.Concat(ignored).Select(table => table.Name).ToList();
-        var names = (await scene.Target.TablesAsync()).Where(it => !it.Contains("millrace", StringComparison.Ordinal));
-        var expected = (await scene.Source.TablesAsync()).Except(unjudged).Select(scene.Definition.TargetNameOf);
-        var difference = Between("tables", expected, names.Except(unjudged));
+        var names = (await scene.Target.TablesAsync())
+            .FindAll(it => !it.Contains("millrace", StringComparison.Ordinal));
+        var unjudged = scene.Definition.Excluded.Concat(ignored).Select(it => scene.CopyOf(it, names).Name)
+            .Concat(scene.Definition.Abandoned.Select(name => TargetStores.NameIn(names, name))).ToList();
+        var expected = (await scene.Source.TablesAsync()).Select(name => scene.TargetNameOf(name, names))
+            .Where(name => scene.Target.HasEmptyTables || names.Contains(name));
+        var difference = Between("tables", expected.Except(unjudged), names.Except(unjudged));
         foreach (var table in scene.Copied.Append(Table.Ledger).Except(ignored))
         {
             // Definitions have the tables' names, so they are compared once those are restored.
-            if (scene.Definition.Renamed.Count == 0)
+            if (scene is { Definition.Renamed.Count: 0, HasStore: false, Target: Database target })
                 difference ??= Between($"definitions of {table.Name}",
-                    await CatalogAsync(scene.Source, table), await CatalogAsync(scene.Target, table));
-            var copy = new Table(table.Number, scene.Definition.TargetNameOf(table.Name), table.Key);
-            difference ??= await OfRowsAsync($"rows of {table.Name}", table, await scene.Target.RowsAsync(copy));
+                    await CatalogAsync(scene.Source, table), await CatalogAsync(target, table));
+            difference ??= await OfRowsAsync(
+                $"rows of {table.Name}", table, await scene.Target.RowsAsync(scene.CopyOf(table, names)));
         }
         return difference;
     }
@@ -77,6 +81,7 @@ internal sealed class Comparison(Scene scene)
         return Between(subject, expected.Select(LineOf), found.Select(LineOf));
 
         string LineOf(Row row) => string.Join(' ', row.Where(it => scene.Definition.Copies(table, it.Key))
+            .Where(it => it.Value is not null || isTopic || !scene.Target.OmitsNulls)
             .OrderBy(it => it.Key != "n").ThenBy(it => it.Key, StringComparer.Ordinal)
             .Select(it => $"{it.Key}={Shown(it.Value)}"));
     }

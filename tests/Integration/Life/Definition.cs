@@ -21,6 +21,9 @@ internal sealed class Definition
     /// <summary>The same for the names in the target.</summary>
     public Dictionary<Table, string> Renamed { get; } = [];
 
+    /// <summary>The tables that a store keeps after <c>--rename</c>, or from an earlier pipeline.</summary>
+    public HashSet<string> Abandoned { get; } = [];
+
     public Dictionary<string, string> Policies { get; } = [];
 
     public bool AllowsDrops { get; set; }
@@ -52,9 +55,18 @@ internal sealed class Definition
             yield return "--no-topics";
     }
 
-    /// <summary>A stop may ask to hide a column of a new table that looks like a copy of one that hides it.</summary>
+    public IEnumerable<string> Rules() =>
+        Filtered.SelectMany(it => new[] { "--where", $"{it.Key.Name}:{it.Value}" })
+            .Concat(Renamed.SelectMany(it => new[] { "--rename", $"{it.Key.Name}={it.Value}" }));
+
+    /// <summary>
+    /// A stop may ask to exclude a table without a key, or to hide a column of a new table that looks like a copy of
+    /// one that hides it.
+    /// </summary>
     public void Follow(string[] fix, IEnumerable<Table> tables)
     {
+        if (fix is [.., "--exclude", var refused])
+            Excluded.UnionWith([.. tables.Where(it => it.MayBeRefused && it.HasHad(refused.Split('.')[^1]))]);
         if (fix is not [.., var option, var column] || column.Split('.') is not [_, var name, _]
             || tables.FirstOrDefault(it => it.Name == name) is not { } table)
             return;

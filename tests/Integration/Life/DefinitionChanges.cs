@@ -1,4 +1,5 @@
 using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
 
 namespace Millrace.Integration.Life;
 
@@ -14,7 +15,7 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
 
     private Definition Definition => scene.Definition;
 
-    public Task ReplicateAsync(bool isReleased)
+    public Task ReplicateAsync(bool isReleased, bool needsTopics)
     {
         Definition.AllowsDrops = (random.OneIn(2) || isReleased) && scene.Source is SqlDatabase;
         if (random.OneIn(3))
@@ -23,7 +24,7 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
             Definition.Masked.Add(random.Pick(scene.Copied));
         if (!isReleased)
         {
-            Definition.HasTopics = !random.OneIn(3);
+            Definition.HasTopics = !random.OneIn(3) || needsTopics;
             foreach (var (option, values) in Policies.Where(_ => random.OneIn(2)))
                 Definition.Policies[option] = random.Pick(values);
             if (random.OneIn(10))
@@ -102,7 +103,7 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
 
     public async Task AlterUserAsync()
     {
-        var database = random.Pick(scene.Source, scene.Target);
+        var database = random.Pick(scene.Source, scene.Target as Database ?? scene.Source);
         var old = database.User;
         await database.ChangeUserAsync();
         await AlterUrlAsync(database);
@@ -124,20 +125,32 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
     {
         var accidents = new Accidents(scene, judge, random);
         scene.Reader.Excuse(table);
+        AbandonName();
         rules[table] = draw();
         await scene.User.RunAsync("pipeline", "alter", User.Pipeline, option, Value());
         await accidents.KillMillraceAsync();
         await judge.SettleAsync();
 
+        AbandonName();
         rules[table] = draw();
         await AlterAsync(option, Value());
-        await random.Pick<Func<Task>>(accidents.LoseLogAsync, accidents.RestoreTargetAsync,
+        await random.Pick<Func<Task>>(accidents.LoseLogAsync,
+            TargetStores.IsShared(scene.Target.Product) ? accidents.EmptyTargetAsync : accidents.RestoreTargetAsync,
             accidents.EmptyDirectoryAsync, () => new SchemaChanges(scene, random).MigrateAsync(mayRename: true))();
         await scene.Application.WriteAsync(8);
         await judge.SettleAsync();
 
+        AbandonName();
         rules.Remove(table);
+        if (scene.HasStore && rules == Definition.Renamed)
+            await DropAbandonedAsync(table);
         await AlterAsync(option, Value());
+
+        void AbandonName()
+        {
+            if (scene.HasStore && rules == Definition.Renamed)
+                Definition.Abandoned.Add(Definition.TargetNameOf(table.Name));
+        }
 
         string Value() => $"{table.Name}{separator}{rules.GetValueOrDefault(table)}";
     }
@@ -145,8 +158,18 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
     private IEnumerable<Table> OptionalTables() => scene.Copied.Where(table =>
         table != scene.Application.Accounts && !scene.Application.IsParent(table) && !Definition.NamesColumnOf(table));
 
-    private Task AlterUrlAsync(Database database) =>
-        AlterAsync(database.Side == Side.Source ? "--source" : "--target", database.Url);
+    /// <summary>A table cannot return to a name that still has its old rows.</summary>
+    private async Task DropAbandonedAsync(Table table)
+    {
+        var listed = await scene.Target.TablesAsync();
+        if (scene.CopyOf(table, listed) is var copy && listed.Contains(copy.Name))
+            await scene.Target.DropAsync(copy);
+    }
+
+    /// <summary>Only a target that has the pipeline's state is recognised at another address.</summary>
+    private Task AlterUrlAsync(Store store) => store is Database
+        ? AlterAsync(store.Side == Side.Source ? "--source" : "--target", store.Url)
+        : AlterAsync("--target", store.Url, "--adopt");
 
     private Task IncludeAsync(Table table, string option, string value)
     {
@@ -155,9 +178,9 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
         return AlterAsync(option, value);
     }
 
-    private async Task AlterAsync(string option, string value)
+    private async Task AlterAsync(params string[] options)
     {
-        scene.User.Start("pipeline", "alter", User.Pipeline, option, value);
+        scene.User.Start(["pipeline", "alter", User.Pipeline, .. options]);
         await judge.CatchUpAsync();
         await scene.Application.WriteAsync(1);
         await judge.CatchUpAsync();

@@ -1,5 +1,7 @@
 using Millrace.Integration.Chaos;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Faults;
+using Millrace.Integration.Restoring;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Life;
@@ -9,6 +11,7 @@ internal sealed class Deployment : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-");
     private MillraceCluster? _cluster;
+    private Bucket? _bucket;
     private Volume? _volume;
     private int _daysAhead;
 
@@ -33,8 +36,34 @@ internal sealed class Deployment : IAsyncDisposable
         foreach (var node in Nodes)
         {
             SqlPorts.Add(FreePort.Next());
+            foreach (var setting in _bucket?.Settings.Select(it => it.Split('=', 2)) ?? [])
+                node.Settings[setting[0]] = setting[1];
             node.Arguments = ["--sql", $"127.0.0.1:{SqlPorts[^1]}"];
         }
+        await Task.WhenAll(Nodes.Select(node => node.Start()));
+    }
+
+    /// <summary>Call it before the start.</summary>
+    public Task AddStoreAsync(bool tiersAll)
+    {
+        _bucket = new Bucket();
+        _bucket.Settings.Add($"log.remote.storage.enable={(tiersAll ? "true" : "false")}");
+        _bucket.Settings.Add("remote.log.manager.task.interval.ms=1000");
+        return _bucket.AddMasterKeyAsync();
+    }
+
+    /// <summary>Loses all nodes with their directories, and restores them from the store.</summary>
+    public async Task RestoreAsync(Func<Task> whileDown)
+    {
+        Assert.NotNull(_bucket);
+        await KillAllAsync();
+        await whileDown();
+        foreach (var node in Nodes)
+        {
+            node.Wipe();
+            await InProcess.Run("", "restore", _bucket.Url, "--config", await node.WriteSettings());
+        }
+
         await Task.WhenAll(Nodes.Select(node => node.Start()));
     }
 
@@ -89,6 +118,7 @@ internal sealed class Deployment : IAsyncDisposable
             await _cluster.DisposeAsync();
         if (_volume is not null)
             await _volume.DisposeAsync();
+        _bucket?.Dispose();
         _folder.Delete(recursive: true);
     }
 

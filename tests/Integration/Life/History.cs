@@ -1,3 +1,5 @@
+using Millrace.Integration.Life.Stores;
+
 namespace Millrace.Integration.Life;
 
 internal enum StepKind
@@ -32,6 +34,7 @@ internal enum StepKind
     AlterFilter,
     AlterName,
     ChangeViews,
+    LoseServer,
 }
 
 /// <summary>A step draws its details from its own seed when it runs, so that any subset of steps can run.</summary>
@@ -64,13 +67,25 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
         StepKind.FreezeSource, StepKind.FullDisk, StepKind.LongPause,
     ];
 
+    private static readonly StepKind[] StepsAroundRestores =
+    [
+        StepKind.Migrate, StepKind.ChangeViews, StepKind.Resync, StepKind.AlterMask, StepKind.KillMillrace,
+        StepKind.LoseLog, StepKind.SourceFailover, StepKind.LoseServer,
+    ];
+
+    /// <summary>Whether a backup has the topics, and not only the definitions.</summary>
+    public bool IsTiered => Seed % 3 != 0;
+
     public bool HasOddTables => Seed % 5 is 1 or 2 or 4;
 
     public static History Of(int seed, LifeOptions options)
     {
         var random = new Random(seed);
-        var product = options.HasViews ? "postgresql" : options.Product ?? Products[seed % Products.Length];
+        var product = options.HasViews ? "postgresql"
+            : options.Product ?? (options.Target is null ? Products[seed % Products.Length] : "postgresql");
         var possible = Enum.GetValues<StepKind>().Where(kind => IsPossible(kind, product, options)).ToList();
+        if (options is { HasRestores: true, Kinds: null })
+            return Of(seed, product, StepsWithRestore(random, possible), options);
         var rules = possible.FindAll(kind => kind is StepKind.AlterFilter or StepKind.AlterName);
         var kinds = options.Kinds?.Where(possible.Contains)
             ?? [.. Enumerable.Range(0, random.Next(5, 10)).Select(_ => Draw(random, possible.Except(rules)))];
@@ -83,11 +98,26 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
         // These steps have accidents of their own, so a history has at most one.
         if (options.Kinds is null && rules.Count > 0 && random.OneIn(3))
             steps.Add(new Step(steps.Count, Draw(random, rules), random.Next()));
-        return new History(
-            seed, product, [.. steps.Where(step => step.Number == 0 || options.Steps?.Contains(step.Number) != false)]);
+        return Of(seed, product, steps, options);
     }
 
     public bool Has(StepKind kind) => Steps.Any(step => step.Kind == kind);
+
+    private static History Of(int seed, string product, IEnumerable<Step> steps, LifeOptions options) =>
+        new(seed, product, [.. steps.Where(step => step.Number == 0 || options.Steps?.Contains(step.Number) != false)]);
+
+    private static IEnumerable<Step> StepsWithRestore(Random random, List<StepKind> possible)
+    {
+        StepKind[] kinds = [StepKind.LoseServer, Draw(random, StepsAroundRestores.Intersect(possible))];
+        random.Shuffle(kinds);
+        return kinds.Prepend(StepKind.Replicate).Select((kind, number) => new Step(number, kind, random.Next())
+        {
+            Strike = kind == StepKind.LoseServer && random.OneIn(3)
+                ? random.Pick(StepKind.KillMillrace, StepKind.KillTarget, StepKind.Migrate, StepKind.LoseServer)
+                : null,
+            IsQuiet = random.OneIn(3),
+        });
+    }
 
     private static StepKind Draw(Random random, IEnumerable<StepKind> kinds) =>
         random.Pick(kinds.SelectMany(kind => Enumerable.Repeat(kind, WeightOf(kind))));
@@ -106,11 +136,14 @@ internal sealed record History(int Seed, string Product, IReadOnlyList<Step> Ste
     {
         StepKind.Replicate => false,
         StepKind.ChangeViews => options.HasViews,
+        StepKind.LoseServer => options.HasRestores,
         _ when options.HasViews && !StepsOfViews.Contains(kind) => false,
         StepKind.AlterMask or StepKind.AlterColumns or StepKind.AlterFilter or StepKind.AlterName =>
             !options.IsReleased && product != "mongodb",
         StepKind.AlterTables or StepKind.AlterAddress or StepKind.AlterUser or StepKind.AlterPolicies =>
             !options.IsReleased,
+        StepKind.TargetFailover => options.Target is null or "mongodb",
+        StepKind.PastTarget => !TargetStores.IsShared(options.Target),
         StepKind.FullDisk => !options.IsCluster,
         _ => true,
     };

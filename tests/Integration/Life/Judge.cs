@@ -15,7 +15,7 @@ internal sealed class Judge(Scene scene)
 {
     /// <summary>The status may rest on evidence that is 10 s old. The rest allows for a busy machine.</summary>
     private static readonly TimeSpan MaxEvidenceAge = TimeSpan.FromSeconds(13);
-    private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(70);
+    private readonly TimeSpan _stuckTimeout = TimeSpan.FromSeconds(60 + (10 * scene.Slowness));
 
     private readonly Comparison _comparison = new(scene);
 
@@ -82,13 +82,14 @@ internal sealed class Judge(Scene scene)
         }
     }
 
-    private static async Task<string?> TryAsync(Func<Task<string?>> findDifference)
+    private async Task<string?> TryAsync(Func<Task<string?>> findDifference)
     {
         try
         {
             return await findDifference();
         }
-        catch (Exception error) when (error is DbException or MongoException or Confluent.Kafka.KafkaException)
+        catch (Exception error) when (error is DbException or MongoException or Confluent.Kafka.KafkaException
+            || (scene.HasStore && error is Xunit.Sdk.TrueException))
         {
             return $"the copy cannot be read: {error.Message}";
         }
@@ -133,9 +134,10 @@ internal sealed class Judge(Scene scene)
                 if (promise == Promise.Equal)
                     suspected.Restart();
             }
-            Assert.True(waited.Elapsed < StuckTimeout, $"The pipeline is stuck: {obstacle}");
+            Assert.True(waited.Elapsed < _stuckTimeout, $"The pipeline is stuck: {obstacle}");
             // A copy of these tables is brief, so a strike needs frequent looks.
-            pace.Period = TimeSpan.FromMilliseconds(40) + (waited.Elapsed / (Strike is null ? 10 : 100));
+            pace.Period = TimeSpan.FromMilliseconds(40 * scene.Slowness)
+                + (waited.Elapsed / (Strike is null ? 10 : 100));
         }
         while (await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken));
     }

@@ -12,10 +12,16 @@ internal sealed record LifeOptions
 
     public string? Product { get; init; }
 
+    /// <summary>One of <see cref="Stores.TargetStores"/>; null for the source's product.</summary>
+    public string? Target { get; init; }
+
     public bool IsCluster { get; init; }
 
     /// <summary>Adds views and their sinks to a history of PostgreSQL.</summary>
-    public bool HasViews { get; init; }
+    public bool HasViews { get => field || (HasRestores && Product is null or "postgresql"); init; }
+
+    /// <summary>Makes short histories in which the server is lost and restored, with views and a plain sink.</summary>
+    public bool HasRestores { get; init; }
 
     /// <summary>Leaves out the commands and options that releases without a journal lack.</summary>
     public bool IsReleased { get; init; }
@@ -35,8 +41,10 @@ internal sealed record LifeOptions
             Seeds = [.. firsts.SelectMany(first => Enumerable.Range(first, count))],
             Jobs = Variable("JOBS") is { } jobs ? NumberOf(jobs) : Environment.ProcessorCount,
             Product = Variable("PRODUCT"),
+            Target = Variable("TARGET"),
             IsCluster = Variable("CLUSTER") is not null,
             HasViews = Variable("VIEWS") is not null,
+            HasRestores = Variable("RESTORES") is not null,
             IsReleased = Variable("RELEASED") is not null,
             Steps = Variable("STEPS")?.Split(',').Select(NumberOf).ToList(),
             Kinds = Variable("KINDS")?.Split(',').Select(kind => Enum.Parse<StepKind>(kind, ignoreCase: true)).ToList(),
@@ -45,7 +53,8 @@ internal sealed record LifeOptions
 
     public string CommandFor(History history) => $"./dev life {history.Seed} --product {history.Product}"
         + (IsCluster ? " --cluster" : "") + (HasViews ? " --views" : "")
-        + (IsReleased ? " --released" : "")
+        + (IsReleased ? " --released" : "") + (Target is null ? "" : $" --target {Target}")
+        + (HasRestores ? " --restores" : "")
         + (Kinds is null ? "" : $" --kinds {string.Join(',', Kinds)}")
         + $" --steps {string.Join(',', history.Steps.Select(step => step.Number))}";
 

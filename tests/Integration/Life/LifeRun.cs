@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
 using Xunit.Sdk;
 
 namespace Millrace.Integration.Life;
@@ -14,10 +16,11 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
 
     private readonly List<string> _begun = [];
 
-    public static async Task<Outcome> RunAsync(int seed, LifeOptions options)
+    public static async Task<Outcome> RunAsync(int seed, LifeOptions options, SharedServers? servers = null)
     {
         var history = History.Of(seed, options);
-        await using var scene = new Scene(history, options);
+        await using var own = new SharedServers();
+        await using var scene = new Scene(history, options, servers ?? own);
         return await new LifeRun(scene, history, options).RunAsync();
     }
 
@@ -25,13 +28,16 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
     {
         try
         {
+            if (options.HasRestores)
+                await scene.Millrace.AddStoreAsync(history.IsTiered);
             await Task.WhenAll(scene.Source.StartAsync(), scene.Target.StartAsync(),
+                options.HasViews || options.HasRestores ? scene.Sinks.Database.StartAsync() : Task.CompletedTask,
                 scene.Millrace.StartAsync(options.IsCluster, hasSmallDisk: history.Has(StepKind.FullDisk)));
             await scene.Application.InstallAsync();
             scene.Note($"source: create and fill {string.Join(", ", scene.Application.Tables)}");
             foreach (var step in history.Steps)
                 await TakeAsync(step);
-            Assert.True(scene.Reader.Reads > 0, "The reader has never read the target.");
+            Assert.True(scene.Reader.Reads > 0 || scene.Target is not Database, "The target was never read.");
             return new Outcome(Summary("passed"));
         }
         catch (Exception error) when (error is not SkipException)
@@ -54,12 +60,16 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
         await ActAsync(step.Kind, judge, new Random(step.Seed));
         if (options.HasViews && step.Kind == StepKind.Replicate)
             await scene.Views.CreateAsync();
+        if (options.HasRestores && step.Kind == StepKind.Replicate && scene.Source is SqlDatabase)
+            await scene.Sinks.AddLedgerAsync();
         if (!step.IsQuiet)
             await scene.Application.WriteAsync();
         await judge.ConcludeAsync();
         await scene.Reader.EndStepAsync();
         if (options.HasViews)
-            await scene.Views.ConcludeAsync();
+            await scene.Views.ConcludeAsync(mayStop: step.Kind != StepKind.LoseServer);
+        await scene.Sinks.ConcludeAsync();
+        Assert.False(step.Kind == StepKind.LoseServer && scene.User.HasResynced, "A restore has needed a resync.");
         scene.Source.Proxy.CloseFrozen();
         scene.Target.Proxy.CloseFrozen();
     }
@@ -71,6 +81,7 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
         await scene.Application.WriteAsync(random.Next(10)); // varies how far the copy gets
         await (kind == StepKind.Migrate
             ? new SchemaChanges(scene, random).MigrateAsync(mayRename: false)
+            : kind == StepKind.LoseServer ? new ServerLoss(scene, judge, random).RestoreAsync()
             : ActAsync(kind, judge, random));
     }
 
@@ -80,7 +91,7 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
         var accidents = new Accidents(scene, judge, random);
         return kind switch
         {
-            StepKind.Replicate => definition.ReplicateAsync(options.IsReleased),
+            StepKind.Replicate => definition.ReplicateAsync(options.IsReleased, needsTopics: options.HasRestores),
             StepKind.Migrate => MigrateAsync(random),
             StepKind.Resync => scene.User.RunAsync("pipeline", "resync", User.Pipeline),
             StepKind.ChangeViews => scene.Views.ChangeAsync(random),
@@ -93,11 +104,12 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
             StepKind.AlterUser => definition.AlterUserAsync(),
             StepKind.AlterPolicies => definition.AlterPoliciesAsync(),
             StepKind.KillMillrace => accidents.KillMillraceAsync(),
+            StepKind.LoseServer => new ServerLoss(scene, judge, random).HappenAsync(),
             StepKind.KillSource => accidents.KillAsync(scene.Source),
             StepKind.KillTarget => accidents.KillAsync(scene.Target),
             StepKind.LoseLog => accidents.LoseLogAsync(),
             StepKind.SourceFailover => accidents.FailOverAsync(scene.Source),
-            StepKind.TargetFailover => accidents.FailOverAsync(scene.Target),
+            StepKind.TargetFailover => accidents.FailOverAsync((Database)scene.Target),
             StepKind.PastSource => accidents.RestoreSourceAsync(),
             StepKind.PastTarget => accidents.RestoreTargetAsync(),
             StepKind.PastDirectory => accidents.RestoreDirectoryAsync(),
@@ -121,7 +133,8 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
     }
 
     private string Summary(string verdict) =>
-        $"seed {history.Seed} {history.Product} {verdict} in {scene.Age.TotalSeconds:0} s: {string.Join(' ', _begun)}";
+        $"seed {history.Seed} {history.Product}{(scene.HasStore ? $" to {options.Target}" : "")} {verdict} "
+        + $"in {scene.Age.TotalSeconds:0} s: {string.Join(' ', _begun)}";
 
     private async Task<Outcome> ReportAsync(string problem)
     {

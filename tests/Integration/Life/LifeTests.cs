@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Millrace.Integration.Life.Stores;
 
 namespace Millrace.Integration.Life;
 
@@ -26,11 +27,27 @@ public sealed class LifeTests(ITestOutputHelper output)
         Assert.True(outcome.Failure is null, outcome.Failure);
     }
 
+    [Theory]
+    [InlineData("redis")]
+    [InlineData("clickhouse")]
+    [InlineData("mongodb", Explicit = true)]
+    [InlineData("opensearch", Explicit = true)]
+    [InlineData("iceberg", Explicit = true)]
+    public async Task AStoreSurvivesAHistory(string target)
+    {
+        StepKind[] kinds = [StepKind.Migrate, StepKind.KillMillrace, StepKind.DamageTarget, StepKind.EmptyTarget];
+
+        var outcome = await LifeRun.RunAsync(seed: 3, new LifeOptions { Target = target, Kinds = kinds });
+
+        Assert.True(outcome.Failure is null, outcome.Failure);
+    }
+
     /// <summary><c>./dev life</c>.</summary>
     [Fact(Explicit = true)]
     public async Task ChosenSeeds()
     {
         var options = LifeOptions.FromEnvironment();
+        await using var servers = new SharedServers();
         var failures = new ConcurrentQueue<string>();
         var parallel = new ParallelOptions
         {
@@ -39,7 +56,7 @@ public sealed class LifeTests(ITestOutputHelper output)
         };
         await Parallel.ForEachAsync(options.Seeds, parallel, async (seed, _) =>
         {
-            var outcome = await LifeRun.RunAsync(seed, options);
+            var outcome = await LifeRun.RunAsync(seed, options, servers);
             output.WriteLine(outcome.Summary);
             if (outcome.Failure is { } failure)
                 failures.Enqueue(failure);

@@ -15,7 +15,6 @@ internal sealed partial class LiveViews : IAsyncDisposable
     private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(90);
 
     private readonly Scene _scene;
-    private readonly PostgresDatabase _sinks = new(Side.Target);
     private readonly List<LiveView> _views = [];
     private readonly Repeater _reader;
     private int _reads;
@@ -23,7 +22,7 @@ internal sealed partial class LiveViews : IAsyncDisposable
     public LiveViews(Scene scene)
     {
         _scene = scene;
-        _reader = new Repeater(TimeSpan.FromMilliseconds(200), ReadAsync);
+        _reader = new Repeater(TimeSpan.FromMilliseconds(200 * scene.Slowness), ReadAsync);
     }
 
     /// <summary>False where Millrace's directory goes back in time, which leaves a plain sink's target ahead.</summary>
@@ -31,7 +30,6 @@ internal sealed partial class LiveViews : IAsyncDisposable
 
     public async Task CreateAsync()
     {
-        await _sinks.StartAsync();
         var options = _scene.Definition.SetsIdentities ? " WITH (set_replica_identity = true)" : "";
         await RunAsync($"CREATE SOURCE live FROM '{_scene.Source.Url}' FOR ALL TABLES{options}");
         await AddAsync(_scene.Application.Tables.Select(LiveView.OfRows));
@@ -50,7 +48,7 @@ internal sealed partial class LiveViews : IAsyncDisposable
     }
 
     /// <summary>Ends a step, while the source is not written.</summary>
-    public async Task ConcludeAsync()
+    public async Task ConcludeAsync(bool mayStop)
     {
         foreach (var orphan in _views.FindAll(view => !_scene.Application.Tables.Contains(view.Table)))
         {
@@ -65,6 +63,7 @@ internal sealed partial class LiveViews : IAsyncDisposable
             Assert.True(waited.Elapsed < StuckTimeout, $"The views are stuck: {obstacle}");
             if (NamedStatement().Match(obstacle) is { Success: true } fix && fixes.Add(fix.Value))
             {
+                Assert.True(mayStop, $"The views need a statement: {obstacle}");
                 _scene.Note($"# {obstacle}");
                 await RunAsync(fix.Value);
             }
@@ -75,13 +74,9 @@ internal sealed partial class LiveViews : IAsyncDisposable
         _reader.Start();
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _reader.DisposeAsync();
-        await _sinks.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
-    [GeneratedRegex("ALTER SOURCE live [^;]*;")]
+    [GeneratedRegex("ALTER SOURCE \"live\" [^;]*;")]
     private static partial Regex NamedStatement();
 
     private static async Task<List<string>> RowsAsync(SqlDatabase database, string query) =>
@@ -95,13 +90,8 @@ internal sealed partial class LiveViews : IAsyncDisposable
             await RunAsync($"CREATE MATERIALIZED VIEW {view.Name} AS {view.Query}");
             if (!view.HasSink)
                 continue;
-            await RunAsync($"""
-                CREATE SINK {view.Name}_sink FROM {view.Name} WITH (
-                connector.class = 'io.debezium.connector.jdbc.JdbcSinkConnector', connection.username = '{_sinks.User}',
-                connection.url = 'jdbc:postgresql://127.0.0.1:{_sinks.Proxy.Number}/{_sinks.Name}',
-                'insert.mode' = 'upsert', 'delete.enabled' = true, 'primary.key.mode' = 'record_key',
-                'schema.evolution' = 'basic')
-                """);
+            var properties = string.Join(", ", _scene.Sinks.Properties.Select(it => $"'{it.Key}' = '{it.Value}'"));
+            await RunAsync($"CREATE SINK {view.Name}_sink FROM {view.Name} WITH ({properties})");
         }
     }
 
@@ -121,7 +111,7 @@ internal sealed partial class LiveViews : IAsyncDisposable
                 if (sql.Notices != "")
                     break;
                 Assert.True(difference is null, $"There is no warning, but {difference}");
-                var written = view.HasSink && JudgesSinks ? await RowsAsync(_sinks, read) : expected;
+                var written = view.HasSink && JudgesSinks ? await RowsAsync(_scene.Sinks.Database, read) : expected;
                 if (Comparison.Between($"rows of the sink of {view.Name}", expected, written) is { } lack)
                     return lack;
             }

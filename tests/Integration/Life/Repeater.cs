@@ -6,11 +6,13 @@ internal sealed class Repeater(TimeSpan interval, Func<Task> action) : IAsyncDis
     private PeriodicTimer? _timer;
     private Task _running = Task.CompletedTask;
 
+    public TimeSpan Interval { get; set; } = interval;
+
     public void Start()
     {
         if (_timer is not null)
             return;
-        _timer = new PeriodicTimer(interval);
+        _timer = new PeriodicTimer(Interval);
         _running = RunAsync(_timer);
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
 
 namespace Millrace.Integration.Life;
 
@@ -12,20 +13,32 @@ internal sealed class Scene : IAsyncDisposable
     private readonly ConcurrentQueue<string> _script = new();
     private readonly Stopwatch _age = Stopwatch.StartNew();
 
-    public Scene(History history, LifeOptions options)
+    public Scene(History history, LifeOptions options, SharedServers servers)
     {
+        Slowness = options.HasRestores ? 8 : 1;
         Source = Database.Of(history.Product, Side.Source);
-        Target = Database.Of(history.Product, Side.Target);
-        Application = new Application(Source, history.Seed, history.HasOddTables && !options.IsReleased);
+        Target = options.Target is { } store
+            ? TargetStores.Of(store, servers)
+            : Database.Of(history.Product, Side.Target);
+        HasStore = options.Target is not null;
+        Application = new Application(Source, history.Seed, history.HasOddTables && !options.IsReleased, HasStore);
         Definition.SetsIdentities = Source is PostgresDatabase && Application.Oddities.Count > 0;
         User = new User(Millrace, options.IsReleased, Note) { Fixing = fix => Definition.Follow(fix, Copied) };
-        Reader = new TargetReader(Target, () => Copied);
+        Reader = new TargetReader(Target as Database, () => Copied, Slowness);
+        Application.Writer.Interval *= Slowness;
+        Sinks = new PlainSinks(this);
         Views = new LiveViews(this) { JudgesSinks = !history.Has(StepKind.PastDirectory) };
     }
 
+    /// <summary>Stretches the pauses of background work, where one server has many targets to write.</summary>
+    public int Slowness { get; }
+
     public Database Source { get; }
 
-    public Database Target { get; }
+    public Store Target { get; }
+
+    /// <summary>Whether the target is one of <see cref="TargetStores"/>.</summary>
+    public bool HasStore { get; }
 
     public Deployment Millrace { get; } = new();
 
@@ -39,6 +52,8 @@ internal sealed class Scene : IAsyncDisposable
 
     public LiveViews Views { get; }
 
+    public PlainSinks Sinks { get; }
+
     /// <summary>The pipeline's tables, without the ledger.</summary>
     public IEnumerable<Table> Copied => Application.Tables.Where(table => !Definition.Excluded.Contains(table));
 
@@ -49,7 +64,16 @@ internal sealed class Scene : IAsyncDisposable
     public void Note(string text) => _script.Enqueue(
         $"{Age.TotalSeconds,6:0.0}  {text[..Math.Min(text.Length, MaxNoteLength)].ReplaceLineEndings(" ")}");
 
-    public void Replicate() => User.Start(["replicate", Source.Url, Target.Url, .. Definition.Options()]);
+    /// <param name="listed">The target's tables.</param>
+    public string TargetNameOf(string table, List<string> listed) => HasStore
+        ? TargetStores.NameIn(listed, Definition.TargetNameOf(table))
+        : Definition.TargetNameOf(table);
+
+    public Table CopyOf(Table table, List<string> listed) =>
+        new(table.Number, TargetNameOf(table.Name, listed), table.Key);
+
+    public void Replicate(params string[] options) =>
+        User.Start(["replicate", Source.Url, Target.Url, .. Definition.Options(), .. options]);
 
     public async ValueTask DisposeAsync()
     {
@@ -59,6 +83,7 @@ internal sealed class Scene : IAsyncDisposable
         await Application.DisposeAsync();
         await Reader.DisposeAsync();
         await Views.DisposeAsync();
+        await Sinks.DisposeAsync();
         await Source.DisposeAsync();
         await Target.DisposeAsync();
         User.Dispose();

@@ -136,6 +136,7 @@ internal sealed class SchemaChanges(Scene scene, Random random)
 
     private async Task LackKeyAsync(Table table)
     {
+        table.MayBeRefused = scene.HasStore;
         var drop = IsPostgres ? $"REPLICA IDENTITY FULL, DROP CONSTRAINT key{table.Number}" : "DROP PRIMARY KEY";
         await RunAsync($"ALTER TABLE {table.Name} {drop}");
         await Application.WriteAsync(random.Next(12));
@@ -151,6 +152,8 @@ internal sealed class SchemaChanges(Scene scene, Random random)
     private async Task RenameTableAsync(Table table)
     {
         var name = NewName("renamed");
+        if (scene.HasStore)
+            scene.Reader.Excuse(table); // A store loads it as a new table.
         await RunAsync($"ALTER TABLE {table.Name} RENAME TO {name}");
         table.Name = name;
     }

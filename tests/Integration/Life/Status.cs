@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Xunit.Sdk;
 
 namespace Millrace.Integration.Life;
 
@@ -10,9 +11,13 @@ internal sealed class Status(JsonNode json)
     private static readonly JsonSerializerOptions Readable =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public string State => $"{json["state"]}";
+    private readonly JsonNode _json = json;
 
-    public TimeSpan Lag => TimeSpan.FromSeconds((double?)json["lag_seconds"] ?? 0);
+    public string State => $"{_json["state"]}";
+
+    /// <summary>A pipeline has a lag in every state, so a status without one fails when it is read.</summary>
+    public TimeSpan Lag { get; } = TimeSpan.FromSeconds(
+        (double?)json["lag_seconds"] ?? throw FailException.ForFailure($"The status has no lag: {json}"));
 
     /// <summary>The names, without their schema, of the tables that are set aside or are coming back.</summary>
     public IEnumerable<string> SetAside => TablesIn("waiting", "copying", "indexing")
@@ -20,7 +25,7 @@ internal sealed class Status(JsonNode json)
         .Select(table => $"{table["name"]}".Split('.')[^1]);
 
     public bool NeedsUser =>
-        State == "failed" || TablesIn("set_aside").Any() || (State == "following" && json["problem"] is not null);
+        State == "failed" || TablesIn("set_aside").Any() || (State == "following" && _json["problem"] is not null);
 
     public bool IsCopying => State is "copying" or "indexing" || TablesIn("copying", "indexing").Any();
 
@@ -28,15 +33,15 @@ internal sealed class Status(JsonNode json)
 
     /// <summary>Why the pipeline needs the user.</summary>
     public string Message => State == "failed"
-        ? $"{json["problem"]}"
+        ? $"{_json["problem"]}"
         : string.Join('\n', TablesIn("set_aside").Select(table => $"{table["reason"]}\nFix: {table["fix"]}")
-            .Prepend($"{json["problem"]}"));
+            .Prepend($"{_json["problem"]}"));
 
     public static Status Unavailable(string reason) =>
-        new(new JsonObject { ["state"] = "unavailable", ["problem"] = reason });
+        new(new JsonObject { ["state"] = "unavailable", ["problem"] = reason, ["lag_seconds"] = 0.0 });
 
-    public override string ToString() => json.ToJsonString(Readable);
+    public override string ToString() => _json.ToJsonString(Readable);
 
     private IEnumerable<JsonNode> TablesIn(params string[] states) =>
-        (json["tables"]?.AsArray() ?? []).OfType<JsonNode>().Where(table => states.Contains($"{table["state"]}"));
+        (_json["tables"]?.AsArray() ?? []).OfType<JsonNode>().Where(table => states.Contains($"{table["state"]}"));
 }

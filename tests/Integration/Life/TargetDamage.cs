@@ -49,10 +49,16 @@ internal sealed class TargetDamage(Scene scene, Judge judge, Random random)
             scene.User.Start("pipeline", "verify", User.Pipeline, "--repair");
     }
 
-    private Task DropAsync(Table table)
+    private async Task DropAsync(Table table)
     {
         scene.Note($"target: drop {table.Name}");
-        return scene.Target.DropAsync(table);
+        await scene.Target.DropAsync(scene.CopyOf(table, await scene.Target.TablesAsync()));
+    }
+
+    private async Task ChangeAsync(params IEnumerable<Change> changes)
+    {
+        var listed = await scene.Target.TablesAsync();
+        await scene.Target.CommitAsync(changes.Select(it => it with { Table = scene.CopyOf(it.Table, listed) }));
     }
 
     private async Task ChangeRowsAsync(Table table)
@@ -66,14 +72,14 @@ internal sealed class TargetDamage(Scene scene, Judge judge, Random random)
         ];
         var described = changes.Select(change => $"{change.GetType().Name} {change.Row}");
         scene.Note($"target: in {table.Name}, {string.Join(", ", described)}");
-        await scene.Target.CommitAsync(changes);
+        await ChangeAsync(changes);
     }
 
     private async Task RemoveLargeValueAsync(Table table)
     {
         var row = random.Pick<int>(await Application.NumbersAsync(table));
         scene.Note($"target: delete row {row} of {table.Name}; source: update it, but not its large value");
-        await scene.Target.CommitAsync(new Delete(table, row));
+        await ChangeAsync(new Delete(table, row));
         await Application.CommitAsync(new Update(table, row, new() { ["amount"] = 1L }));
     }
 
@@ -85,7 +91,7 @@ internal sealed class TargetDamage(Scene scene, Judge judge, Random random)
         scene.Note($"target: insert row {stray.Row} into {table.Name}; source: insert {refused.Row} with its email");
         if (scene.Target is MongoDatabase mongo)
             await mongo.GuardEmailsAsync(table);
-        await scene.Target.CommitAsync(stray);
+        await ChangeAsync(stray);
         await Application.CommitAsync(refused);
     }
 

@@ -8,17 +8,18 @@ namespace Millrace.Integration.Life;
 /// </summary>
 internal sealed class TargetReader : IAsyncDisposable
 {
-    private readonly Database _target;
+    private readonly Database? _target;
     private readonly Func<IEnumerable<Table>> _tables;
     private readonly Repeater _repeater;
     private readonly Dictionary<Table, Balance> _torn = [];
     private readonly HashSet<Table> _excused = [];
 
-    public TargetReader(Database target, Func<IEnumerable<Table>> tables)
+    /// <param name="target">Null if it has no transactions.</param>
+    public TargetReader(Database? target, Func<IEnumerable<Table>> tables, int slowness)
     {
         _target = target;
         _tables = tables;
-        _repeater = new Repeater(TimeSpan.FromMilliseconds(40), ReadAsync);
+        _repeater = new Repeater(TimeSpan.FromMilliseconds(40 * slowness), ReadAsync);
     }
 
     /// <summary>How many snapshots were read.</summary>
@@ -44,6 +45,8 @@ internal sealed class TargetReader : IAsyncDisposable
     /// <summary>A read fails while the target is down or has yet to follow a migration.</summary>
     private async Task ReadAsync() => await Record.ExceptionAsync(async () =>
     {
+        if (_target is null)
+            return;
         var table = Random.Shared.Pick(_tables());
         var balance = await _target.BalanceAsync(table);
         Reads++;

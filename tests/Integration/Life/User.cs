@@ -31,6 +31,8 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
     /// <summary>Whether a message has asked for consent to overwrite the target in this step, and got it.</summary>
     public bool HasConsented => _fixes.Exists(fix => fix.Contains("--overwrite-target", StringComparison.Ordinal));
 
+    public bool HasResynced => _fixes.Exists(fix => fix.Contains("resync", StringComparison.Ordinal));
+
     public bool HasFixed => _fixes.Count > 0;
 
     public bool IsWaitingForCommand => _command is not null;

@@ -53,6 +53,13 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         Assert.Contains("key 5 differs in id", report);
         await CommandAsync(0, "verify", "--repair");
         Assert.Equal(["7|NULL|10115", "NULL|NULL|01067"], await target.LinesAsync("SELECT id, x, zip FROM things"));
+
+        await Collection("things").Database.DropCollectionAsync("things", Token);
+        Assert.Contains($"alter {_name} --allow-drops", await CommandAsync(1, "verify"));
+        Assert.Equal(["2"], await target.LinesAsync("SELECT count(*) FROM things"));
+        await CommandAsync(0, "alter", "--allow-drops");
+        await CommandAsync(0, "verify");
+        Assert.Equal(["0"], await target.LinesAsync("SELECT count(*) FROM things"));
         await CommandAsync(0, "delete");
     }
 

@@ -279,6 +279,32 @@ public sealed class MigratedPipelineTests(PipelineServers servers, BinlogServers
     }
 
     [Fact]
+    public async Task RedshiftContinuesAfterARetypedSortKeyAndATooLargeValue()
+    {
+        await using var redshift = new RedshiftStandIn(await servers.PostgresAsync(), minio: null);
+        await using var pipeline = await NewAsync("postgresql", "postgresql", Plain,
+            "ALTER TABLE t ADD n int DEFAULT 3, ADD share numeric, ADD doc jsonb");
+        pipeline.TargetUrl = $"redshift://postgres@127.0.0.1:{redshift.Port}/{_name}_copy?sslmode=disable";
+        var plan = await pipeline.ReplicateAsync("--dry-run");
+        Assert.Contains("""DISTKEY ("id") SORTKEY ("id")""", plan);
+        Assert.Contains("18 of them after the point: public.t (share)", plan);
+        Assert.Contains("more than 65535 bytes: public.t (doc)", plan);
+        await pipeline.ReplicateAsync("--allow-drops");
+        await pipeline.UntilEqualAsync(withDdl: false);
+
+        // The generated column makes PostgreSQL refuse the drop, as Redshift does.
+        await pipeline.Target.RunAsync("COMMENT ON COLUMN t.n IS 'sort key'",
+            "ALTER TABLE t ADD sorted int GENERATED ALWAYS AS (n) STORED");
+        await pipeline.Source.RunAsync("ALTER TABLE t ALTER n TYPE bigint; UPDATE t SET n = 5000000000 WHERE id = 1");
+        await pipeline.UntilEqualAsync(withDdl: false);
+
+        await pipeline.Source.RunAsync("UPDATE t SET doc = to_jsonb(repeat('x', 70000)) WHERE id = 1");
+        await pipeline.UntilFailedAsync($"alter {_name} --exclude-columns t.doc");
+        await pipeline.CommandAsync(0, "alter", "--exclude-columns", "t.doc");
+        await pipeline.CommandAsync(0, "verify");
+    }
+
+    [Fact]
     public async Task AChangeThatTheBinlogHasInPartNeedsOneCommand()
     {
         await using var pipeline = await NewAsync("mysql", "mysql", Plain);

@@ -50,6 +50,23 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         await pipeline.UntilEqualAsync();
     }
 
+    /// <summary>A trigger gives the answer of Aurora while it is patched.</summary>
+    [Fact]
+    public async Task ATransactionThatMaintenanceAbortsIsRetried()
+    {
+        const string Aborted = "The last transaction was aborted due to Zero Downtime Patch. Please retry.";
+        await using var pipeline = await NewAsync(Postgres, "mysql", Shop);
+        await pipeline.ReplicateAsync();
+        await pipeline.Target.RunAsync("CREATE TRIGGER patch BEFORE INSERT ON accounts FOR EACH ROW "
+            + $"SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1105, MESSAGE_TEXT = '{Aborted}'");
+
+        await pipeline.Source.RunAsync("INSERT INTO accounts VALUES (5, 'e')");
+        await pipeline.UntilStatusAsync("Zero Downtime Patch");
+        await pipeline.Target.RunAsync("DROP TRIGGER patch");
+
+        await pipeline.UntilEqualAsync(withDdl: false);
+    }
+
     [Fact]
     public async Task ARowThatAConstraintRefusesAtTheSwitchIsNamed()
     {
@@ -224,7 +241,7 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
     public async Task ALargeRowArrivesByTheLogAndByACopy(int megabytes)
     {
         await using var pipeline = await NewAsync(Postgres, Postgres, Docs);
-        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.ReplicateAsync();
         var digests = await pipeline.Source.LinesAsync(
             $"INSERT INTO docs VALUES (1, NULL, repeat(md5('a'), {megabytes} * 31250)) RETURNING md5(body)");
         var hasRow = $"SELECT 1 FROM docs WHERE id = 1 AND n IS NULL AND md5(body) = '{digests[0]}'";

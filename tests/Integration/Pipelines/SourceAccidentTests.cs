@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
+using Millrace.Broker.Io.Audit;
 using Millrace.Integration.Capture;
+using Millrace.Integration.Chaos;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Upgrade.Recorded;
@@ -43,6 +45,86 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         await CaptureAsync("resume");
 
         Assert.Equal("resync", await FixAsync("slot_dropped"));
+    }
+
+    [Fact]
+    public async Task AMajorUpgradeNeedsOneCommand()
+    {
+        var newest = PrivatePostgres.Newest();
+        Assert.SkipWhen(newest == PrivatePostgres.Binaries(), "there is only one version of PostgreSQL");
+        await CreateAsync();
+        await FollowAsync();
+        await StopCaptureAsync();
+        await WriteAsync();
+
+        await _postgres.UpgradeAsync(newest);
+        await CaptureAsync("resume");
+
+        await FixAsync("", withDdl: false);
+    }
+
+    [Fact]
+    public async Task APauseOf400DaysNeedsNoCopyAndItsMigrationsAreAudited()
+    {
+        string[] launcher = [.. FakeClock.Launcher(FakeClock.Require()), "FAKETIME=+400d"];
+        var audit = Directory.CreateTempSubdirectory("audit-");
+        await using var server = await MillraceServer.Start(
+            "--set", "log.cleaner.backoff.ms=100", "--set", "log.retention.check.interval.ms=100",
+            "--set", "audit.log.enable=true", "--set", $"audit.log.dir={audit.FullName}");
+        await CreateAsync(server: server);
+        await FollowAsync();
+        await _pipeline.CommandAsync(0, "pause");
+        await Source.RunAsync("DELETE FROM accounts WHERE id = 3", "ALTER TABLE accounts ADD later int",
+            "UPDATE accounts SET later = id WHERE id < 9");
+        await _postgres.ConfirmedAsync((await Source.LinesAsync(Slots))[0], () => server.Errors);
+
+        await server.Kill();
+        server.Environment = launcher;
+        await server.StartAgain();
+        await _pipeline.CommandAsync(0, "resume");
+        await _pipeline.UntilEqualAsync();
+        await _pipeline.Target.RunAsync("DELETE FROM accounts WHERE id IN (1, 2)");
+        await _pipeline.CommandAsync(0, "resync");
+        await _pipeline.UntilEqualAsync();
+
+        await _pipeline.DisposeAsync();
+        _pipeline = null!;
+        await server.Terminate();
+
+        // The capture repairs the tables' topics at its own pace, and audits that under its own name.
+        var audited = AuditFiles.Newest(audit.FullName).Where(it => it.Event.Resource == _name)
+            .ToLookup(it => it.Event.Action, it => it.Event.Detail);
+        Assert.Contains(audited["PipelineDdl"], sql => sql.Contains("later", StringComparison.Ordinal));
+        Assert.Equal(["repaired public.accounts: 2 rows differed"], audited["PipelineRepair"]);
+        audit.Delete(recursive: true);
+    }
+
+    /// <summary>A login trigger gives the answers of Aurora during a failover, and of Neon's proxy.</summary>
+    [Fact]
+    public async Task MaintenanceOfEitherDatabaseNeedsNoCommand()
+    {
+        await CreateAsync(PrivatePostgres.Newest());
+        var target = await TestDatabase.CreateAsync(_postgres, "copy");
+        await target.RunAsync("ALTER DATABASE copy OWNER TO app");
+        _pipeline.TargetUrl = $"postgresql://app@127.0.0.1:{_postgres.Port}/copy";
+        await _pipeline.ReplicateAsync();
+
+        await RefuseLoginsAsync(target, "XX000", "Could not connect to compute node");
+        await RefuseLoginsAsync(Source, "55000", "replication slots cannot be used on RO (Read Only) node");
+
+        async Task RefuseLoginsAsync(TestDatabase database, string state, string message)
+        {
+            await database.RunAsync($"""
+                CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+                  IF session_user = 'app' THEN RAISE '{message}' USING ERRCODE = '{state}'; END IF; END $$;
+                CREATE EVENT TRIGGER maintenance ON login EXECUTE FUNCTION refuse()
+                """, EndSessions);
+            await WriteAsync();
+            await _pipeline.UntilStatusAsync(message);
+            await database.RunAsync("DROP FUNCTION refuse CASCADE");
+            var rows = await Source.LinesAsync(Rows);
+            await _pipeline.UntilAsync(async _ => rows.SequenceEqual(await target.LinesAsync(Rows)), () => state);
+        }
     }
 
     [Fact]
@@ -291,7 +373,7 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         _pipeline.UntilAsync(_ => _postgres.ScalarAsync<bool>(_name, condition), () => condition);
 
     /// <summary>Runs the command that the stop names, and returns it without the pipeline's name.</summary>
-    private async Task<string> FixAsync(string cause)
+    private async Task<string> FixAsync(string cause, bool withDdl = true)
     {
         await _pipeline.UntilStatusAsync("\"failed\"");
         var status = await _pipeline.CommandAsync(1, "status");
@@ -299,7 +381,7 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         var fix = Regex.Match(status, $"Fix:.*'millrace pipeline (\\w+) {_name}([^']*)'").Groups;
         await _pipeline.CommandAsync(0, fix[1].Value, fix[2].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries));
         await WriteAsync();
-        await _pipeline.UntilEqualAsync();
+        await _pipeline.UntilEqualAsync(withDdl);
         return fix[1].Value + fix[2].Value;
     }
 }

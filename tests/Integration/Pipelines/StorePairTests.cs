@@ -181,14 +181,18 @@ public sealed class StorePairTests(Servers servers)
         await CreateOrdersAsync();
         await using var search = await StoreTarget.StartAsync(new SearchTarget());
         await using var server = await MillraceServer.Start();
+        await Postgres.SqlAsync(_name,
+            "CREATE TABLE long (k varchar(129) PRIMARY KEY); CREATE TABLE plain (k text PRIMARY KEY, v varchar(200))");
 
-        await CopyAndChangeAsync(server, $"{scheme}://127.0.0.1:{search.Port}/shop?sslmode=disable");
+        var output = await CopyAndChangeAsync(server, $"{scheme}://127.0.0.1:{search.Port}/shop?sslmode=disable");
+        Assert.Contains("keys of more than 512 bytes: public.long (k)", output);
+        Assert.DoesNotContain("public.plain (", output);
         await search.SendAsync(HttpMethod.Post, "shop_orders/_refresh");
         var found = await search.SendAsync(HttpMethod.Get, "shop_orders/_search");
         var hit = Assert.Single(found["hits"]!["hits"]!.AsArray());
         Assert.Equal(7, (decimal)hit!["_source"]!["total"]!);
 
-        await search.SendAsync(HttpMethod.Delete, "shop_orders");
+        await search.SendAsync(HttpMethod.Delete, $"{hit["_index"]}");
         await Poll.Until(() => server.Errors.Contains("has lost it", StringComparison.Ordinal), () => server.Errors);
         await server.RunAsync(0, "pipeline", "verify", _name);
         await server.RunAsync(0, "pipeline", "delete", _name);
@@ -217,10 +221,11 @@ public sealed class StorePairTests(Servers servers)
     private static Task<List<BsonDocument>> AllAsync(IMongoCollection<BsonDocument> collection) =>
         collection.Find(new BsonDocument()).Sort("{_id: 1}").ToListAsync();
 
-    private async Task CopyAndChangeAsync(MillraceServer server, string target)
+    /// <summary>Returns what <c>replicate</c> has printed.</summary>
+    private async Task<string> CopyAndChangeAsync(MillraceServer server, string target)
     {
-        Assert.Contains("infinite decimals: public.orders (total)",
-            await server.RunAsync(0, "replicate", PostgresUrl, target));
+        var output = await server.RunAsync(0, "replicate", PostgresUrl, target);
+        Assert.Contains("infinite decimals: public.orders (total)", output);
         await Postgres.SqlAsync(_name, Change);
         Assert.Contains("1 rows of the source, 0 differ", await server.RunAsync(0, "pipeline", "verify", _name));
 
@@ -232,6 +237,7 @@ public sealed class StorePairTests(Servers servers)
         await server.RunAsync(0, "pipeline", "resync", _name);
         await server.RunAsync(0, "pipeline", "resume", _name);
         await server.RunAsync(0, "pipeline", "verify", _name);
+        return output;
     }
 
     private async Task CreateOrdersAsync()

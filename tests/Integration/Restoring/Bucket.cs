@@ -53,12 +53,20 @@ internal sealed class Bucket : IDisposable
     public Task<MillraceServer> StartAsync(string data, params string[] settings) =>
         MillraceServer.StartIn(PathOf(data), Set([.. Settings, .. settings]));
 
+    /// <summary>A server that is not started yet.</summary>
+    public MillraceServer Server(string data, params string[] settings) =>
+        MillraceServer.In(PathOf(data), Set([.. Settings, .. settings]));
+
     public string[] Command(params string[] arguments) => ["restore", Url, .. Set(Settings), .. arguments];
 
     /// <summary>Returns all that the command prints.</summary>
-    public async Task<string> RunAsync(int code, params string[] arguments)
+    public Task<string> RunAsync(int code, params string[] arguments) => OutputAsync(code, Command(arguments));
+
+    public Task<string> VerifyAsync(int code) => OutputAsync(code, ["backup", "verify", .. Set(Settings)]);
+
+    private static async Task<string> OutputAsync(int code, string[] command)
     {
-        var (exit, output, errors) = await InProcess.Try("", Command(arguments));
+        var (exit, output, errors) = await InProcess.Try("", command);
         Assert.True(exit == code, output + errors);
         TestContext.Current.TestOutputHelper?.WriteLine(output + errors);
         return output + errors;
@@ -85,5 +93,5 @@ internal sealed class Bucket : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private static string[] Set(IEnumerable<string> settings) => [.. settings.SelectMany(it => new[] { "--set", it })];
+    public static string[] Set(IEnumerable<string> settings) => [.. settings.SelectMany(it => new[] { "--set", it })];
 }

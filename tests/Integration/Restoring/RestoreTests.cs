@@ -91,6 +91,8 @@ public sealed class RestoreTests : IDisposable
         await using var copy = await _bucket.StartAsync("copy");
         await new CommandLine(copy.Bootstrap).Feed("b\n", "produce orders");
         await Poll.Until(() => copy.Errors.Contains("--adopt"), () => copy.Errors);
+        await using (var storeless = await MillraceServer.StartIn(_bucket.PathOf("stranger")))
+            Assert.Equal(0, await storeless.Terminate());
         await using (var stranger = await _bucket.StartAsync("stranger"))
             await Poll.Until(() => stranger.Errors.Contains("its own prefix"), () => stranger.Errors);
         Assert.Equal(0, await copy.Terminate());
@@ -136,7 +138,7 @@ public sealed class RestoreTests : IDisposable
         var roots = _bucket.Objects("cluster/root");
         await using (var interrupted = MillraceServer.Run(_bucket.Command(arguments)))
         {
-            await Poll.Often(() => !File.Exists(roots[^1]), () => interrupted.Errors);
+            await Poll.Often(() => _bucket.Objects("cluster/root").Except(roots).Any(), () => interrupted.Errors);
             await interrupted.Kill();
         }
 
@@ -197,7 +199,8 @@ public sealed class RestoreTests : IDisposable
         using var producer = Transactional(old.Bootstrap, "shop");
         await producer.CommitAsync("committed", "history");
         producer.BeginTransaction();
-        await producer.SendAsync("delays every later point", "orders");
+        await producer.SendAsync("open", "orders");
+        await cli.Feed("delays every later point\n", "produce orders");
         await cli.Run("config set topic/history remote.storage.enable=true");
         await UploadedAsync(old.Bootstrap, "history", 2);
         await Poll.Until(

@@ -11,16 +11,11 @@ public sealed class RestoredPipelineTests
     private const string Rows = "SELECT coalesce(string_agg(id || '=' || price, ',' ORDER BY id), '') FROM orders";
 
     [Fact(Explicit = true)]
-    public async Task TheSourceReportsTheGapAndAResyncRepairsTheSinkAndTheView()
+    public async Task APlainSourceItsSinkAndAViewHealAndASharedTableKeepsItsRows()
     {
-        await using var postgres = await PrivatePostgres.StartAsync();
-        foreach (var database in new[] { "shop", "copy" })
-        {
-            await postgres.CreateDatabaseAsync(database);
-            await postgres.SqlAsync(database, "CREATE TABLE orders (id int PRIMARY KEY, price int)");
-        }
-
-        await postgres.SqlAsync("shop", "INSERT INTO orders SELECT n, n FROM generate_series(1, 20) n");
+        await using var postgres = await StartAsync();
+        await postgres.SqlAsync(
+            "copy", "CREATE TABLE shared (LIKE orders INCLUDING ALL); INSERT INTO shared SELECT 900");
         using var bucket = new Bucket();
         bucket.Settings.Add("sql.listeners=127.0.0.1:0");
         await bucket.AddMasterKeyAsync();
@@ -28,6 +23,8 @@ public sealed class RestoredPipelineTests
         await using var old = await bucket.StartAsync("old");
         await RunAsync(old, "connector", "create", source);
         await RunAsync(old, "connector", "create", sink);
+        string[] shared = ["connector", "create", sink, "-c", "name=shared", "-c", "collection.name.format=shared"];
+        await RunAsync(old, shared);
         await RunAsync(old, "connector", "create", source, "-c", "name=local", "-c", "topic.prefix=local",
             "-c", "slot.name=local", "-c", "topic.creation.default.remote.storage.enable=false");
         await postgres.ConfirmedAsync("local", () => old.Errors);
@@ -38,27 +35,34 @@ public sealed class RestoredPipelineTests
             """);
         await SummedAsync(old);
 
-        // The next start takes the last restore point.
-        Assert.Equal(0, await old.Terminate());
-        var stopped = DateTimeOffset.UtcNow;
-        await old.StartAgain();
-        await bucket.BackedUpAsync(() => old.Errors, stopped);
-        await postgres.SqlAsync("shop", "UPDATE orders SET price = price * 2; DELETE FROM orders WHERE id = 1");
+        await RunAsync(old, "backup", "now");
+        await postgres.SqlAsync("shop",
+            "UPDATE orders SET price = price * 2; DELETE FROM orders WHERE id = 1; INSERT INTO orders VALUES (100, 7)");
         await CopiedAsync(old);
+        await SharedHasAsync(old, "100,900");
         await postgres.ConfirmedAsync("shop", () => old.Errors);
         await old.Kill();
-        await postgres.SqlAsync("shop", "UPDATE orders SET price = price + 100; DELETE FROM orders WHERE id = 2");
+        await postgres.SqlAsync("shop", "UPDATE orders SET price = price + 9; DELETE FROM orders WHERE id IN (2, 100)");
 
         Assert.Matches(@"-changelog +1 +20(.|\n)*Source shop continues", await bucket.RestoreAsync("new"));
         await using var restored = await bucket.StartAsync("new");
-        await Poll.Until(() => restored.Errors.Contains("can no longer be read"), () => restored.Errors);
-        Assert.Matches("(?i)local .*stopped", await RunAsync(restored, "connector", "list"));
-        Assert.Contains("sum=210;", await SqlAsync(restored, "SELECT * FROM total"));
-        await RunAsync(restored, "connector", "create", source, "--replace", "-c", "gap.policy=resync");
         await CopiedAsync(restored);
         await SummedAsync(restored);
-        Assert.Contains("is moved back", restored.Errors);
-        TestContext.Current.TestOutputHelper!.WriteLine(restored.Errors);
+        Assert.Matches("(?i)local .*stopped", await RunAsync(restored, "connector", "list"));
+
+        // The sink cannot tell its lost row from the one that was there before it.
+        await Poll.Until(() => restored.Errors.Contains("not known to have been empty"), () => restored.Errors);
+        await SharedHasAsync(restored, "100,900");
+        var verdict = await InProcess.Try("", "connector", "verify", "shared", "--http", restored.Http);
+        Assert.NotEqual(0, verdict.Code);
+        Assert.Contains("restore.repair=all", verdict.Output);
+        await RunAsync(restored, [.. shared, "--replace", "-c", "restore.repair=all"]);
+        await SharedHasAsync(restored, "");
+
+        Task SharedHasAsync(MillraceServer server, string ids) => Poll.Until(
+            async () => ids == await postgres.ScalarAsync<string>(
+                "copy", "SELECT coalesce(string_agg(id::text, ',' ORDER BY id), '') FROM shared WHERE id > 20"),
+            () => server.Errors);
 
         async Task CopiedAsync(MillraceServer server)
         {
@@ -72,6 +76,85 @@ public sealed class RestoredPipelineTests
             await Poll.Until(
                 async () => (await SqlAsync(server, "SELECT * FROM total")).Contains(sum), () => server.Errors);
         }
+    }
+
+    [Theory]
+    [InlineData("cutover shop", "cutover shop --undo")]
+    [InlineData("alter shop --mask orders.note", "alter shop --mask orders.note", Explicit = true)]
+    public async Task APipelineDoesNotUndoACommandThatItsBackupLacks(string command, string fix)
+    {
+        await using var postgres = await StartAsync();
+        using var bucket = new Bucket();
+        await bucket.AddMasterKeyAsync();
+        await using var old = await bucket.StartAsync("old");
+        var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
+        await RunAsync(old, "replicate", $"{url}/shop", $"{url}/copy");
+        await RunAsync(old, "backup", "now");
+        await old.Kill();
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await old.StartAgain();
+        await UntilAsync(old, "following");
+        await RunAsync(old, ["pipeline", .. command.Split(' ')]);
+        if (command.Contains("--mask"))
+        {
+            await Poll.Until(
+                () => postgres.ScalarAsync<bool>("copy", "SELECT bool_or(content ~ '--mask') FROM millrace_pipelines"),
+                () => old.Errors);
+        }
+        await old.Kill();
+        await postgres.SqlAsync("copy", "INSERT INTO orders VALUES (100, 7)");
+        await early.RestoreTo(bucket.PathOf("store"));
+
+        await bucket.RestoreAsync("new");
+        await using var restored = await bucket.StartAsync("new");
+
+        await UntilAsync(restored, $"run 'millrace pipeline {fix}'");
+        Assert.EndsWith("100=7", await postgres.ScalarAsync<string>("copy", Rows));
+        await RunAsync(restored, ["pipeline", .. fix.Split(' ')]);
+        var rows = await postgres.ScalarAsync<string>("shop", Rows);
+        await Poll.Until(async () => await postgres.ScalarAsync<string>("copy", Rows) == rows, () => restored.Errors);
+
+        static Task UntilAsync(MillraceServer server, string text) => Poll.Until(
+            async () => (await InProcess.Try("", "pipeline", "status", "shop", "--http", server.Http)) is var status
+                && status.Output.Contains(text) && !status.Output.Contains("retrying"),
+            () => server.Errors);
+    }
+
+    [Fact]
+    public async Task ARehearsalStartsNoConnector()
+    {
+        await using var postgres = await StartAsync();
+        using var bucket = new Bucket();
+        await bucket.AddMasterKeyAsync();
+        await using var old = await bucket.StartAsync("old");
+        var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
+        await RunAsync(old, "replicate", $"{url}/shop", $"{url}/copy");
+        await old.Terminate();
+
+        await bucket.RunAsync(0, "--data", bucket.PathOf("new"), "--stop-connectors");
+        await using var restored = await bucket.StartAsync("new");
+
+        var states = "";
+        await Poll.Until(async () =>
+        {
+            states = (await InProcess.Try("", "connector", "list", "--http", restored.Http)).Output;
+            return states.Split('\n').Count(line => line.Contains("STOPPED")) == 2;
+        }, () => states + restored.Errors);
+        Assert.False(await postgres.ScalarAsync<bool>("shop", "SELECT bool_or(active) FROM pg_replication_slots"));
+    }
+
+    private static async Task<PrivatePostgres> StartAsync()
+    {
+        PrivatePostgres.Require();
+        var postgres = await PrivatePostgres.StartAsync();
+        foreach (var database in new[] { "shop", "copy" })
+        {
+            await postgres.CreateDatabaseAsync(database);
+            await postgres.SqlAsync(database, "CREATE TABLE orders (id int PRIMARY KEY, price int, note text)");
+        }
+
+        await postgres.SqlAsync("shop", "INSERT INTO orders SELECT n, n FROM generate_series(1, 20) n");
+        return postgres;
     }
 
     private static (string Source, string Sink) WriteConnectors(Bucket bucket, int port)

@@ -59,6 +59,19 @@ public sealed class ApplicationQueryTests(Servers servers) : IAsyncLifetime
         """,
         Nested,
         "SELECT id FROM orders WHERE state = 'paid'::state",
+
+        // These rely on the order of a function's rows, of VALUES or of a subquery.
+        "SELECT id, (SELECT jsonb_agg(e) FROM jsonb_array_elements(jsonb_build_array(9, x, y)) e) FROM a",
+        "SELECT id, ARRAY(SELECT unnest(ARRAY[9, x, y])), (SELECT e FROM unnest(ARRAY[9, y]) e LIMIT 1) AS f FROM a",
+        "SELECT id, (SELECT string_agg(v, '/') FROM (VALUES ('z'), (s), ('b')) t (v)) FROM a",
+        "SELECT id, array_agg(f) FROM a LEFT JOIN unnest(ARRAY[9, x]) e ON true, unnest(ARRAY[e, 0]) f GROUP BY id",
+        """
+        WITH parts AS (SELECT id, e FROM a, LATERAL (SELECT unnest(ARRAY[9, x, y]) AS e) l)
+        SELECT id, string_agg(e::text, '/') FROM parts GROUP BY id
+        """,
+        "SELECT id, n2, e FROM a, LATERAL (SELECT row_number() OVER () AS n2, e FROM unnest(ARRAY[9, y]) e) l",
+        "SELECT row_number() OVER (), lead(id) OVER (), id FROM (SELECT id FROM a ORDER BY x DESC, id) o",
+        """SELECT id, e.* FROM a, json_each_text('{"b": 1, "a": null, "b": "x"}'::json) WITH ORDINALITY e""",
     ];
 
     private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
@@ -128,6 +141,21 @@ public sealed class ApplicationQueryTests(Servers servers) : IAsyncLifetime
             "CREATE MATERIALIZED VIEW late AS SELECT count(*) FILTER (WHERE expires < now()) FROM orders");
         await ChangeAsync("UPDATE orders SET expires = now() + INTERVAL '2 seconds'");
         await Poll.Until(async () => await _sql.RunAsync("TABLE late") is ["3"], () => _server.Errors);
+    }
+
+    /// <summary>PostgreSQL reads a quoted body again at each call, and keeps the labels of any other.</summary>
+    [Fact]
+    public async Task ExchangedLabelsMeanTheSameInFunctionsAsInPostgres()
+    {
+        const string Query = "SELECT id, state, quoted(state), parsed(state) FROM orders";
+        await InBothAsync("""
+            CREATE FUNCTION quoted(s state) RETURNS boolean LANGUAGE sql AS $$ SELECT s = 'paid' $$;
+            CREATE FUNCTION parsed(s state) RETURNS boolean LANGUAGE sql RETURN s = 'paid'
+            """);
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW labeled AS {Query}");
+        await ChangeAsync("ALTER TYPE state RENAME VALUE 'paid' TO 'settled'; "
+            + "ALTER TYPE state RENAME VALUE 'new' TO 'paid'; UPDATE orders SET total = 1");
+        await CompareAsync(Query, "labeled");
     }
 
     private async Task InBothAsync(string sql)

@@ -40,6 +40,10 @@ public sealed partial class DatabaseSourceTests
             await _sql.RunAsync("TABLE v");
             Assert.Equal(number == "NaN", _sql.Notices.Contains("column \"n\" of public.docs has values", Ordinal));
         }
+        await ChangeAsync("INSERT INTO docs VALUES (20, 1, repeat('x', 65 << 20))");
+        Assert.Equal(["1|t"], await _sql.RunAsync("SELECT n, body IS NULL FROM docs WHERE id = 20"));
+        Assert.Contains("column \"body\" of public.docs has values", _sql.Notices, Ordinal);
+        await ChangeAsync("DELETE FROM docs WHERE id = 20");
         await _sql.RunAsync("DROP VIEW v; ALTER TABLE docs ALTER n TYPE text; FLUSH");
         await CompareAsync(Rows);
         Assert.DoesNotContain("has values", _sql.Notices, Ordinal);
@@ -79,6 +83,53 @@ public sealed partial class DatabaseSourceTests
         await RunTheFixAsync();
         Assert.Empty(await _sql.RunAsync("TABLE sales"));
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
+    }
+
+    /// <summary>A database has its template's OIDs, so the second one has them under other names.</summary>
+    [Fact]
+    public async Task AViewKeepsItsMeaningWhenANewDatabaseUsesTheSameOidsOtherwise()
+    {
+        const string Query = "SELECT id, price, amount FROM sales WHERE state = 'paid'";
+        var (first, second) = ($"{_name}_1", $"{_name}_2");
+        await servers.Postgres.CreateDatabaseAsync(first);
+        await servers.Postgres.SqlAsync(first, """
+            CREATE TYPE state AS ENUM ('open', 'paid');
+            CREATE TABLE sales (id int PRIMARY KEY, price int, cost int, amount int, state state);
+            CREATE TABLE refunds (LIKE sales INCLUDING ALL);
+            INSERT INTO sales VALUES (1, 2, 3, 4, 'open'), (5, 6, 7, 8, 'paid');
+            INSERT INTO refunds SELECT -id, -price, -cost, -amount, state FROM sales
+            """);
+        await _postgres.RunAsync($"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{first}'");
+        await _postgres.RunAsync($"CREATE DATABASE {second} TEMPLATE {first}");
+        await servers.Postgres.SqlAsync(second, """
+            ALTER TABLE sales RENAME TO x; ALTER TABLE refunds RENAME TO sales; ALTER TABLE x RENAME TO refunds;
+            ALTER TABLE sales RENAME price TO x; ALTER TABLE sales RENAME cost TO price;
+            ALTER TYPE state RENAME VALUE 'paid' TO 'void'; ALTER TYPE state RENAME VALUE 'open' TO 'paid'
+            """);
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{UrlOf(first)}' FOR ALL TABLES");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW v AS {Query}");
+        await servers.Postgres.SqlAsync(first, "ALTER TABLE sales RENAME amount TO total; UPDATE sales SET total = 9");
+        await _sql.RunAsync("FLUSH");
+
+        await _sql.RunAsync($"ALTER SOURCE {_name} SET (url = '{UrlOf(second)}', overwrite_target); FLUSH");
+
+        await using var judge = await SqlOverPort.OpenAsync(servers.Postgres.ConnectionString(second));
+        var expected = await judge.RunAsync(Query);
+        Assert.Single(expected);
+        Assert.Equal(expected, await _sql.RunAsync("TABLE v"));
+        await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
+    }
+
+    [Fact]
+    public async Task TablesWhoseNamesDifferOnlyBeyondAsciiStayApart()
+    {
+        await _postgres.RunAsync("""
+            CREATE TABLE größe (id int PRIMARY KEY); CREATE TABLE grüße (id int PRIMARY KEY);
+            INSERT INTO größe VALUES (1); INSERT INTO grüße VALUES (2)
+            """);
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (größe, grüße); FLUSH");
+        await CompareAsync("SELECT * FROM größe, grüße");
+        await _sql.RunAsync($"DROP SOURCE {_name}");
     }
 
     /// <summary>Waits until a reader is warned of a stop, and runs the statement that the warning names.</summary>

@@ -11,6 +11,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
 
     private const string Schema = """
         CREATE EXTENSION citext;
+        CREATE DOMAIN positive AS int CHECK (VALUE > 0);
         CREATE COLLATION numbers (provider = icu, locale = 'en-u-kn');
         CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
         CREATE COLLATION japanese (locale = 'ja_JP.UTF-8');
@@ -49,13 +50,14 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         await CompareAsync(queries[0], "TABLE daily");
 
         await _sql.RunAsync($"SET TIME ZONE '{Zone}'");
-        await _postgres.RunAsync($"DELETE FROM people WHERE id % 3 = 0; {Insertion(database, from: 100)}");
+        await _postgres.RunAsync($"DELETE FROM people WHERE id % 3 = 0; {Insertion(from: 100)}");
         await _sql.RunAsync("FLUSH");
         foreach (var (number, query) in queries.Index())
         {
             await CompareAsync(query, $"TABLE v{number}");
             await CompareAsync(query, query);
         }
+        await SimilarTextsHaveTheSameOrderAsync();
         await DifferencesAreReportedAsync();
         await InfinityReachesTopicsAndSinksAsync(database);
         await SessionsTakeEachSpellingAsync();
@@ -66,7 +68,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         var postgres = await localized.StartedAsync();
         await postgres.CreateDatabaseAsync(database, $"TEMPLATE template0 {locale}");
         await postgres.SqlAsync(
-            database, $"ALTER DATABASE {database} SET timezone = '{Zone}'; {Schema}; {Insertion(database, from: 1)}");
+            database, $"ALTER DATABASE {database} SET timezone = '{Zone}'; {Schema}; {Insertion(from: 1)}");
         _postgres = await SqlOverPort.OpenAsync(postgres.ConnectionString(database));
 
         // The server has the German locale, and lacks the Japanese.
@@ -79,12 +81,24 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         await _sql.RunAsync($"CREATE SOURCE {database} FROM '{url}' FOR TABLES (people)");
     }
 
+    /// <summary>Around digits, marks and punctuation, glibc's keys and its comparison disagree.</summary>
+    private async Task SimilarTextsHaveTheSameOrderAsync()
+    {
+        string[] alphabets = ["aA1 _", "aé1 \u0301", "a1 中€", "l·1 ", "и\u0306й1 ", "a1 한中"];
+        var texts = alphabets.SelectMany(letters => Enumerable.Range(0, 2000)
+            .Select(_ => new string(_random.GetItems<char>(letters, _random.Next(8)))));
+        var query = "SELECT t, rank() OVER (ORDER BY t) "
+            + $"FROM people, unnest(string_to_array('{string.Join(',', texts)}', ',')) t WHERE id = -1";
+        Assert.Equal(await _postgres.RunAsync(query), await _sql.RunAsync(query));
+    }
+
     private async Task DifferencesAreReportedAsync()
     {
         await _sql.RunAsync("CREATE TABLE notes (id int PRIMARY KEY)");
         foreach (var (number, (query, warning)) in new[]
         {
             ("SELECT DISTINCT loose FROM people", "can ignore case"),
+            ("SELECT id::positive FROM people", "constraints of its domain positive"),
             ("SELECT max(kana) FROM people", "lacks its collation ja_JP"),
             ("SELECT id, price / 3 AS third FROM people", "type money are numeric"),
             ("SELECT max(address) FROM people", "type inet are text"),
@@ -141,13 +155,12 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         Assert.Equal(["UTC"], await _sql.RunAsync("SHOW TIME ZONE"));
     }
 
-    private string Insertion(string database, int from)
+    private string Insertion(int from)
     {
         return "INSERT INTO people VALUES " + string.Join(", ", Enumerable.Range(from, 60).Select(
             id => $"({id}, {Text()}, {Text()}, {Text()}, left({Text()}, 2), {Time()}, {Time()}, {Time()})"));
 
-        // After a digit, glibc's strxfrm and strcoll disagree on punctuation. The manual has that difference.
-        string Text() => RandomExpressions.Text(_random).Replace('1', database == "libc" ? 'x' : '1');
+        string Text() => RandomExpressions.Text(_random);
 
         string Time() => RandomExpressions.Time(_random);
     }

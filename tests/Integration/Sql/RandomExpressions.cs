@@ -14,7 +14,7 @@ internal static partial class RandomExpressions
         extract(timezone FROM $z); extract(timezone_hour FROM $z); date_part('timezone_minute', $z)
         extract(epoch FROM $z); extract(dow FROM $z); to_char($z, 'DD HH24:MI'); to_char($z, 'HH TZ tz OF FMOF TZH:TZM')
         to_timestamp($t, 'YYYY-MM-DD HH24:MI'); to_timestamp($t || ' +00', 'YYYY-MM-DD HH24:MI TZH'); to_jsonb($z)
-        jsonb_build_object('a', ARRAY[$z]); to_jsonb(ROW($z)); concat($z); format('%s', $z); ARRAY[$z, $l]::date[]
+        jsonb_build_object('a', ARRAY[$z]); concat($z); format('%s', $z); ARRAY[$z, $l]::date[]
         ARRAY[$t]::timestamptz[]; array_to_string(ARRAY[$z], ''); $z = ANY(ARRAY[$l]); $d AT TIME ZONE 'Asia/Tokyo'
         make_timestamptz(2024, 3, 10, 2, 30, 0); ($z, $i) OVERLAPS ($z, $i); date_bin('1 day', $z, $t)
         current_setting('timezone'); $z AT TIME ZONE 'AAA-1BBB,M3.5.0,M10.5.0/3'

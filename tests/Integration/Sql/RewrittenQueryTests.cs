@@ -40,10 +40,10 @@ public sealed class RewrittenQueryTests(Servers servers)
     public Task DeepLayersEqualPostgres() => CompareAsync(
     [
         "CREATE VIEW l0 AS SELECT id, x FROM a",
-        .. Enumerable.Range(0, 110).Select(i => $"CREATE VIEW l{i + 1} AS " + (i < 7
+        .. Enumerable.Range(0, 150).Select(i => $"CREATE VIEW l{i + 1} AS " + (i < 7
             ? $"SELECT id, sum(x)::int % 7 AS x FROM (TABLE l{i} UNION ALL SELECT x, id FROM l{i}) u GROUP BY id"
             : $"SELECT id, x + 1 AS x FROM l{i}")),
-    ], ["SELECT * FROM l110"]);
+    ], ["SELECT * FROM l150"]);
 
     private static IEnumerable<string> LinesOf(string file, params string[] verbs) =>
         File.ReadLines(Checkout.File("tests", "Integration", "Sql", file))
@@ -83,6 +83,10 @@ public sealed class RewrittenQueryTests(Servers servers)
         using var view = new SimulatedView(catalog, topics, random, spills: false, time);
         var changes = string.Concat(Tables.Select(table => $"DELETE FROM {table};"));
         var hadRows = false;
+
+        // PostgreSQL copies all lower layers for each view that it expands, so it plans a query only once.
+        await RowsAsync(postgres, "DEALLOCATE ALL; SET plan_cache_mode = force_generic_plan; DO $do$ BEGIN EXECUTE "
+            + $"$q$PREPARE q (timestamptz) AS {query.Replace("now()", "$1")}$q$; END $do$");
         for (var round = 0; round <= Rounds; round++)
         {
             time.Advance(TimeSpan.FromSeconds(1));
@@ -92,7 +96,7 @@ public sealed class RewrittenQueryTests(Servers servers)
             do
                 await view.EpochAsync(crashes: false);
             while (!view.IsCaughtUp);
-            var expected = await RowsAsync(postgres, changes + query.Replace("now()", $"to_timestamp({round + 1})"));
+            var expected = await RowsAsync(postgres, $"{changes} EXECUTE q (to_timestamp({round + 1}))");
             Assert.Equal(string.Join(' ', expected), string.Join(' ', view.Rows));
             hadRows |= expected.Count > 0;
             changes = string.Concat(Tables.SelectMany(

@@ -1,4 +1,5 @@
 using Millrace.Admin;
+using Millrace.Admin.Settings;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Restoring;
 using Millrace.Shared;
@@ -9,6 +10,8 @@ namespace Millrace.Integration.Sql;
 /// <summary>A source's views advance together, and survive crashes, lost topics and each other's failures.</summary>
 public sealed class SourceRunTests(Servers servers) : IAsyncLifetime
 {
+    private const int MaxStateBytes = 8 << 20;
+
     private readonly int _port = FreePort.Next();
     private CapturedBank _bank = null!;
     private MillraceServer _server = null!;
@@ -19,7 +22,8 @@ public sealed class SourceRunTests(Servers servers) : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _bank = await CapturedBank.CreateAsync(servers);
-        _server = await MillraceServer.Start("--sql", $"127.0.0.1:{_port}");
+        _server = await MillraceServer.Start(
+            "--sql", $"127.0.0.1:{_port}", "--set", $"sql.query.state.max.bytes={MaxStateBytes}");
         _sql = await SqlOverPort.OpenAsync(_port);
         await _bank.CaptureAsync(_sql);
     }
@@ -111,6 +115,83 @@ public sealed class SourceRunTests(Servers servers) : IAsyncLifetime
         await FlushAsync();
         Assert.Equal(["20"], await _sql.RunAsync("TABLE ratios"));
         Assert.Single(Librdkafka.Read(_server.Bootstrap, "ratios.dropped"));
+    }
+
+    [Fact]
+    public async Task ALargeViewIsWrittenBetweenTheTransactionsOfItsSource()
+    {
+        const string Rows = "FROM accounts RIGHT JOIN generate_series(0, 999) n ON id * 50 = n";
+        const string Columns = "n, cents, repeat('x', 500) AS filler", Key = "WITH (key = 'n')";
+        await _bank.WhileBusyAsync(async () =>
+        {
+            await _bank.DefineAsync(_sql, "large", $"SELECT {Columns} {Rows}", Key);
+            await _bank.DefineAsync(_sql, "alike", "SELECT id, n FROM accounts JOIN large USING (cents)");
+            await _bank.DefineAsync(_sql, "large", $"SELECT {Columns} {Rows} WHERE n % 3 > 0", Key);
+            await _bank.DefineAsync(_sql, "large", $"SELECT {Columns}, holder {Rows}", Key);
+        });
+        await JudgeAsync();
+        Assert.True(Librdkafka.Read(_server.Bootstrap, "large")[999].Offset > 999, "No commit is among its rows.");
+        await _server.Kill();
+        await _bank.TransferAsync();
+        await StartAgainAsync();
+        await JudgeAsync();
+    }
+
+    [Fact]
+    public async Task ARecordThatIsTooLargeForItsTopicStopsOnlyItsView()
+    {
+        await _bank.DefineAsync(_sql, "holders", "SELECT id, holder, cents FROM accounts");
+        await _bank.DefineAsync(_sql, "most", "SELECT max(cents) AS cents FROM holders");
+        await LimitAsync("2000");
+        await _bank.Postgres.RunAsync("UPDATE accounts SET holder = repeat('x', 2000) WHERE id = 1");
+        await OnlyHoldersStandStillAsync("is too large for topic holders");
+        await LimitAsync("3000");
+        await JudgeAsync();
+        Assert.DoesNotContain("restarts after an error", _server.Errors, Ordinal);
+
+        async Task LimitAsync(string bytes)
+        {
+            using var cluster = new KafkaCluster(_server.Bootstrap);
+            await cluster.Configs.AlterAsync(new ConfigResource(ConfigResourceType.Topic, "holders"),
+                new Dictionary<string, string?> { ["max.message.bytes"] = bytes }, Cancellation);
+            await _sql.RunAsync("PAUSE holders; RESUME holders");
+            await FlushAsync();
+        }
+    }
+
+    [Fact]
+    public async Task TheViewsOfAStoppedSourceLagUntilItSetsATableAside()
+    {
+        var alter = $"ALTER SOURCE {_bank.Name} SET";
+        await _sql.RunAsync($"{alter} (where = 'transfers:id > 0'); FLUSH");
+        await _bank.Postgres.RunAsync("ALTER TABLE transfers RENAME id TO number");
+        await _bank.TransferAsync();
+        await Poll.Until(async () => !(await LagsAsync()).Contains("0"), () => _server.Errors);
+
+        await _sql.RunAsync($"{alter} (on_error = 'set-aside'); FLUSH");
+        Assert.Equal(await _bank.Postgres.RunAsync("TABLE shares"), await _sql.RunAsync("TABLE shares"));
+        await Poll.Until(async () => await LagsAsync() is ["0"], () => _server.Errors);
+        await _sql.RunAsync("TABLE counted");
+        Assert.Matches(@"(?s)has set table public\.transfers aside.*ALTER SOURCE", _sql.Notices);
+
+        await _sql.RunAsync($"{alter} (where = 'transfers:number > 0')");
+        await JudgeAsync();
+
+        async Task<List<string>> LagsAsync() =>
+            [.. (await _sql.RunAsync("SHOW QUERIES")).Select(row => row.Split('|')[3]).Distinct()];
+    }
+
+    [Fact]
+    public async Task TablesAreNoStateOfAQueryAndExplainShowsAViewsPlan()
+    {
+        await _bank.Postgres.RunAsync($"UPDATE accounts SET holder = repeat('x', {MaxStateBytes / 16})");
+        await JudgeAsync();
+        Assert.Equal(await _sql.RunAsync("EXPLAIN STATE TABLE shares"), await _sql.RunAsync("EXPLAIN TABLE shares"));
+
+        const string Struct = "SELECT to_jsonb(ROW(timestamp '2026-01-02 03:04'))";
+        Assert.Equal(["""{"f1": "2026-01-02 03:04:00"}"""], await _sql.RunAsync(Struct));
+        const string OfSource = $"{Struct} FROM total";
+        Assert.Equal(await _bank.Postgres.RunAsync(OfSource), await _sql.RunAsync(OfSource));
     }
 
     private async Task OnlyHoldersStandStillAsync(string reason)

@@ -144,10 +144,6 @@ public sealed class ViewDeploymentTests(Servers servers) : IAsyncLifetime
         await DeployAsync("TABLE", "good", "SELECT id, customer, total + 1 AS total FROM orders WHERE pieces <> 2");
         await DeployAsync("VIEW", "good", "SELECT id, customer, total + 2 AS total FROM orders WHERE pieces <> 2");
 
-        await StageAsync("TABLE", "spent", "SELECT sum(cents) AS s FROM bills");
-        Assert.Contains("\"copied\" reads its column \"customer\"",
-            await _sql.FailsAsync("ALTER TABLE spent__dbt_tmp RENAME TO spent"), Ordinal);
-        await _sql.RunAsync("DROP MATERIALIZED VIEW IF EXISTS spent__dbt_backup CASCADE");
         await _postgres.RunAsync("DROP VIEW overall");
         await DeployAsync("TABLE", "overall", "SELECT count(*), total FROM spent GROUP BY total");
         await ChangeAsync("UPDATE orders SET total = total + 1");
@@ -155,6 +151,27 @@ public sealed class ViewDeploymentTests(Servers servers) : IAsyncLifetime
         var expected = await _postgres.RunAsync("TABLE spent");
         await Poll.Until(async () => expected.SequenceEqual(await copy.RunAsync("TABLE spent")), () => _server.Errors);
         Assert.StartsWith("by_total|spent|", Assert.Single(await _sql.RunAsync("SHOW INDEXES")), Ordinal);
+
+        await _postgres.RunAsync("DROP VIEW spent CASCADE");
+        _records.Remove("overall");
+        _records.Remove("everything");
+        await DeployAsync("TABLE", "spent", "SELECT sum(cents) AS s FROM billing.bills");
+        Assert.StartsWith("copied|", Assert.Single(await _sql.RunAsync("SHOW SINKS")), Ordinal);
+        Assert.Matches("(?s)copied is PAUSED.*has lost its column", _sql.Notices);
+        Assert.Equal(expected, await copy.RunAsync("TABLE spent"));
+
+        await StageAsync("VIEW", "spent", "SELECT sum(cents) + 1 AS s FROM billing.bills");
+        Assert.Contains("\"copied\" reads its topic",
+            await _sql.FailsAsync("ALTER TABLE spent__dbt_tmp RENAME TO spent"), Ordinal);
+
+        // A view over topics cannot follow either, but dbt's drop may cascade to it.
+        await _sql.RunAsync("""
+            DROP SINK copied; DROP VIEW spent__dbt_tmp; CREATE TABLE extra (n int PRIMARY KEY);
+            CREATE MATERIALIZED VIEW mixed AS SELECT n FROM spent JOIN extra ON n = s
+            """);
+        _records.Clear();
+        await DeployAsync("VIEW", "spent", "SELECT sum(cents) + 1 AS s FROM billing.bills");
+        Assert.Equal(["301"], await _sql.RunAsync("TABLE spent"));
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
     }
 

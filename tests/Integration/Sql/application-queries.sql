@@ -85,3 +85,8 @@ SELECT x FROM a ORDER BY x FETCH FIRST 2 ROWS WITH TIES
 WITH w AS NOT MATERIALIZED (SELECT id FROM a ORDER BY id OFFSET 2) SELECT * FROM w NATURAL LEFT JOIN b
 SELECT a.id, c.y FROM a LEFT JOIN b JOIN c ON c.id = b.x ON b.id = a.x
 SELECT j.* FROM ((SELECT x FROM a) l JOIN b USING (x)) j WHERE x IN ((SELECT y FROM c) UNION (SELECT 0))
+SELECT (SELECT max(y) FROM b WHERE b.id = a.x) AS m, y IN (SELECT x FROM c) AS k, count(*) FROM a GROUP BY (SELECT max(y) FROM b WHERE b.id = a.x), y IN (SELECT x FROM c)
+SELECT id, (x, y) IN (SELECT x, max(y) FROM b GROUP BY x) AS k, s LIKE ALL (SELECT s FROM c WHERE id < 2) AS l FROM a WHERE (id, x) NOT IN (SELECT id, y FROM c)
+SELECT x, ARRAY(SELECT DISTINCT u FROM unnest(array_agg(a.y)) u ORDER BY 1), (SELECT count(*) FROM b WHERE b.id < max(a.id) AND b.x <> a.x) FROM a GROUP BY x
+SELECT s, bit_and(x), bit_or(x), bit_xor(id), sum(y ORDER BY id), jsonb_agg(id ORDER BY jsonb_build_array(x * 5, id) DESC) FROM a GROUP BY s
+SELECT s, regr_count(y, x), ARRAY[corr(y, x), covar_pop(y, x), covar_samp(y, x), regr_avgx(y, x), regr_avgy(y, x), regr_intercept(y, x), regr_r2(y, x), regr_slope(y, x), regr_sxx(y, x), regr_sxy(y, x), regr_syy(y, x)]::numeric(12, 8)[] AS r FROM a GROUP BY s

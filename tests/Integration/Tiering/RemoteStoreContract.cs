@@ -29,7 +29,7 @@ public sealed class RemoteStoreContract
         await AFailedUploadLeavesNothingAsync(store, server);
         Assert.Empty(await StoredAsync(server, "probe"));
         if (kind != "file")
-            await AnOutageIsRetriableAsync(store, server);
+            await AnOutageIsRetriableAsync(kind, server);
     }
 
     [Theory(Explicit = true)]
@@ -155,10 +155,11 @@ public sealed class RemoteStoreContract
         Assert.Empty(await StoredAsync(server, ".uploads"));
     }
 
-    private static async Task AnOutageIsRetriableAsync(RemoteStore store, ObjectServer server)
+    private static async Task AnOutageIsRetriableAsync(string kind, ObjectServer server)
     {
         await server.KillAsync();
-        store.StallTimeout = TimeSpan.FromMilliseconds(300);
+        using var store = RemoteLocation.Parse(UrlOf(kind, server))
+            .Open(new RemoteContext { StallTimeout = TimeSpan.FromMilliseconds(300) });
         var read = await Call<RemoteResult<byte[]>>(done => store.Get("fence/1", done));
         var write = await Call<RemoteFailure?>(done => store.Create("fence/1", OneByte, done));
 
@@ -166,11 +167,12 @@ public sealed class RemoteStoreContract
         Assert.Equal(RemoteError.Unavailable, write?.Error);
     }
 
-    private static string UrlOf(string kind, ObjectServer server)
+    private static string UrlOf(string kind, ObjectServer server) => server is LocalFiles files
+        ? $"file://{Directory.CreateDirectory($"{files.Root}/our/logs").FullName}" : UrlOf(kind, server.Properties);
+
+    internal static string UrlOf(string kind, Dictionary<string, string> ofSink)
     {
-        if (server is LocalFiles files)
-            return $"file://{Directory.CreateDirectory($"{files.Root}/our/logs").FullName}";
-        var properties = server.Properties;
+        var properties = new Dictionary<string, string>(ofSink);
         properties.Remove("connector.class");
         properties.Remove(kind == "azure" ? "azblob.container.name" : $"{kind}.bucket.name", out var bucket);
         return $"{(kind == "gcs" ? "gs" : kind)}://{bucket}/our/logs?"

@@ -166,6 +166,7 @@ public sealed class TieredServerTests : IAsyncLifetime
         await Poll.Until(async () => (await Segments()).Count(it => it.Base <= start) == 1, () => _server.Errors);
 
         var folder = await Folder();
+        await _topic.Commands.Run("config set broker remote.log.deleted.retention.ms=0");
         await admin.DeleteTopicsAsync(["t"]);
         await Poll.Until(async () => (await Listed(folder)).Count == 0, () => _server.Errors);
     }

@@ -79,6 +79,8 @@ public sealed class ImportTests(Servers servers)
         Assert.Matches("view public.searched: function to_tsvector.* line 2", await RefusalOf("paid, searched"));
         Assert.Matches("function public.looping, for view public.parity: .*WHILE", await RefusalOf("parity"));
         Assert.Contains("does not have table public.left_out", await RefusalOf("uncaptured"));
+        Assert.Matches("current_setting.* is not supported", await RefusalOf("mine"));
+        Assert.Matches("generated column public.hashed.hash .*hashint4", await RefusalOf("hashes"));
         Assert.Contains("Did you mean \"paid\"", await RefusalOf("payd"));
         await _postgres.RunAsync("CREATE VIEW blocked AS TABLE report.spent");
         Assert.Contains("topic blocked exists", await RefusalOf("blocked"));
@@ -93,9 +95,9 @@ public sealed class ImportTests(Servers servers)
         await AssertEqualAsync("report.spent", "\"Odd ones\"");
         Assert.StartsWith("spent_id|", Assert.Single(await _sql.RunAsync("SHOW INDEXES")));
         await _sql.RunAsync("CREATE FUNCTION looping(n int) RETURNS int LANGUAGE sql AS 'SELECT n % 2'; "
-            + "IMPORT VIEW paid, parity FROM SOURCE imported");
+            + "IMPORT VIEW paid, parity, extended FROM SOURCE imported");
         await _postgres.RunAsync("UPDATE orders SET net = 9, state = 'paid' WHERE id > 290; DELETE FROM old_events");
-        await AssertEqualAsync("report.spent", "\"Odd ones\"", "paid", "parity");
+        await AssertEqualAsync("report.spent", "\"Odd ones\"", "paid", "parity", "extended");
     }
 
     private async Task ASecondImportRepairsWhatVerifyFindsAsync()

@@ -20,8 +20,12 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
     private readonly ValueGenerator _values = new(random);
     private readonly Dictionary<string, Usage> _usages = [];
 
+    /// <summary>Whether row n refers only to rows n, and all casts succeed, as some views expect.</summary>
+    public bool IsOneToOne { get; init; }
+
     public Task FillAsync() =>
-        RunAsync(from table in tables from row in Enumerable.Range(1, Rows) select Insert(table, row));
+        RunAsync(tables.Select(table => $"DELETE FROM {table.Sql}").Concat(
+            from table in tables from row in Enumerable.Range(1, Rows) select Insert(table, row)));
 
     public Task ChangeAsync() => RunAsync(tables.SelectMany(Changes));
 
@@ -40,7 +44,7 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
 
     private IEnumerable<string> Changes(AppTable table)
     {
-        for (var i = 0; i < Updates; i++)
+        for (var i = 0; i < Updates && !IsOneToOne; i++)
         {
             var cells = Writable(table).Where(it => it.Name != "id" && !IsParent(it) && _values.OneIn(3))
                 .DefaultIfEmpty(Writable(table)[^1])
@@ -67,12 +71,13 @@ internal sealed class MatchingRows(AppDatabase database, List<AppTable> tables, 
         var usage = UsageOf(column.Name);
         if (IsParent(column))
             return row == 1 && column.IsNullable ? null : Scalar(column, usage, row / 2);
-        var isRegular = row <= RegularRows || column.Name == "id";
+        var isRegular = IsOneToOne || row <= RegularRows || column.Name == "id";
         var isNull = usage.IsTestedForNull && row % RegularRows != 0 ? row <= 2 || _values.OneIn(2)
             : !isRegular && _values.OneIn(6);
         if (column.IsNullable && isNull)
             return null;
-        var constants = usage.Constants.FindAll(it => column.Kind == ValueKind.Text ? !(it.Length > column.Length)
+        var constants = usage.Constants.FindAll(it => column.Kind == ValueKind.Text
+                ? !(it.Length > column.Length) && !(IsOneToOne && usage.IsCast)
             : column.Kind == ValueKind.Whole ? it.Length > 0 && it.All(char.IsAsciiDigit) && column.Name != "id"
             : column.Constants.Contains(it));
         var value = constants.Count > 0 && (isRegular || !_values.OneIn(4)) ? constants[row % constants.Count]

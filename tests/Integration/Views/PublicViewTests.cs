@@ -26,6 +26,8 @@ public sealed class PublicViewTests(AppServers servers, ITestOutputHelper output
         SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint
         WHERE conrelid >= 16384 AND contype IN ('c', 'f', 'x') AND coninhcount = 0
         UNION ALL SELECT format('ALTER TABLE %s DISABLE TRIGGER USER', tgrelid::regclass) FROM pg_trigger
+        UNION ALL SELECT format('DROP RULE %I ON %s', rulename, ev_class::regclass) FROM pg_rewrite
+        WHERE ev_class >= 16384 AND ev_type <> '1'
         UNION ALL SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', oid::regclass) FROM pg_class c
         WHERE oid >= 16384 AND relkind IN ('r', 'p')
             AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)
@@ -103,14 +105,25 @@ public sealed class PublicViewTests(AppServers servers, ITestOutputHelper output
         }
         await RunEachAsync(database, IndexRemovals);
         var judge = new ViewJudge(database, tables, millrace);
-        var before = await judge.JudgeAsync(views.Except(results.Keys));
-        await rows.ChangeAsync();
-        foreach (var (view, after) in await judge.JudgeAsync(before.Keys))
+        await CompareAsync([.. views.Except(results.Keys)]);
+        if (views.FindAll(view => results[view].Verdict == Verdict.NotJudged) is [_, ..] failing)
         {
-            var worse = after.Verdict > before[view].Verdict ? after : before[view];
-            results[view] = worse with { Rows = Math.Max(after.Rows, before[view].Rows) };
+            rows = new MatchingRows(database, tables, definitions, new Random(2)) { IsOneToOne = true };
+            await rows.FillAsync();
+            await CompareAsync(failing);
         }
         await millrace.QueryAsync("DROP SOURCE IF EXISTS app CASCADE");
         return results;
+
+        async Task CompareAsync(List<string> some)
+        {
+            var before = await judge.JudgeAsync(some);
+            await rows.ChangeAsync();
+            foreach (var (view, after) in await judge.JudgeAsync(some))
+            {
+                var worse = after.Verdict > before[view].Verdict ? after : before[view];
+                results[view] = worse with { Rows = Math.Max(after.Rows, before[view].Rows) };
+            }
+        }
     }
 }

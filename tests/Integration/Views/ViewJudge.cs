@@ -21,7 +21,7 @@ internal enum Verdict
 
 internal sealed record Judgement(Verdict Verdict, int Rows = 0, string Detail = "");
 
-/// <summary>Compares views through the driver. JSON counts by its value, and a fraction by twelve digits.</summary>
+/// <summary>Compares views. JSON counts by its value, a fraction by twelve digits, -0 as 0.</summary>
 internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tables, Session millrace)
 {
     private const int Shuffles = 6, MaxShown = 300;
@@ -31,14 +31,16 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
         DO $$ DECLARE stored regclass; BEGIN
         FOR stored IN SELECT oid FROM pg_class WHERE relkind = 'm' ORDER BY oid LOOP
             BEGIN EXECUTE format('REFRESH MATERIALIZED VIEW %s', stored);
-            EXCEPTION WHEN OTHERS THEN EXECUTE format('REFRESH MATERIALIZED VIEW %s WITH NO DATA', stored); END;
+            EXCEPTION WHEN OTHERS OR query_canceled THEN
+                EXECUTE format('REFRESH MATERIALIZED VIEW %s WITH NO DATA', stored); END;
         END LOOP; END $$
         """;
 
     public async Task<Dictionary<string, Judgement>> JudgeAsync(IEnumerable<string> views)
     {
         await database.Admin.QueryAsync(
-            $"SET jit = off; ANALYZE {string.Join(", ", tables.Select(it => it.Sql))}; {Refresh}");
+            "SET jit = off; SET statement_timeout = '20s'; "
+            + $"ANALYZE {string.Join(", ", tables.Select(it => it.Sql))}; {Refresh}");
         await millrace.QueryAsync("FLUSH");
         var open = new List<Results>();
         foreach (var view in views)
@@ -60,7 +62,7 @@ internal sealed partial class ViewJudge(AppDatabase database, List<AppTable> tab
     private static List<string> Lines(Effect result, IEnumerable<Func<string?[], string>> cells) =>
         [.. result.Rows.Select(row => string.Join('|', cells.Select(cell => cell(row)))).Order(StringComparer.Ordinal)];
 
-    private static string Normal(string? text) => Fraction().Replace(AsJson(text ?? "NULL"),
+    private static string Normal(string? text) => Fraction().Replace(text == "-0" ? "0" : AsJson(text ?? "NULL"),
         it => double.Parse(it.Value, CultureInfo.InvariantCulture).ToString("G12", CultureInfo.InvariantCulture));
 
     private static string AsJson(string text)

@@ -1,5 +1,9 @@
 CREATE EXTENSION citext;
 CREATE EXTENSION ltree;
+CREATE EXTENSION hstore;
+CREATE EXTENSION intarray;
+CREATE EXTENSION pgcrypto;
+CREATE EXTENSION unaccent;
 CREATE EXTENSION "uuid-ossp";
 CREATE SCHEMA report;
 CREATE TYPE state AS ENUM ('new', 'paid');
@@ -54,3 +58,20 @@ CREATE VIEW secrets AS SELECT id, secret FROM customers;
 CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
 CREATE VIEW parity AS SELECT id, looping(id) FROM paid;
 CREATE VIEW uncaptured AS TABLE left_out;
+CREATE VIEW mine AS SELECT id FROM orders WHERE note = current_setting('app.user', true);
+CREATE TABLE hashed (id int PRIMARY KEY, hash int GENERATED ALWAYS AS (hashint4(id)) STORED);
+CREATE VIEW hashes AS SELECT hash FROM hashed;
+
+CREATE TYPE size AS ENUM ('small', 'large');
+CREATE TYPE pair AS (n int, size size);
+CREATE TABLE stays (id int PRIMARY KEY, guest text, size size, during tstzrange, tags hstore);
+INSERT INTO stays VALUES (1, 'Zoë Weiß', 'large', '[2026-03-01,2026-03-09)', 'bed=>2'), (2, 'Łukasz', 'small', '[2026-04-29,)', '');
+CREATE VIEW extended AS SELECT id, unaccent(guest), unaccent('unaccent', guest) AS named, encode(digest(guest, 'sha1') || digest(guest::bytea, 'md5'), 'hex'),
+    tags -> 'bed' AS beds, tags ? 'bed' AS has_bed, exist(tags, 'x'), hstore_to_jsonb(tags), lower(during)::date,
+    (SELECT count(*) FROM paid WHERE during @> day::timestamptz), rank() OVER (ORDER BY during DESC),
+    uniq(sort(intset(id) || '{3,1}'::int[])), idx(sort_desc(ARRAY[id, 2]), 1), icount(ARRAY[id]),
+    enum_range(size)::text, enum_first(size), enum_last(size), to_jsonb(ROW(id, size)::pair),
+    (SELECT sum(n) FROM jsonb_populate_recordset(NULL::pair, '[{"n": 1}, {"n": 2}]')),
+    (SELECT array_agg(DISTINCT size)::text || jsonb_agg(DISTINCT to_jsonb(id * 5)) FROM stays) AS ordered,
+    (SELECT max(n) FROM unnest(ARRAY[[id], [0]]) n), guest SIMILAR TO 'Z%' AS is_last, ROW(id, guest, NULL::int)::text AS whole
+FROM stays;

@@ -22,6 +22,9 @@ internal sealed class Copier(World world, int number) : Client(world, $"copier {
     private bool _hasEpochs;
     private long _position;
 
+    /// <summary>False after a restore, whose position was committed in another world.</summary>
+    public bool IsLedgerComplete { get; init; } = true;
+
     protected override async Task Work()
     {
         await Pause(1, 4000);
@@ -74,7 +77,8 @@ internal sealed class Copier(World world, int number) : Client(world, $"copier {
         if (answer is not { ErrorCode: ErrorCode.None }
             || answer.Topics[0].Partitions[0] is not { ErrorCode: ErrorCode.None } found)
             return null;
-        World.Ledger.Fetched(CopyLedger.Group, name, safe, found.CommittedOffset);
+        if (IsLedgerComplete)
+            World.Ledger.Fetched(CopyLedger.Group, name, safe, found.CommittedOffset);
         return Math.Max(found.CommittedOffset, 0);
     }
 

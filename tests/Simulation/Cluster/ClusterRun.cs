@@ -15,21 +15,15 @@ internal sealed class ClusterRun(World world)
     private readonly Members _members = new(world, world.Scenario.Cluster!.Voters);
     private readonly HashSet<int> _controllers = [];
 
+    public Members Members => _members;
+
     private EpochLedger Epochs => field ??= new(world, _members.Store);
 
     public void Run()
     {
         var lateReplicas = LateReplicas.Of(world);
         var fullDisks = FullDisks.Of(world);
-        foreach (var node in world.Nodes)
-        {
-            if (world.Scenario.Cluster!.Faults.Contains(ClusterFault.FailingDirectory))
-                node.Second = new SecondDirectory(world.Ids.NewUuid());
-            _members.Start(node);
-        }
-
-        Observe();
-        AwaitHealth("the cluster does not form");
+        Form();
         if (world.Failure is not null)
             return;
         lateReplicas?.Start();
@@ -68,6 +62,21 @@ internal sealed class ClusterRun(World world)
         Await(() => world.Tiering?.WhyNotSwept(), "an orphan stays");
     }
 
+    public void Form()
+    {
+        foreach (var node in world.Nodes)
+        {
+            if (world.Scenario.Cluster!.Faults.Contains(ClusterFault.FailingDirectory))
+                node.Second = new SecondDirectory(world.Ids.NewUuid());
+            _members.Start(node);
+        }
+
+        Observe();
+        AwaitHealth("the cluster does not form");
+    }
+
+    public void AwaitHealth(string otherwise) => Await(WhyNotHealthy, otherwise);
+
     private void Observe()
     {
         Epochs.Observe();
@@ -83,8 +92,6 @@ internal sealed class ClusterRun(World world)
 
         world.Time.After(StepMs * 1000, Lane.Nature, Observe);
     }
-
-    private void AwaitHealth(string otherwise) => Await(WhyNotHealthy, otherwise);
 
     private void Await(Func<string?> whyNot, string otherwise)
     {

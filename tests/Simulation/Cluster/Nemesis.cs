@@ -229,7 +229,7 @@ internal sealed class Nemesis
             node.ReplaceDisk();
             Note(Rare.DiskLost, node, "gets an empty disk");
         }
-        else if (node == _rotting && isSpare && !_world.IsQuiet)
+        else if (node == _rotting && isSpare && !_world.IsQuiet && _world.Ledger.StableTopics.Count > 0)
         {
             node.FlipBits();
         }

@@ -38,6 +38,8 @@ internal enum PlantedBug
     FormerLeaderSweeps,
     OrphansAreKept,
     OnlyRolledSegmentsAreUploaded,
+    CommitsAreNotPaused,
+    OwnershipIgnored,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>

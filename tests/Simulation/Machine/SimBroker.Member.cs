@@ -5,14 +5,13 @@ using Millrace.Broker.Cluster.Lifecycle;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Network;
-using Millrace.Simulation.Network;
 
 namespace Millrace.Simulation.Machine;
 
 // The process as a member of a cluster.
 internal sealed partial class SimBroker
 {
-    private const int ControllerPort = 9093;
+    public const int ControllerPort = 9093;
 
     private ClusterMember? _member;
     private IQuorumStore? _store;
@@ -33,11 +32,7 @@ internal sealed partial class SimBroker
     /// <param name="onLeft">Gets null after a requested shutdown, otherwise why the node cannot be a member.</param>
     public void Join(IQuorumStore store, int voters, Action<string?> onLeft)
     {
-        var cluster = new ClusterSettings(Node.Id, [.. Enumerable.Range(1, voters).Select(
-            id => new Voter(id, SimNetwork.AddressOf(id).ToString(), ControllerPort))])
-        {
-            IsController = Node.Id <= voters || Cluster.VoterChanges.Applies(_world),
-        };
+        var cluster = Node.ClusterOf(voters);
         var machine = NewMachine();
         cluster.Known.Start(Membership.Read(machine.Disk)?.Voters);
         var loop = new VirtualLoop(_world, this, Lane.Controller);
@@ -63,6 +58,7 @@ internal sealed partial class SimBroker
             OnReady = () =>
             {
                 IsReady = true;
+                Backup?.Start(parts);
                 Node.Say("is ready");
             },
             OnLeft = onLeft,

@@ -12,6 +12,7 @@ using Millrace.Core.Model;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 using Millrace.Simulation.Network;
+using Millrace.Simulation.Restoring;
 
 namespace Millrace.Simulation.Machine;
 
@@ -46,11 +47,14 @@ internal sealed partial class SimBroker
         _listener = new BrokerListener(
             BrokerListener.DefaultName, new IPEndPoint(SimNetwork.AddressOf(node.Id), ClientPort));
         Sockets = new SimHost(world, node.Id);
+        Backup = world.BackupBucket is { } bucket ? new SimBackup(world, this, bucket) : null;
     }
 
     public SimNode Node { get; }
 
     public SimHost Sockets { get; }
+
+    public SimBackup? Backup { get; }
 
     /// <summary>Whether a data directory has failed, or was absent at the start.</summary>
     public bool HasOfflineDirectory => _parts?.Directories.All.Any(dir => dir.IsOffline) == true;

@@ -1,9 +1,11 @@
+using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
+using Millrace.Simulation.Network;
 
 namespace Millrace.Simulation.Machine;
 
@@ -45,6 +47,15 @@ internal sealed class SimNode(World world, int id)
 
     /// <summary>How far the wall clock is ahead of the true time.</summary>
     public long ClockOffsetMs { get; set; }
+
+    public bool IsCutOffFromBucket { get; set; }
+
+    /// <param name="voters">The nodes with ids up to this one are voters.</param>
+    public ClusterSettings ClusterOf(int voters) => new(id, [.. Enumerable.Range(1, voters).Select(
+        voter => new Voter(voter, SimNetwork.AddressOf(voter).ToString(), SimBroker.ControllerPort))])
+    {
+        IsController = id <= voters || Cluster.VoterChanges.Applies(world),
+    };
 
     /// <summary>Creates the next process, on a repaired disk. The caller starts it.</summary>
     public SimBroker Boot()

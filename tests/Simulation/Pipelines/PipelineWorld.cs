@@ -184,6 +184,7 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             38 or 39 => () => Obey(PipelineTable.Resync(Name, some)),
             >= 40 and < 43 when free is not null => () => RenameAfterItsCopyIsOrdered(some, free),
             >= 43 and < 48 when free is not null => () => Source.Transact(() => Swap(some, tables[1], free)),
+            48 or 49 => () => Source.Transact(() => Replace(some)),
             _ => () => Source.Write([.. tables.Take(Below(4))]),
         };
         happen();
@@ -199,6 +200,15 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             Source.Migrate(table, name);
             Source.Write([name]);
         });
+    }
+
+    /// <summary>The log lacks the new table's rows, and the order of its copy precedes the old one's drop.</summary>
+    private void Replace(string table)
+    {
+        Source.Commit(Source.Tables, new CopyEntry([table], "new"));
+        Source.Migrate(table, null);
+        Source.Migrate(null, table);
+        Source.Commit(Source.Tables.SetItem(table, Source.Log.Count));
     }
 
     /// <summary>Puts one table in another's place, as tools for online schema changes do.</summary>

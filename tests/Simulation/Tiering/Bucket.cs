@@ -21,7 +21,10 @@ internal sealed class Bucket(World world)
     private readonly Dictionary<string, Stored> _newest = [];
     private readonly HashSet<string> _everNamed = [];
 
-    public MemoryRemoteStore Memory { get; } = new();
+    public MemoryRemoteStore Memory { get; init; } = new();
+
+    /// <summary>False where the rules do not hold, because a restore cuts partitions.</summary>
+    public bool IsChecked { get; init; } = true;
 
     /// <summary>Called with the key of a leader's last manifest when its successor commits.</summary>
     public Action<string>? OnSuperseded { get; set; }
@@ -51,6 +54,12 @@ internal sealed class Bucket(World world)
 
     public RemoteFailure? Write(string key, byte[] bytes)
     {
+        if (!IsChecked)
+        {
+            Memory.Objects[key] = bytes;
+            return null;
+        }
+
         if (!Memory.Objects.TryAdd(key, bytes))
             world.Fail($"an object is overwritten: {key}");
         var before = _newest.GetValueOrDefault(FolderOf(key));
@@ -61,7 +70,7 @@ internal sealed class Bucket(World world)
 
     public RemoteFailure? Delete(string key)
     {
-        if (!Memory.Objects.Remove(key))
+        if (!Memory.Objects.Remove(key) || !IsChecked)
             return null;
         if (MayBeDeleted(key))
             world.Sometimes.Count(Rare.RemoteTopicDeleted);

@@ -10,7 +10,7 @@ namespace Millrace.Simulation.Tiering;
 internal sealed class SimRemoteStore(World world, Bucket bucket) : IRemoteStore
 {
     /// <summary>How long after its failure a write may still appear.</summary>
-    private const int MaxLateMs = 4000;
+    public const int MaxLateMs = 4000;
 
     private const int UsualDelayMs = 10;
     private static readonly RemoteFailure Unavailable = new(RemoteError.Unavailable, "the store did not respond");
@@ -19,6 +19,9 @@ internal sealed class SimRemoteStore(World world, Bucket bucket) : IRemoteStore
     private int _maxDelayMs = UsualDelayMs;
 
     public string Url => "simulated://bucket";
+
+    /// <summary>While it holds, new calls fail without an effect.</summary>
+    public Func<bool> IsCutOff { get; init; } = () => false;
 
     private Random Chance => world.Chance;
 
@@ -77,6 +80,12 @@ internal sealed class SimRemoteStore(World world, Bucket bucket) : IRemoteStore
 
     private void Change(Func<RemoteFailure?> apply, Action<RemoteFailure?> done) => After(_maxDelayMs, () =>
     {
+        if (IsCutOff())
+        {
+            done(Unavailable);
+            return;
+        }
+
         var fails = Chance.Next(100) < _failurePercent;
         var result = fails ? Unavailable : apply();
         if (fails && Chance.Next(2) == 0)
@@ -87,7 +96,7 @@ internal sealed class SimRemoteStore(World world, Bucket bucket) : IRemoteStore
     private void Query<T>(Action<Action<RemoteResult<T>>> read, Action<RemoteResult<T>> done) => After(
         _maxDelayMs,
         () => read(result =>
-            After(_maxDelayMs, () => done(Chance.Next(100) < _failurePercent ? Unavailable : result))));
+            After(_maxDelayMs, () => done(IsCutOff() || Chance.Next(100) < _failurePercent ? Unavailable : result))));
 
     private void After(int maxMs, Action work) => world.Time.After(Chance.Next(maxMs * 1000), Lane.Nature, work);
 }

@@ -105,6 +105,9 @@ internal sealed class TieredNode : IFlushQueue, IRemoteStore
             .Topics[0].ErrorCode;
     }
 
+    public void Delete() => Call<DeleteTopicsResponse>(
+        ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Topic }] });
+
     public ErrorCode Alter(params string[] configs)
     {
         var request = new IncrementalAlterConfigsRequest();
@@ -238,7 +241,7 @@ internal sealed class TieredNode : IFlushQueue, IRemoteStore
             Peers = Peers.None,
             Randomness = _ids,
             MemberIds = _ids,
-            LogDirectory = new SimLogDirectory(),
+            LogDirectory = new SimLogDirectory { Disk = Disk },
             Log = _problems.Watch(notice => TestContext.Current.TestOutputHelper?.WriteLine(notice.Text)),
         };
         _parts = new BrokerParts(machine, settings, wereLogsClosed: false);

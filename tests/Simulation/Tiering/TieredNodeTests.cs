@@ -43,7 +43,8 @@ public sealed class TieredNodeTests
         node.Settings["remote.log.storage.system.enable"] = "true";
         node.Restart();
         node.Pass(seconds: 30);
-        Assert.Equal((0, 0, -1), (node.StoreCalls, node.Find(EarliestLocal).Offset, node.Find(LatestTiered).Offset));
+        Assert.Equal(1, node.StoreCalls); // the list of deleted topics
+        Assert.Equal((0, -1), (node.Find(EarliestLocal).Offset, node.Find(LatestTiered).Offset));
 
         node.Alter("remote.storage.enable=true");
         node.Pass(seconds: 3);
@@ -154,6 +155,21 @@ public sealed class TieredNodeTests
         Assert.Equal(4, node.Find(EarliestLocal).Offset);
         Assert.Equal(Four, node.Read());
         Assert.Empty(node.Problems);
+    }
+
+    [Theory]
+    [InlineData(NothingLocal, "remote_log_damaged")]
+    [InlineData("local.retention.ms=3600000", null)]
+    public void ObjectsThatVanishAreFoundWithoutAReader(string retention, string? problem)
+    {
+        var node = NodeWith(Four, retention);
+        node.Objects.Remove(node.Segments[2]);
+        node.Objects.Remove(node.Segments[1]);
+        node.Restart();
+        node.Pass(seconds: 40);
+
+        Assert.Equal(problem, node.Problems.SingleOrDefault()?.Kind);
+        Assert.Equal(problem is null ? 4 : 2, node.Segments.Count);
     }
 
     [Fact]
@@ -314,8 +330,8 @@ public sealed class TieredNodeTests
         Assert.Equal((3, 1), (node.Find(Earliest).Offset, node.Segments.Count));
 
         node.IsStoreDown = true;
-        node.Call<DeleteTopicsResponse>(
-            ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = TieredNode.Topic }] });
+        node.Delete();
+        node.Settings["remote.log.deleted.retention.ms"] = "0";
         node.Restart();
         node.IsStoreDown = false;
         node.Pass(seconds: 2);

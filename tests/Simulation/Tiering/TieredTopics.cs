@@ -36,6 +36,7 @@ internal sealed class TieredTopics
         settings["remote.log.manager.task.interval.ms"] = $"{TaskIntervalMs}";
         settings["remote.log.upload.interval.ms"] =
             $"{(world.Bug == PlantedBug.OnlyRolledSegmentsAreUploaded ? int.MaxValue : UploadIntervalMs)}";
+        settings["remote.log.deleted.retention.ms"] = "0";
         settings["remote.log.cache.bytes"] = $"{16 << 20}";
         settings["follower.fetch.last.tiered.offset.enable"] = world.Chance.Next(3) == 0 ? "true" : "false";
     }
@@ -48,7 +49,11 @@ internal sealed class TieredTopics
 
     /// <summary>Chunks and pages are small, so that a run has many.</summary>
     public TieringMachine MachineOf(SimBroker broker) =>
-        new(_store, new VirtualLoop(_world, broker, Lane.Cleaner)) { ChunkBytes = 4000, PageSize = 4 };
+        new(broker.Backup?.StoreOfPartitions ?? _store, new VirtualLoop(_world, broker, Lane.Cleaner))
+        {
+            ChunkBytes = 4000,
+            PageSize = 4,
+        };
 
     public void Configure(CreateTopicsRequest.CreatableTopic topic)
     {

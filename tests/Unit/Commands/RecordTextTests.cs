@@ -88,6 +88,10 @@ public sealed class RecordTextTests
     }
 
     [Fact]
+    public void AMigrationSaysWhatItDoes() => Assert.Equal("migration: adds column due", ChangeText.Of(
+        new("m", null, null, null) { Migration = "adds column due" }, new DecodedValue(DecodedKind.Null, "null")));
+
+    [Fact]
     public void ARowWithTheNamesOfAnEventIsNoEvent() => Assert.Equal(DecodedKind.Json, RecordText.Decode(
         """{"op":"d","source":"scanner","before":"old","after":"new"}"""u8.ToArray(), "t", isKey: false).Kind);
 

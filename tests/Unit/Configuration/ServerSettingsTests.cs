@@ -2,6 +2,7 @@ using System.Net;
 using Millrace.Base.Config;
 using Millrace.Commands.Config;
 using Millrace.Configuration;
+using Millrace.Pipelines.Products;
 
 namespace Millrace.Unit.Configuration;
 
@@ -232,6 +233,18 @@ public sealed class ServerSettingsTests
             page.EndsWith(generated.ToString().TrimEnd('\n') + "\n", Comparison),
             "docs/reference/connectors.md must end with what 'millrace config docs --connectors' prints: "
             + "run ./dev docs");
+    }
+
+    [Fact]
+    public void TheTableOfGuaranteesIsTheTargetsLimits()
+    {
+        var page = File.ReadAllText(Checkout.File("docs", "reference", "guarantees.md"));
+        using var generated = new StringWriter();
+        TargetReference.Write(generated, Plugins.All);
+
+        Assert.True(
+            page.EndsWith(generated.ToString(), Comparison),
+            "docs/reference/guarantees.md must end with what 'millrace config docs --targets' prints: run ./dev docs");
     }
 
     private const StringComparison Comparison = StringComparison.Ordinal;

@@ -12,7 +12,7 @@ public sealed class GapsTests
     private static readonly ServerIdentity Server = new("7", 1, new Lsn(500));
     private static readonly PublicationMember Orders = new(20, 5, "public.orders", "", "");
     private static readonly PublicationState Before = new(1, "insert, update, delete", [Orders]);
-    private static readonly TableDescription[] Captured = [new(5, "public", "orders", 'r', 'd', [])];
+    private static readonly TableDescription[] Captured = [new(5, "public", "orders", 'r', 'd')];
     private static readonly string[] Wanted = ["insert", "update", "delete"];
 
     [Fact]

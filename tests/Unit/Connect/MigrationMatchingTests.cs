@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Millrace.Connect.Postgres.Migrations;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Schemas.Tables;
@@ -38,16 +39,25 @@ public sealed class MigrationMatchingTests
     public void Only_a_wider_type_keeps_values(string before, string after, bool keeps) =>
         Assert.Equal(keeps, ColumnTypes.KeepsValues(before, after));
 
+    [Fact]
+    public void Catalog_rows_are_stored_beside_a_definition_and_are_not_published()
+    {
+        const string Table = """{"schema":"s","name":"t","columns":[{"id":2,"name":"a","type":"text"}],"key":[]}""";
+        const string Rows = """[{"number":2,"type_oid":25,"typ_mod":-1,"stamp":700}]""";
+        const string Stored = $$"""[{"oid":1,"state":{{Table}},"columns":{{Rows}},"last_number":2}]""";
+        var tables = JsonSerializer.Deserialize(Stored, TrackedJson.Default.TrackedTableArray)!;
+
+        Assert.Equal(new CatalogRow(25, -1) { Stamp = 700 }, tables[0].State.Remembered().Columns[0].Catalog);
+        Assert.Equal(Stored, JsonSerializer.Serialize(tables, TrackedJson.Default.TrackedTableArray));
+        Assert.Equal($$"""{"product":"p","after":{{Table}}}""", new Migration("p", null, tables[0].State).ToJson());
+    }
+
     private static TrackedTable? TableOf(string? names)
     {
         if (names?.Split(' ') is not { } all)
             return null;
-        var columns = all.Select((name, at) => new ColumnDefinition(at + 1, name, "integer"))
+        var columns = all.Select((name, at) => new ColumnDefinition(at + 1, name, "integer") { Catalog = new(23, -1) })
             .Where(it => it.Name != "-");
-        return new TrackedTable(1, new TableDefinition("public", "t", [.. columns], []),
-            [.. columns.Select(column => new TrackedColumn(column.Id, 23, -1, 0))])
-        {
-            LastNumber = all.Length,
-        };
+        return new TrackedTable(1, new TableDefinition("public", "t", [.. columns], [])) { LastNumber = all.Length };
     }
 }

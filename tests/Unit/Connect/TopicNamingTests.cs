@@ -50,6 +50,7 @@ public sealed class TopicNamingTests
     [Theory]
     [InlineData("a.b/c a/b.c", "", "set topic.delimiter=- ")]
     [InlineData("a/b.c a/b_c", "", "SchemaUnicodeTopicNamingStrategy")]
+    [InlineData("a/ä a/ö", "journal.topic=j;journal.secret=s", "--exclude a.ö")]
     [InlineData("a/t b/t", Default, "schema.SchemaTopicNamingStrategy")]
     [InlineData("a/transaction", Default + ";provide.transaction.metadata=true", "set topic.transaction")]
     [InlineData("a/message", Default, "message.prefix.exclude.list")]
@@ -78,7 +79,7 @@ public sealed class TopicNamingTests
     {
         var owners = new TopicOwners(Config(properties));
         return tables.Split(' ').Select(name => name.Split('/'))
-            .Select((name, oid) => owners.Claim(new TableDescription((uint)oid, name[0], name[1], 'r', 'd', [])))
+            .Select((name, oid) => owners.Claim(new TableDescription((uint)oid, name[0], name[1], 'r', 'd')))
             .OfType<Finding>().SingleOrDefault();
     }
 

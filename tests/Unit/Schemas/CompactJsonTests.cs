@@ -31,7 +31,7 @@ public sealed class CompactJsonTests
     public void MembersInTheirOrderNeedNoGeneralParser(string spelling)
     {
         var json = Usual.Replace("\"q", spelling, StringComparison.Ordinal);
-        var read = new CompactJson(Row, replaceNull: false).Read(Encoding.UTF8.GetBytes(json));
+        var read = CompactJson.Of(Row, replaceNull: false, []).Read(Encoding.UTF8.GetBytes(json));
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Usual), JsonNode.Parse($"{read}")));
     }
 

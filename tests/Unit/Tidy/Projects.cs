@@ -20,6 +20,7 @@ public sealed class Projects
         ["Core"] = (["Protocol"], []),
         ["Broker"] = (["Credentials", "Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
+        ["Backups"] = (["Broker", "Client"], []),
         ["Client"] = (["Credentials", "Protocol"], []),
         ["Schemas"] = (["Credentials", "Protocol"], ["protobuf-net.Reflection"]),
         ["Registry"] = (["Client", "Schemas"], []),
@@ -33,6 +34,7 @@ public sealed class Projects
         ["Connect.Mongo"] = (["Pipelines", "Connect"], ["MongoDB.Driver"]),
         ["Connect.MySql"] = (["Pipelines", "Connect", "ObjectStores"], ["libsodium", "System.IO.Hashing"]),
         ["Connect.Redis"] = (["Pipelines", "Connect"], ["StackExchange.Redis"]),
+        ["Connect.ClickHouse"] = (["Pipelines", "Connect"], ["ClickHouse.Driver", "NodaTime"]),
         ["Connect.PubSub"] = (["Connect", "ObjectStores"], ["Google.Cloud.PubSub.V1"]),
         ["Connect.Objects"] = (["Pipelines", "Connect", "ObjectStores"], ["Apache.Avro", "Parquet.Net"]),
         ["ObjectStores"] = (
@@ -54,7 +56,7 @@ public sealed class Projects
         ["Bench"] = (["Broker", "Client", "Demo"], ["Confluent.Kafka", "HdrHistogram"]),
         ["Millrace"] = (
             [
-                "Connect.PubSub",
+                "Connect.PubSub", "Connect.ClickHouse", "Backups",
                 "Protocol", "Core", "Broker", "Schemas", "Connect", "Connect.Postgres", "Admin", "Streams", "Web",
                 "Bench", "Broker.Etcd", "Demo", "Connect.Jdbc", "ObjectStores", "Connect.Objects",
                 "Connect.Http", "Connect.Mongo", "Connect.MySql", "Connect.Redis", "Connect.SqlServer",

@@ -79,7 +79,7 @@ public sealed class SharedMechanisms
     public void PipelinesNameNoProduct()
     {
         const string Products = "(?i)postgres|mysql|mariadb|mongo|sql ?server|redshift|redis(?!t|c)|elasticsearch"
-            + @"|opensearch|iceberg|bigquery|snowflake|\bpg_";
+            + @"|opensearch|iceberg|bigquery|snowflake|clickhouse|\bpg_";
         var naming = Matching(Products).ToList();
         Assert.Contains("src/Connect.Jdbc/JdbcScheme.cs", naming);
         Assert.DoesNotContain(naming, path => path.StartsWith("src/Pipelines/", StringComparison.Ordinal));
@@ -111,9 +111,10 @@ public sealed class SharedMechanisms
 
     /// <summary>Given properties are plain dictionaries, so the compiler alone does not require their keys.</summary>
     [Fact]
-    public void PipelinesAndTheFlowPageReadSharedPropertiesByTheirKeys()
+    public void PipelinesAndTheirPagesReadSharedPropertiesByTheirKeys()
     {
-        string[] folders = ["src/Pipelines/", "src/Connect/Config/NearbySource.cs", "src/Web/Ui/Flow/"];
+        string[] folders =
+            ["src/Pipelines/", "src/Connect/Config/NearbySource.cs", "src/Web/Ui/Flow/", "src/Web/Ui/Pipelines/"];
         const string Shared = @"(topics?|transactions|snapshot|connector|consumer)\.[a-z.]+|topics";
         const string Read = $@"(\[|(GetValueOrDefault|TryGetValue|ContainsKey|Given)\()""({Shared})""[\]),]";
 

@@ -21,7 +21,7 @@ spec:
     spec:
       enableServiceLinks: false # their MILLRACE_* and KAFKA_* variables would be read as settings
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 300
+      terminationGracePeriodSeconds: 300 # includes remote.log.shutdown.timeout.ms
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000

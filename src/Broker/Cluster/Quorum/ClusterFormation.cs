@@ -253,7 +253,10 @@ internal sealed class ClusterFormation(
         if (end.EndOffset == Offset.Zero)
         {
             directory.RefusePartitionsWithoutCopy();
-            Write(Forming(unchanged, cluster, end));
+            if (settings.MayFormEmpty())
+                Write(Forming(unchanged, cluster, end));
+            else
+                WaitingFor = "the remote store, which may have a backup to restore";
         }
         else if (directory.Generation.Length > 0)
         {

@@ -54,7 +54,7 @@ internal sealed class DiskSpaceTask(LogDir directory, RetentionTask retention, A
             $"The volume of {directory.Path} {state} for the metadata. Producers are refused.",
             "Enlarge the volume, or move other programs' files off it. If 'du' shows that a topic takes the space, and "
             + "you no longer need its records on any replica, lower its retention.ms. Do not delete files in the data "
-            + "directory.")
+            + "directory. Tiered topics free their uploaded records by themselves: do not lower their retention.ms.")
         {
             Subject = directory.Path,
         };

@@ -39,6 +39,7 @@ internal sealed class RetentionTask(LocalReplicas topics, ILoop loop, BrokerSett
             Of(topic, partition =>
             {
                 partition.DropIfAllDeleted(loop.Now);
+                partition.Remote?.FreeSpace(loop.Now);
                 return default;
             });
         }

@@ -27,7 +27,7 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
             await using var reader = await command.ExecuteReaderAsync(cancellation);
             while (await reader.ReadAsync(cancellation))
                 others.Add(new TableDescription(reader.GetFieldValue<uint>(0), reader.GetString(1),
-                    reader.GetString(2), reader.GetString(3)[0], 'n', []));
+                    reader.GetString(2), reader.GetString(3)[0], 'n'));
         }
 
         // Without table.include.list, the user does not expect views to be captured.

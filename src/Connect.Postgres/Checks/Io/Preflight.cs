@@ -45,7 +45,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
             .Where(f => f.Severity == Severity.Hint));
         found.AddRange(await ToastAsync(captured, cancellation));
         found.AddRange(NullDefaults.Check(config, [.. captured.SelectMany(table => table.Columns
-            .Where(column => column is { NotNull: false, Generated: false, DefaultExpression: { } expression }
+            .Where(column => column is { NotNull: false, Default: { } expression }
                 && !expression.StartsWith("NULL::", StringComparison.Ordinal)
                 && filter.Columns.Includes(table.NamesOf(column)))
             .Select(column => $"{table.FullName}.{column.Name}"))]));

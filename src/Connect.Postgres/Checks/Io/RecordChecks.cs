@@ -31,14 +31,15 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
     {
         var catalog = new Catalog(sql);
-        await catalog.LoadTypesAsync(captured.SelectMany(t => t.Columns).Select(c => c.TypeOid), cancellation);
+        await catalog.LoadTypesAsync(
+            captured.SelectMany(t => t.Columns).Select(c => c.Catalog.TypeOid), cancellation);
         var types = new TypeMapping(config.ValueModes(), catalog.Types);
         var columns = captured.SelectMany(table => table.Columns.Select(
             column => new CheckedColumn(table, column.Name, table.NamesOf(column))
             {
                 IsKey = () => filter.Keys.Of(table).Contains(column.Name),
-                IsNotText = () => !column.Generated
-                    && !ColumnRules.IsText(types.Resolve(column.TypeOid, column.TypMod, column.Dimensions)),
+                IsNotText = () => column.Generated is null && !ColumnRules.IsText(
+                    types.Resolve(column.Catalog.TypeOid, column.Catalog.TypMod, column.Catalog.Dimensions)),
             }));
         List<Finding> found =
         [

@@ -1,5 +1,5 @@
 using Millrace.Connect.Migrations;
-using static Millrace.Connect.Migrations.PostgresDefinitions;
+using static Millrace.Connect.Migrations.PostgresColumns;
 
 namespace Millrace.Connect.Postgres.Migrations.Io;
 
@@ -45,12 +45,6 @@ internal static class DefinitionQueries
         {Tree}
         SELECT root, max(relnatts) FILTER (WHERE depth = 0), md5(string_agg(relfilenode::text, ',' ORDER BY oid))
         FROM tree JOIN pg_class ON oid = member GROUP BY root
-        """;
-
-    /// <summary>The members of each <see cref="TrackedColumn"/>.</summary>
-    public const string Stamps = """
-        SELECT attrelid, attnum, atttypid, atttypmod, xmin FROM pg_attribute
-        WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attrelid, attnum
         """;
 
     /// <summary>Why a table cannot be copied.</summary>

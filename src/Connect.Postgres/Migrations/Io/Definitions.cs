@@ -63,14 +63,15 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
             .ToDictionary(row => Oid(row[0]), row => row[1]);
 
     /// <summary>Reads the whole definitions of the tables that exist.</summary>
-    public async Task<Dictionary<uint, TableDefinition>> ReadAsync(uint[] oids, CancellationToken cancellation)
+    public async Task<Dictionary<uint, TableDefinition>> ReadAsync(
+        uint[] oids, ColumnDetails details, CancellationToken cancellation)
     {
-        var described = await new Catalog(sql).TablesAsync(oids, cancellation);
-        var rows = await QueryAsync(PostgresDefinitions.Query(oids.Select(oid => $"{oid}")), cancellation);
+        var described = await new Catalog(sql).KeysAsync(oids, cancellation);
+        var rows = await QueryAsync(PostgresDefinitions.Query(oids.Select(oid => $"{oid}"), details), cancellation);
         return described.Join(rows.Select(PostgresDefinitions.Parse), table => table.Oid, read => Oid(read.Id),
             (table, read) => (table.Oid, read with
             {
-                Key = filter.Keys.Of(table),
+                Key = filter.Keys.Of(table with { Columns = read.Columns }),
                 Ancestors = filter.IsOfPipeline && table is { IsPartition: false, Parents: [_, ..] all } ? all : null,
                 Parts = [.. read.AllParts.Where(part => filter.IsOfPipeline || !part.IsTrait)],
             })).ToDictionary();
@@ -80,25 +81,21 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
     public async Task<List<TrackedTable>> TablesAsync(uint[] oids, CancellationToken cancellation)
     {
         var fingerprints = await FingerprintsAsync(oids, cancellation);
-        var tables = await ReadAsync(oids, cancellation);
+        var tables = await ReadAsync(oids, ColumnDetails.ForMigrations, cancellation);
         if (tables.Values.Any(table => table.Partitions?.Any(partition => partition.Name == partition.Id) == true))
             throw new IOException("the catalog changed while it was read: a partition was dropped");
-        var files = await ByTableAsync(DefinitionQueries.Files);
-        var stamps = await ByTableAsync(DefinitionQueries.Stamps);
+        var files = (await QueryAsync(DefinitionQueries.Files, [oids], cancellation)).ToLookup(row => Oid(row[0]));
         return
         [
             .. from table in tables
                from file in files[table.Key]
-               select new TrackedTable(table.Key, AsStreamed(table.Value), [.. stamps[table.Key].Select(TrackedOf)])
+               select new TrackedTable(table.Key, AsStreamed(table.Value))
                {
                    LastNumber = Number(file[1]),
                    Files = file[2],
                    Fingerprint = fingerprints.GetValueOrDefault(table.Key),
                },
         ];
-
-        async Task<ILookup<uint, string?[]>> ByTableAsync(string query) =>
-            (await QueryAsync(query, [oids], cancellation)).ToLookup(row => Oid(row[0]));
     }
 
     /// <summary>Reads all that the migrations of some tables need.</summary>
@@ -108,7 +105,7 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         var catalog = new Catalog(sql);
         var described = (await catalog.TablesAsync(oids, cancellation)).ToDictionary(table => table.Oid);
         await catalog.LoadTypesAsync(
-            described.Values.SelectMany(table => table.Columns).Select(column => column.TypeOid), cancellation);
+            described.Values.SelectMany(table => table.Columns).Select(it => it.Catalog.TypeOid), cancellation);
         var objects = await ObjectsAsync(cancellation);
         return (await TablesAsync(oids, cancellation)).ConvertAll(
             table => new Description(table, schemas.Build(described[table.Oid], null, catalog.Types), objects));
@@ -178,7 +175,4 @@ internal sealed class Definitions(NpgsqlConnection sql, TableFilter filter)
         PartRole.ForeignKey or PartRole.Check => part.Sql[(part.Sql.LastIndexOf(')') + 1)..],
         _ => "",
     };
-
-    private static TrackedColumn TrackedOf(string?[] row) =>
-        new(Number(row[1]), Oid(row[2]), Number(row[3]), Oid(row[4]));
 }

@@ -95,7 +95,7 @@ internal sealed class EventTrigger(NpgsqlConnection sql, ConnectorConfig config)
             "SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user", cancellation) is true;
         return !isAdministrator || await TryAsync(Create, "ROLLBACK", cancellation) is not null ? null
             : Hint("a migration can reach the target some seconds after the other changes of its transaction",
-                "none is needed. With --event-trigger, an event trigger in the source marks such transactions");
+                "this is harmless for most copies. To avoid it, give --event-trigger");
     }
 
     /// <summary>Makes the database as the property says. Returns a hint if it refuses.</summary>

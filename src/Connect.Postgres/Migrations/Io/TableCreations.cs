@@ -16,7 +16,7 @@ internal sealed class TableCreations(NpgsqlConnection sql, TableFilter filter, C
     public async Task<Dictionary<uint, Migration>> ReadAsync(uint[] oids, CancellationToken cancellation)
     {
         await _catalog.QueryAsync($"SAVEPOINT definitions; {PostgresDefinitions.Session}", cancellation);
-        var tables = await _catalog.ReadAsync(oids, cancellation);
+        var tables = await _catalog.ReadAsync(oids, ColumnDetails.ForDdl, cancellation);
         var obstacles = await _catalog.ObstaclesAsync(oids, cancellation);
         var objects = await _catalog.ObjectsAsync(cancellation);
         await _catalog.QueryAsync("ROLLBACK TO definitions; RELEASE definitions", cancellation);
@@ -47,7 +47,7 @@ internal sealed class TableCreations(NpgsqlConnection sql, TableFilter filter, C
             // Without the watch, a migration is published only with its table's next change.
             var masks = new MaskCheck(config, new HiddenColumns(config, TableStep.AliasesOf));
             masks.Remember(known.Values.Select(table => table.State));
-            foreach (var (oid, table) in await _catalog.ReadAsync(oids, cancellation))
+            foreach (var (oid, table) in await _catalog.ReadAsync(oids, ColumnDetails.ForDdl, cancellation))
                 masks.Require(new Migration(TableStep.Product, known.GetValueOrDefault(oid)?.State, table));
             return true;
         }

@@ -184,7 +184,7 @@ internal sealed class TableMigrations(
 
     /// <summary>The schema for an event of a name that no table has now.</summary>
     private TableSchema WithoutColumns(uint oid, TableDefinition table) => schemas.Build(
-        new TableDescription(oid, table.Schema, table.Name, 'r', 'd', []), null, new Dictionary<uint, PgType>());
+        new TableDescription(oid, table.Schema, table.Name, 'r', 'd'), null, new Dictionary<uint, PgType>());
 
     private void Store(ImmutableDictionary<uint, TrackedTable> tables) => output.Store(_tracked = new(tables));
 }

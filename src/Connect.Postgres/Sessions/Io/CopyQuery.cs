@@ -7,6 +7,10 @@ namespace Millrace.Connect.Postgres.Sessions.Io;
 /// </summary>
 internal static class CopyQuery
 {
+    /// <summary>A block has thousands of short lines, and the caller may keep kilobytes for each until a pause.
+    /// </summary>
+    private const int MaxLinesPerPause = 250;
+
     /// <param name="sql">A session opened by <see cref="SqlSession"/>.</param>
     /// <param name="query">A SELECT.</param>
     /// <param name="take">Receives each line, which is valid and writable during the call.</param>
@@ -15,7 +19,7 @@ internal static class CopyQuery
         NpgsqlConnection sql, string query, Action<Memory<byte>> take, CancellationToken cancellation) =>
         ReadAsync(sql, query, take, null, cancellation);
 
-    /// <summary>Also waits for <paramref name="pause"/> after each block of lines.</summary>
+    /// <summary>Also waits for <paramref name="pause"/> after each block, and within a long one.</summary>
     public static async Task ReadAsync(NpgsqlConnection sql, string query, Action<Memory<byte>> take,
         Func<Task>? pause, CancellationToken cancellation)
     {
@@ -26,8 +30,12 @@ internal static class CopyQuery
         var lines = new CopyTextReader(text.BaseStream);
         do
         {
-            while (lines.TryRead(out var line))
+            for (var count = 1; lines.TryRead(out var line); count++)
+            {
                 take(converter is null ? line : MemoryMarshal.AsMemory(converter.Convert(line)));
+                if (pause is not null && count % MaxLinesPerPause == 0)
+                    await pause();
+            }
             if (pause is not null)
                 await pause();
         }

@@ -66,7 +66,7 @@ internal sealed class ChunkReader(SnapshotContext context) : IAsyncDisposable
         progress = await StartAsync(read, key, progress, cancellation);
         var query = new ChunkQuery(read, key, progress);
         var kept = progress.Select is null && context.Filter.KeepsRows(table)
-            ? await ShapeQuery.RunAsync(_session.Sql, table.Oid, view.High, cancellation) : null;
+            ? await new Catalog(_session.Sql).ShapeAsync(table.Oid, view.High, cancellation) : null;
         var size = _fitting.Table == table.Oid ? _fitting.Rows : _maxSize;
         var chunk = new SnapshotChunk(view.Seen) { High = view.High };
         if (progress.Maximum is not null

@@ -127,7 +127,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
 
     /// <summary>Returns a table's shape as of the snapshot; null if it was created later.</summary>
     public Task<TableShape?> ShapeAsync(uint table, CancellationToken cancellation) =>
-        ShapeQuery.RunAsync(_sql, table, new Lsn(Position.Lsn), cancellation);
+        new Catalog(_sql).ShapeAsync(table, new Lsn(Position.Lsn), cancellation);
 
     /// <summary>Plans reads of tables as the snapshot shows them.</summary>
     public ReadPlanner Planner(TableSchemas schemas) =>

@@ -131,7 +131,7 @@ internal sealed class TableSession(
             HasAnyColumn = reader.GetBoolean(6),
         };
         return (new TableDescription(reader.GetFieldValue<uint>(0), reader.GetString(1), reader.GetString(2),
-            reader.GetString(3)[0], 'd', []), access);
+            reader.GetString(3)[0], 'd'), access);
     }
 
     /// <summary>Begins the transaction; null if the table was replaced or rewritten before it was locked.</summary>

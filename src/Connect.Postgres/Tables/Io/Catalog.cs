@@ -1,5 +1,7 @@
 using Millrace.Connect.Migrations;
+using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Types;
+using Millrace.Schemas.Tables;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Tables.Io;
@@ -18,14 +20,6 @@ internal sealed class Catalog(NpgsqlConnection connection)
             OR $2 AND c.relpersistence = 'u' AND c.relkind = 'r' AND NOT c.relispartition) AND n.nspname !~ '^pg_'
           AND n.nspname <> 'information_schema' AND ($1::oid[] IS NULL OR c.oid = ANY ($1))
         ORDER BY n.nspname COLLATE "C", c.relname COLLATE "C"
-        """;
-
-    private const string ColumnsSql = """
-        SELECT a.attrelid, a.attname, a.atttypid, a.atttypmod, a.attnotnull, pg_get_expr(d.adbin, d.adrelid),
-               a.attndims::int, a.attgenerated::text, a.attinhcount > 0
-        FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
-        WHERE a.attrelid = ANY ($1) AND a.attnum > 0 AND NOT a.attisdropped
-        ORDER BY a.attrelid, a.attnum
         """;
 
     private const string IndexesSql = """
@@ -67,6 +61,13 @@ internal sealed class Catalog(NpgsqlConnection connection)
         var tables = await NamesAsync(oids, cancellation);
         var ids = tables.Select(t => t.Oid).ToArray();
         var columns = await ColumnsAsync(ids, cancellation);
+
+        // A table that was dropped between the two queries has a name and no columns.
+        if (Array.FindAll(ids, id => !columns.Contains(id)) is [_, ..] empty)
+        {
+            var dropped = empty.Except((await NamesAsync(empty, cancellation)).Select(t => t.Oid)).ToHashSet();
+            tables.RemoveAll(t => dropped.Contains(t.Oid));
+        }
         var roots = tables.Where(t => t.Kind == 'p').Select(t => t.Oid).ToArray();
         var below = roots.Length == 0 ? []
             : await NamesAsync(await Inheritance.DescendantsAsync(connection, roots, cancellation), cancellation);
@@ -83,6 +84,13 @@ internal sealed class Catalog(NpgsqlConnection connection)
         ];
     }
 
+    /// <summary>Reads tables like <see cref="TablesAsync"/>, but without columns and partitions.</summary>
+    public async Task<List<TableDescription>> KeysAsync(uint[] oids, CancellationToken cancellation)
+    {
+        var indexes = await IndexesAsync(oids, cancellation);
+        return (await NamesAsync(oids, cancellation)).ConvertAll(table => WithIndexes(table, [.. indexes[table.Oid]]));
+    }
+
     /// <summary>Reads tables like <see cref="TablesAsync"/>, but without columns and keys.</summary>
     public async Task<List<TableDescription>> NamesAsync(uint[]? oids, CancellationToken cancellation)
     {
@@ -94,7 +102,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
         while (await reader.ReadAsync(cancellation))
         {
             tables.Add(new TableDescription(reader.GetFieldValue<uint>(0), reader.GetString(1), reader.GetString(2),
-                reader.GetString(3)[0], reader.GetString(4)[0], [])
+                reader.GetString(3)[0], reader.GetString(4)[0])
             {
                 Ancestors = reader.GetFieldValue<uint[]>(5),
                 IsUnlogged = reader.GetBoolean(6),
@@ -137,26 +145,46 @@ internal sealed class Catalog(NpgsqlConnection connection)
         }
     }
 
-    private async Task<ILookup<uint, ColumnDescription>> ColumnsAsync(uint[] tables, CancellationToken cancellation)
+    /// <summary>Returns an LSN after all committed transactions; on a standby, after all that are visible.</summary>
+    public async Task<Lsn> EndAsync(CancellationToken cancellation)
     {
-        var columns = new List<(uint Table, ColumnDescription Column)>();
-        await using var command = new NpgsqlCommand(ColumnsSql, connection);
+        await using var command = new NpgsqlCommand("SELECT (CASE WHEN pg_is_in_recovery() "
+            + "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END)::text", connection);
+        return Lsn.Parse((string)(await command.ExecuteScalarAsync(cancellation))!);
+    }
+
+    /// <summary>Reads a table for the store of kept rows, without a lock; null if it is gone.</summary>
+    /// <param name="seen">An LSN after all commits that the open transaction sees; null outside a transaction.</param>
+    public async Task<TableShape?> ShapeAsync(uint table, Lsn? seen, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand($"""
+            SELECT relfilenode, relnatts::int, {PostgresColumns.Json(ColumnDetails.ForKeptRows)}::text[]
+            FROM (SELECT $1::oid[] AS members) given JOIN pg_class r ON r.oid = members[1]
+            """, connection);
+        command.Parameters.Add(OidArray([table]));
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        if (!await reader.ReadAsync(cancellation) || reader.GetFieldValue<string[]>(2) is not [_, ..] columns)
+            return null;
+        var shape = new TableShape(reader.GetFieldValue<uint>(0), reader.GetInt32(1),
+            [.. columns.Select(PostgresColumns.Parse).Select(ShapeColumn.Of)]);
+        await reader.CloseAsync();
+        return shape with { Seen = seen ?? await EndAsync(cancellation) };
+    }
+
+    /// <summary>Tables share their equal columns, of which partitions and tenants' schemas have thousands.</summary>
+    private async Task<ILookup<uint, ColumnDefinition>> ColumnsAsync(uint[] tables, CancellationToken cancellation)
+    {
+        var columns = new List<(uint Table, ColumnDefinition Column)>();
+        var parsed = new Dictionary<string, ColumnDefinition>();
+        await using var command = new NpgsqlCommand(PostgresColumns.ForEvents, connection);
         command.Parameters.Add(OidArray(tables));
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
         {
-            var generated = reader.GetString(7);
-            columns.Add((reader.GetFieldValue<uint>(0),
-                new ColumnDescription(reader.GetString(1), reader.GetFieldValue<uint>(2), reader.GetInt32(3))
-                {
-                    NotNull = reader.GetBoolean(4),
-                    DefaultExpression = generated.Length > 0 || reader.IsDBNull(5) ? null : reader.GetString(5),
-                    Dimensions = reader.GetInt32(6),
-                    Generated = generated.Length > 0,
-                    IsVirtual = generated == "v",
-                    IsStreamable = generated == "" || (generated == "s" && connection.PostgreSqlVersion.Major >= 18),
-                    IsInherited = reader.GetBoolean(8),
-                }));
+            var json = reader.GetString(1);
+            if (!parsed.TryGetValue(json, out var column))
+                parsed[json] = column = PostgresColumns.Parse(json);
+            columns.Add((reader.GetFieldValue<uint>(0), column));
         }
         return columns.ToLookup(c => c.Table, c => c.Column);
     }

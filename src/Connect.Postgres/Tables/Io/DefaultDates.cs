@@ -33,7 +33,7 @@ internal sealed class DefaultDates(NpgsqlConnection sql, string slot)
                     reader.GetBoolean(3)));
         }
         found.RemoveAll(f => _known.GetValueOrDefault(f.Column).Default == f.Default);
-        var now = found.Count == 0 ? default : await ShapeQuery.EndAsync(sql, cancellation);
+        var now = found.Count == 0 ? default : await new Catalog(sql).EndAsync(cancellation);
         foreach (var (column, identity, isOld) in found)
             _known[column] = (identity, isOld ? default : now);
     }
@@ -43,16 +43,13 @@ internal sealed class DefaultDates(NpgsqlConnection sql, string slot)
     /// </summary>
     public async Task<TableDescription> DatedAsync(TableDescription table, CancellationToken cancellation)
     {
-        if (table.Columns.All(c => c.DefaultExpression is null))
+        var names = table.Columns.Where(column => column.Default is not null).Select(column => column.Name).ToList();
+        if (names.Count == 0)
             return table;
         await LookAsync([table], cancellation);
-        return table with
-        {
-            Columns = [.. table.Columns.Select(c => c with
-            {
-                DefaultSince = _known.TryGetValue((table.Oid, c.Name), out var known) ? known.Since.Value
-                    : ulong.MaxValue,
-            })],
-        };
+        return table with { DefaultsSince = names.ToDictionary(name => name, Since) };
+
+        ulong Since(string column) =>
+            _known.TryGetValue((table.Oid, column), out var known) ? known.Since.Value : ulong.MaxValue;
     }
 }

@@ -15,7 +15,8 @@ internal sealed class ReadPlanner(NpgsqlConnection sql, TableSchemas schemas, st
     public async Task<List<TableRead>> PlanAsync(IReadOnlyList<SnapshotTable> tables, CancellationToken cancellation)
     {
         var catalog = new Catalog(sql);
-        await catalog.LoadTypesAsync(tables.SelectMany(t => t.Table.Columns).Select(c => c.TypeOid), cancellation);
+        await catalog.LoadTypesAsync(
+            tables.SelectMany(t => t.Table.Columns).Select(c => c.Catalog.TypeOid), cancellation);
         var parts = await PublishedParts.ReadAsync(sql, publication, [.. tables.Select(t => t.Table)], cancellation);
         var access = await _access.RunAsync(tables.Select(t => t.Table.Oid), cancellation);
         var reads = new List<TableRead>();

@@ -38,6 +38,9 @@ internal sealed class CaptureContext(
     /// <summary>Null unless the connector writes a journal. Set before the session is created.</summary>
     public JournalStart? Journal { get; set; }
 
+    /// <summary>Whether the attempt starts at a <see cref="RestoredPosition"/>.</summary>
+    public bool IsRestored { get; set; }
+
     public Notifications Notifications { get; } = new(config, output.Writer, log);
 
     public SnapshotNotices Notices => field ??= new(Notifications, Writer, progress, log);

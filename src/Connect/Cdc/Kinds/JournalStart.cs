@@ -131,7 +131,8 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
                 $"{evidence}. The source has gone back in time, so the target may be the only copy of some changes",
                 $"save what you need from the target, then run '{ResyncCommandOf(_config)} --overwrite-target'");
         }
-        var isAllowed = Pending.Any() || _beginning == Beginning.Target
+        var isLostByRestore = _beginning == Beginning.Lost && _requests is [.., { IsOfRestore: true }];
+        var isAllowed = Pending.Any() || isLostByRestore || _beginning == Beginning.Target
             || _config[SnapshotProperties.GapPolicy] == "resync" || _config[SnapshotProperties.Mode] == "when_needed";
         if (!isAllowed)
             throw new ConnectorException(missing, $"run '{ResyncCommandOf(_config)}'");

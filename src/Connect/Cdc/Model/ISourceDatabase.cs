@@ -14,6 +14,9 @@ internal interface ISourceDatabase : IAsyncDisposable
     /// <summary>The name of the finding of <see cref="CheckReplicationAsync"/>.</summary>
     const string ReplicaStopped = "replica_stopped";
 
+    /// <summary>How long a commit usually takes to reach <see cref="EndAsync"/>.</summary>
+    TimeSpan LogDelay => TimeSpan.Zero;
+
     /// <summary>Identifies the captured databases, by their group of servers if that has an ID.</summary>
     Task<string> IdentityAsync(CancellationToken cancellation);
 

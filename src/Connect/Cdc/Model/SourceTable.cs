@@ -18,6 +18,9 @@ internal sealed record SourceTable(string Schema, string Name) : IRuleTable
     /// <summary>The names of its columns, for the checks of column rules; empty if it has no fixed columns.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
 
+    /// <summary>Its further stored columns, which the database's log is not set up to carry.</summary>
+    public IReadOnlyList<string> Uncaptured { get; init; } = [];
+
     /// <summary>The columns that are nullable and have a default.</summary>
     public IReadOnlyList<string> NullableWithDefault { get; init; } = [];
 

@@ -70,6 +70,10 @@ internal sealed class TableRules
         || (Passes(table.Schema, _lists[0], _lists[1]) && Passes(table.RuleName, _lists[2], _lists[3])
             && (!table.IsUnlogged || _lists[2].Count > 0));
 
+    /// <summary>Those of a table's columns that the lists do not leave out.</summary>
+    public string[] Selected(SourceTable table, IEnumerable<string> columns) =>
+        [.. columns.Where(name => Columns.Includes(RuleColumn.Of(table, name)))];
+
     /// <summary>The names of the record key's columns: those of message.key.columns, or else the table's key.</summary>
     public IReadOnlyList<string> KeyOf(SourceTable table, IEnumerable<string> columns) =>
         Keys.RuleOf(table)?.ColumnsAmong(columns) ?? table.Key;

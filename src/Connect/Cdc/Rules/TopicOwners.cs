@@ -120,6 +120,11 @@ internal sealed class TopicOwners
     /// <summary>Offers the first naming under which the two topics can exist side by side.</summary>
     private string Remedy(Owner first, Owner second)
     {
+        // A pipeline derives its capture's properties, so its user can set none of them.
+        if (JournalProperties.HasJournal(_config.Given) && second.Table is { } table)
+            return (first.IsExisting ? $"delete topic {first.Topic} if it is no longer needed"
+                    : $"rename {second.What} in the source")
+                + $", or leave the table out of the pipeline with --exclude {NameList.Argument(table.FullName)}";
         if (first.IsExisting)
             return $"delete topic {first.Topic} if it is no longer needed, or change topic.prefix or topic.delimiter";
         if (first.OwnRemedy is not null)

@@ -13,7 +13,7 @@ internal sealed class SourceChecks(SourceContext context)
         IReadOnlyList<SourceTable> captured, CancellationToken cancellation)
     {
         var topics = new TopicOwners(context.Config);
-        var columns = captured.SelectMany(table => table.Columns.Select(
+        var columns = captured.SelectMany(table => table.Columns.Union(table.Uncaptured).Select(
             name => new CheckedColumn(table, name, RuleColumn.Of(table, name))
             {
                 IsKey = () => _rules.KeyOf(table, table.Columns).Contains(name),

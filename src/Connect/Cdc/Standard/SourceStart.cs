@@ -117,7 +117,9 @@ internal sealed class SourceStart(
         }
 
         if (gaps.Select(gap => FindingOf(_config, gap)).Where(f => f.Severity == Severity.Error).ToList()
-            is { Count: > 0 } errors)
+            is { Count: > 0 } errors
+            && (gaps.Any(gap => gap.IsRewind)
+                || !await RestoredPosition.PassesGapsAsync(context, stored.Log, cancellation)))
             throw new ConnectorException(errors);
         if (gaps.LastOrDefault(gap => gap.State is not null) is { } passed)
             stored = stored with { Stored = stored.Stored with { Source = passed.State } };

@@ -76,7 +76,7 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
         var awaited = new Queue<(long SinceMs, Task Logged)>();
         for (var loggedMs = 0L; ;)
         {
-            awaited.Enqueue((LogSample.NowMs, database.AwaitLogAsync(cancellation)));
+            awaited.Enqueue((LogSample.NowMs, Task.Delay(database.LogDelay, cancellation)));
             while (awaited.TryPeek(out var first) && first.Logged.IsCompletedSuccessfully)
                 loggedMs = awaited.Dequeue().SinceMs;
             yield return new LogSample(await database.EndAsync(cancellation), loggedMs);

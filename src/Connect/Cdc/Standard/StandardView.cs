@@ -34,7 +34,8 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
         _tables = tables.ToDictionary(table => table.FullName);
         Tables = tables.ConvertAll(table => new ViewTable(
             new JournalTable(table.FullName, table.Qualifier, table.Name, source.Tables.TopicOf(table)),
-            table.Rows ?? 0));
+            table.Rows ?? 0)
+        { Uncaptured = source.Tables.Selected(table, table.Uncaptured) });
     }
 
     /// <summary>These logs have every table's changes, and any DDL at its place among them.</summary>

@@ -119,6 +119,7 @@ internal sealed class SourceConnector : CaptureConnector
         };
         var stored = HasJournal ? await OpenJournalAsync(context, failed, cancellation)
             : await output.OpenAsync(failed, cancellation);
+        context.IsRestored = RestoredPosition.IsMarked(stored.Position);
         _hasWorked |= HasJournal && stored.Position is not null;
         await using var session = _run.NewSession(context);
         _session = session;

@@ -33,6 +33,9 @@ internal interface ITableScanner : IAsyncDisposable
     /// <summary>A text that changes with the DDL that the log lacks; empty if the capture searches for none.</summary>
     Task<string> CatalogStampAsync(CancellationToken cancellation) => Task.FromResult("");
 
+    /// <summary>Whether the server is too old to show a capture that DDL before its table's next change.</summary>
+    bool HidesMigrations => false;
+
     /// <summary>Returns a table's schema; null if there is no such table.</summary>
     Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation);
 

@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using System.Security.Cryptography;
 using System.Text.Json;
+using Millrace.Connect.Io;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc.Verification;
@@ -40,12 +39,7 @@ internal sealed class RowDigests
     }
 
     /// <summary>Returns the digest of a key or any other bytes.</summary>
-    public static UInt128 Of(ReadOnlySpan<byte> text)
-    {
-        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(text, hash);
-        return BinaryPrimitives.ReadUInt128LittleEndian(hash);
-    }
+    public static UInt128 Of(ReadOnlySpan<byte> text) => DigestStore.DigestOf(text);
 
     /// <summary>Returns the digest of an event's row, and the shape: the set of columns that it covers.</summary>
     public (UInt128 Digest, int Shape) OfEvent(ReadOnlySpan<byte> row)

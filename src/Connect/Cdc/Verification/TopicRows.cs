@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Millrace.Client.Consuming;
+using Millrace.Connect.Io;
 using Millrace.Schemas.Changes;
 using static Millrace.Connect.Cdc.Verification.TopicState;
 
@@ -14,14 +15,15 @@ namespace Millrace.Connect.Cdc.Verification;
 /// <param name="server">The connector's topic.prefix.</param>
 /// <param name="tables">The tables whose records the topic has.</param>
 /// <param name="start">The transaction snapshot from before the topic was read.</param>
-internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tables, IVisibleTransactions start)
+internal sealed class TopicRows(
+    string server, IReadOnlyList<ComparedTable> tables, IVisibleTransactions start, DigestStore store)
 {
     private const string ConnectorHeader = "__debezium.context.connectorLogicalName";
 
     /// <summary>The shape after an update that has only the changed fields: the row exists, with any values.</summary>
     private const int UnknownRow = int.MaxValue;
 
-    private readonly TopicState _state = new(start);
+    private readonly TopicState _state = new(start, store);
     private readonly Dictionary<UInt128, List<RowVersion>> _undated = [];
     private readonly RecordLayout _layout = tables[0].Layout;
     private readonly Dictionary<(string, string), int> _indexes =
@@ -76,11 +78,11 @@ internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tabl
     public void Forget(IVisibleTransactions seen) => _state.Forget(seen);
 
     /// <summary>The rows that no scan has found, although they have not changed since the start.</summary>
-    public List<RowVersion> Leftovers()
+    public IEnumerable<RowVersion> Leftovers()
     {
         foreach (var changed in _undated.Keys)
             _state.At(changed, start);
-        return [.. _state.NotFound(start)];
+        return _state.NotFound(start);
     }
 
     private bool Matches(in RowVersion version, ReadOnlySpan<byte> row) =>

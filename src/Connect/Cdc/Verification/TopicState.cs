@@ -1,55 +1,49 @@
-using System.Runtime.InteropServices;
+using Millrace.Connect.Io;
 
 namespace Millrace.Connect.Cdc.Verification;
 
 /// <summary>
 /// The rows that result from replaying a topic, by key digest. Each keeps its earlier versions while a query may still
-/// see them. Pure; owned by one task.
+/// see them. Owned by one task.
 /// </summary>
-internal sealed class TopicState
+/// <param name="start">The transactions already visible when the topic is read; older versions are not kept.</param>
+internal sealed class TopicState(IVisibleTransactions start, DigestStore store)
 {
-    private readonly Dictionary<UInt128, RowVersion> _rows = [];
+    private readonly DigestMap<RowVersion> _rows = store.NewMap<RowVersion>();
     private readonly Dictionary<UInt128, List<RowVersion>> _earlier = [];
-    private IVisibleTransactions _seen;
-
-    /// <param name="seen">The transactions already visible when the topic is read; older versions are not kept.</param>
-    public TopicState(IVisibleTransactions seen) => _seen = seen;
-
-    public int Count => _rows.Count;
+    private IVisibleTransactions _seen = start;
 
     /// <summary>Applies a record of the topic.</summary>
     public void Apply(UInt128 key, RowVersion version)
     {
-        ref var row = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, key, out var exists);
-        if (version.Transaction == 0 && exists && row.IsSame(version))
+        var row = _rows.Find(key);
+        if (version.Transaction == 0 && row?.IsSame(version) == true)
             return; // A snapshot record repeats a known row.
         if (version.Transaction != 0 && !_seen.Sees(version.Transaction))
         {
             if (!_earlier.TryGetValue(key, out var earlier))
                 _earlier[key] = earlier = [];
-            earlier.Add(exists ? row : RowVersion.None);
+            earlier.Add(row ?? RowVersion.None);
         }
-        row = version with { IsFound = exists && row.IsFound };
+        _rows.Set(key, version with { IsFound = row is { IsFound: true } });
     }
 
     /// <summary>Removes the rows of one table, or all if <paramref name="table"/> is negative.</summary>
     public void Truncate(uint transaction, int table = -1)
     {
-        foreach (var (key, _) in _rows.Where(row => table < 0 || row.Value.Table == table).ToList())
+        foreach (var (key, _) in _rows.Entries().Where(row => table < 0 || row.Value.Table == table))
             Apply(key, RowVersion.None with { Transaction = transaction });
     }
 
     /// <summary>Whether <see cref="At"/> has found the key before.</summary>
-    public bool WasFound(UInt128 key) => _rows.GetValueOrDefault(key).IsFound;
+    public bool WasFound(UInt128 key) => _rows.Find(key) is { IsFound: true };
 
     /// <summary>Returns the row version that a query saw, or <see cref="RowVersion.None"/>.</summary>
     public RowVersion At(UInt128 key, IVisibleTransactions seen)
     {
-        ref var row = ref CollectionsMarshal.GetValueRefOrNullRef(_rows, key);
-        if (System.Runtime.CompilerServices.Unsafe.IsNullRef(ref row))
+        if (_rows.Find(key) is not { } version)
             return RowVersion.None;
-        row.IsFound = true;
-        var version = row;
+        _rows.Set(key, version with { IsFound = true });
         var earlier = _earlier.GetValueOrDefault(key);
         for (var i = (earlier?.Count ?? 0) - 1; i >= 0 && IsUnseen(version, seen); i--)
             version = earlier![i];
@@ -62,7 +56,7 @@ internal sealed class TopicState
         _seen = seen;
         foreach (var (key, versions) in _earlier)
         {
-            if (!IsUnseen(_rows[key], seen))
+            if (!IsUnseen(_rows.Find(key) ?? RowVersion.None, seen))
                 _earlier.Remove(key);
             else if (versions.FindLastIndex(v => !IsUnseen(v, seen)) is var newest and > 0)
                 versions.RemoveRange(0, newest);
@@ -96,7 +90,7 @@ internal sealed class TopicState
 
         public long Offset { get; init; }
 
-        public bool IsFound { get; set; }
+        public bool IsFound { get; init; }
 
         public readonly bool IsSame(in RowVersion other) => Digest == other.Digest && Shape == other.Shape;
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
+using Millrace.Connect.Io;
 using Millrace.Connect.Verifying;
 using Millrace.Schemas.Json;
 
@@ -13,6 +14,8 @@ namespace Millrace.Connect.Cdc.Verification;
 /// </summary>
 internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, TopicAccess access, ISourceBlock source)
 {
+    private const int LeftoversAtOnce = 200_000;
+
     protected static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly RecordRenderer? _renderer =
@@ -20,6 +23,7 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
 
     private readonly Envelope _envelope = source.NewEnvelope();
     private readonly JsonOutput _output = new();
+    private Comparison? _comparison;
 
     /// <summary>Called with the table after each row.</summary>
     public Action<ComparedTable> Progress { get; set; } = _ => { };
@@ -27,9 +31,7 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     /// <inheritdoc cref="CaptureVerification.Stalled"/>
     public Func<string, Task<string?>>? Stalled { get; set; }
 
-    protected bool IsSecondPass { get; private set; }
-
-    private Comparison Comparison => field ??= new(RecheckAsync) { MaxShown = int.MaxValue };
+    protected bool IsSecondPass => _comparison is { IsRechecking: true };
 
     /// <summary>Holds the row that is being compared.</summary>
     protected RowChange Change { get; } = new() { Operation = Operation.Read };
@@ -37,8 +39,10 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     /// <exception cref="TimeoutException">The connector does not catch up.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
+        using var comparison = new Comparison(PassAsync) { MaxShown = Comparison.MaxNamed };
+        _comparison = comparison;
         await PassAsync(cancellation);
-        await Comparison.SettleAsync(cancellation);
+        await comparison.SettleAsync(cancellation);
     }
 
     /// <summary>Whether an error concerns one table's rows or records, so that the others can still be compared.
@@ -57,23 +61,15 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     protected void Found(ComparedTable table, ReadOnlySpan<byte> key, string difference, string? place = null)
     {
         var subject = $"{table.Name} {Encoding.UTF8.GetString(key)}";
-        if (IsSecondPass)
-            Comparison.Find(table, place ?? subject)?.Difference = difference;
-        else
-            Comparison.Add(new Suspect(table, place ?? subject, subject));
-    }
-
-    private Task RecheckAsync(IReadOnlyList<Suspect> suspects, CancellationToken cancellation)
-    {
-        IsSecondPass = true;
-        return PassAsync(cancellation);
+        _comparison?.Differs(table, place ?? subject, $"{subject} {difference}");
     }
 
     private async Task PassAsync(CancellationToken cancellation)
     {
         var (start, end) = await PositionAsync(cancellation);
         using var topic = new TopicFold(access, tables[0].Layout.Topic) { Stalled = Stalled };
-        var rows = new TopicRows(access.Config[CaptureProperties.TopicPrefix], tables, start);
+        using var store = new DigestStore();
+        var rows = new TopicRows(access.Config[CaptureProperties.TopicPrefix], tables, start, store);
         await topic.ReadToAsync(end, Timeout, rows.Apply, cancellation);
         rows.IsScanning = true;
         foreach (var table in tables.Where(t => t.Problem is null))
@@ -88,7 +84,12 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
                 table.Problem = e.Message;
             }
         }
-        await ReportLeftoversAsync(topic, rows, cancellation);
+        if (tables.Any(t => t.Layout.DropsDeletes))
+            return;
+        var areAllScanned = tables.All(t => t.Problem is null);
+        foreach (var leftovers in rows.Leftovers()
+            .Where(row => row.Table < 0 ? areAllScanned : tables[row.Table].Problem is null).Chunk(LeftoversAtOnce))
+            await ReportLeftoversAsync(topic, leftovers, cancellation);
     }
 
     /// <summary>The key and the row as records have them; false if a transform drops the row.</summary>
@@ -119,13 +120,9 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
 
     /// <summary>A flattened record does not name its table. Its key does if ByLogicalTableRouter has extended it.
     /// </summary>
-    private async Task ReportLeftoversAsync(TopicFold topic, TopicRows rows, CancellationToken cancellation)
+    private async Task ReportLeftoversAsync(
+        TopicFold topic, TopicState.RowVersion[] leftovers, CancellationToken cancellation)
     {
-        var areAllScanned = tables.All(t => t.Problem is null);
-        if (tables.Any(t => t.Layout.DropsDeletes))
-            return;
-        var leftovers = rows.Leftovers()
-            .FindAll(row => row.Table < 0 ? areAllScanned : tables[row.Table].Problem is null);
         var keys = await topic.KeysAtAsync([.. leftovers.Select(row => (row.Partition, row.Offset))], cancellation);
         foreach (var row in leftovers)
         {

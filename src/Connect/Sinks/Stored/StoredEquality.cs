@@ -69,7 +69,8 @@ internal static class StoredEquality
         };
     }
 
-    /// <summary>Text in a column of another type is equal if it means what the column has.</summary>
+    /// <summary>Text in a column of another type is equal if it means what the column has. In a document, "01067" does
+    /// not mean 1067.</summary>
     private static bool AreEqualTexts(DataType type, Value value, StoredValue stored)
     {
         var text = value.Text!;
@@ -77,6 +78,8 @@ internal static class StoredEquality
             return true;
         return stored.Type.Kind switch
         {
+            _ when type.KeepsKind && (stored.Type.IsNumeric || stored.Type.Kind == LogicalKind.Boolean) =>
+                text == stored.Text,
             _ when stored.Type.IsPadded => text.TrimEnd(' ') == stored.Text.TrimEnd(' '),
             _ when stored.Type.IsTemporal => StoredTimes.AreEqual(type, value, stored),
             _ when stored.Type.IsNumeric => StoredNumbers.AreEqual(type, value, stored),

@@ -25,9 +25,6 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Runs after each write, for <see cref="SinkBatch.Conflicts"/>.</summary>
     public required Func<SinkBatch, CancellationToken, Task> CheckConflicts { get; init; }
 
-    /// <inheritdoc cref="SinkBatch.Copied"/>
-    public CopiedKeys? Copied { get; init; }
-
     /// <summary>Receives the number of records that each write has delivered.</summary>
     public Action<int>? Written { get; init; }
 
@@ -104,7 +101,6 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         })
         {
             IsReplay = next is null,
-            Copied = Copied,
             IsPartial = items[^1].IsMidTransaction,
         };
         try

@@ -16,7 +16,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
     private const int MaxBytes = 32 << 20;
     private readonly SinkPipeline _pipeline = new(context.Config, context.Log, sink);
     private readonly DeadLetterLog _letters = new(router, context.Config, deadLetterTopic);
-    private readonly RowGuards _guards = new(sink, context, router);
+    private readonly RowGuards _guards = new(sink, context, router, new(sink, context.Config, router));
     private long _total;
     private long _superseded;
     private long _failed;

@@ -27,6 +27,7 @@ internal sealed class SinkConnector(
     private Dictionary<(TopicPartition, long), DateTimeOffset?> _oldest = [];
     private volatile IReadOnlyList<TopicLag> _lags = [];
     private volatile bool _isResting;
+    private bool _hasReadDoubts;
     private Task _watching = Task.CompletedTask;
 
     public ConnectorFindings Findings { get; } = new();
@@ -76,6 +77,8 @@ internal sealed class SinkConnector(
         _stop.Dispose();
     }
 
+    private static bool IsDoubt(Finding finding) => finding.Name == RestoreNotes.FindingName;
+
     private async Task GuardDeadLettersAsync(CancellationToken cancellation)
     {
         if (config.DeadLetterTopic is not { } topic)
@@ -104,6 +107,13 @@ internal sealed class SinkConnector(
 
     private async Task MeasureAsync(RequestRouter router, Subscription subscription, CancellationToken cancellation)
     {
+        if (!_hasReadDoubts || Findings.Current.Any(IsDoubt))
+        {
+            var notes = await new RestoreNotes(plugin.Sink, config, router).ReadAsync(cancellation);
+            Findings.Replace(IsDoubt, notes.Findings, log);
+            _hasReadDoubts = true;
+        }
+
         var partitions = await subscription.PartitionsAsync(cancellation);
         if (partitions.Count > 0 && !config[SinkProperties.Topics].Except(partitions.Select(id => id.Topic)).Any())
             Findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight

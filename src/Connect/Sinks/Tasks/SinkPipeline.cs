@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
@@ -34,8 +33,7 @@ internal sealed record RecordFailure(
         Error as ConversionException ?? Error.InnerException as ConversionException;
 
     /// <summary>Whether an exception comes from a record's content, so that trying again cannot help.</summary>
-    public static bool IsOfRecord(Exception error) =>
-        error is SinkRecordException or FormatException or OverflowException or JsonException;
+    public static bool IsOfRecord(Exception error) => SinkRecordException.IsLike(error);
 
     public override string ToString() =>
         $"topic {Partition.Topic}, partition {Partition.Partition}, offset {Raw.Offset}"
@@ -204,7 +202,7 @@ internal sealed class SinkPipeline(
             : converter.Read(topic, bytes.Whole(), raw.Headers);
 
     /// <summary>A pipeline names its topics with RegexRouter, which looks at no key or value.</summary>
-    private static bool OnlyRoutes(ConnectorConfig config) => config[SinkProperties.Transforms].All(name => config.All
+    public static bool OnlyRoutes(ConnectorConfig config) => config[SinkProperties.Transforms].All(name => config.All
         .GetValueOrDefault($"transforms.{name}.type", "").Trim().EndsWith(".RegexRouter", StringComparison.Ordinal));
 
     private static bool FlattensDocuments(ConnectorConfig config) => config.Family("transforms.")

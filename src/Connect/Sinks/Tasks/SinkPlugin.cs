@@ -40,6 +40,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         {
             // A task that runs on another node than its connector has only the log.
             Found = finding => (Running.GetValueOrDefault(config.Name)?.Findings ?? new()).Add(finding, context.Log),
+            Resolved = old => Running.GetValueOrDefault(config.Name)?.Findings.Replace(old.Equals, [], context.Log),
         });
     }
 
@@ -71,15 +72,19 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     {
         await using var reader = await OpenReaderAsync(sink, config, cancellation);
         using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
-        var tables = new List<SourceComparison>();
+        var tables = new List<ScannedSource>();
         try
         {
             foreach (var source in sources)
             {
-                tables.Add(new SourceComparison(source, sink, config, bootstrapServers, report));
+                tables.Add(new ScannedSource(source, sink, config, bootstrapServers, report));
                 await tables[^1].OpenAsync([], cancellation);
             }
-            return await new SinkVerification(sink, reader, router, config, report).RunAsync(tables, cancellation);
+            using var verification = new SinkVerification(sink, reader, router, config, report);
+            var wrong = await verification.RunAsync(tables, cancellation);
+            var doubts = (await new RestoreNotes(sink, config, router).ReadAsync(cancellation)).Findings;
+            doubts.ForEach(doubt => report($"{doubt.Problem}. Fix: {doubt.Cure}"));
+            return wrong + doubts.Count;
         }
         finally
         {
@@ -133,6 +138,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         var context = ContextOf(config, bootstrapServers, 0, log);
         using var router = new RequestRouter(context.Cluster);
         await new SinkOffsets(sink, context, router).WaitForTasksAsync(cancellation);
+        var notes = await new RestoreNotes(sink, config, router).ReadAsync(cancellation);
+        context = context with { Config = notes.Config };
         return await new Replay(sink, context, router, letters).RunAsync(topic, cancellation);
     }
 

@@ -57,8 +57,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         var origins = StartOffsets.OriginsOf(context.Config, Topics);
         var task = await sink.OpenAsync(context with { Origins = origins }, ended);
         Task<string> MoveBackAsync(string topic, string origin) =>
-            RestoredOffsets.MoveBackAsync(sink, context with { Origins = origins }, router, topic, origin, ended);
+            Guards.Restores.Offsets.MoveBackAsync(context with { Origins = origins }, topic, origin, ended);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        using var deferred = new DeferredTopics(task, context);
         var feeding = Task.CompletedTask;
         try
         {
@@ -66,10 +67,13 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var followsTransactions = context.Config.TransactionTopic is not null; // their order spans partitions
             _grown = Guards.Grown is null || followsTransactions ? []
                 : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
-            var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, MoveBackAsync, ended);
+            await deferred.FindAsync(ended);
+            var partitions = context.Partitions.Where(id => !deferred.Contains(id.Topic)).ToList();
+            var starts = await Starts.FindAsync(task, origins, partitions, Topics, MoveBackAsync, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
             await CommitAsync(ended);
+            await Guards.Restores.BeginAsync(task, Topics, starts, ended);
             var isolation = context.Config[SinkProperties.IsolationLevel] == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
             var pipeline = new SinkPipeline(
@@ -85,7 +89,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             feeding = Task.Run(() => followsTransactions
                 ? feed.RunAsync(new TransactionReader(router, context.Config, pipeline), starts, token)
                 : feed.RunAsync(positions, stages, token), token);
-            await WriteAsync(task, feed, ended, abort.Token);
+            await WriteAsync(task, feed, deferred, ended, abort.Token);
         }
         finally
         {
@@ -102,7 +106,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         static async Task CloseAsync(ISinkTask task) => await task.DisposeAsync();
     }
 
-    private async Task WriteAsync(ISinkTask task, SinkFeed feed, CancellationToken ended, CancellationToken abort)
+    private async Task WriteAsync(
+        ISinkTask task, SinkFeed feed, DeferredTopics deferred, CancellationToken ended, CancellationToken abort)
     {
         using var letters =
             new DeadLetterWriter(router, context.Config, context.Task, context.Log) { Counted = Rejected };
@@ -120,6 +125,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         };
         for (var isFinal = false; !isFinal;)
         {
+            if (!delivery.IsMidTransaction)
+                await Guards.Restores.RepairIfDueAsync(Topics, PositionOf, delivery.Confirm, ended);
             var items = await feed.NextAsync(Tick, ended);
             WarnOfTruncates(items);
             var writing = delivery.WriteAsync(items, abort);
@@ -129,7 +136,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
                 await writing;
 
             // A record that stops the task leaves those before it to be flushed and committed.
-            isFinal = ended.IsCancellationRequested || writing.IsFaulted;
+            isFinal = ended.IsCancellationRequested || writing.IsFaulted || await deferred.IsAnyAcceptedAsync(abort);
             var flushing = delivery.IsMidTransaction ? Task.FromResult(false) : FlushAsync(task, isFinal, abort);
             await ((Task)flushing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await writing;
@@ -142,6 +149,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             }
         }
     }
+
+    private long? PositionOf(TopicPartition id) =>
+        _durable.TryGetValue(id, out var offset) && offset == _written[id] ? offset : null;
 
     /// <summary>Returns whether more records are durable than before.</summary>
     private async Task<bool> FlushAsync(ISinkTask task, bool isFinal, CancellationToken cancellation)

@@ -20,6 +20,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
 {
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(2);
     private readonly ConnectorConfig _config = context.Config;
     private readonly Lock _lock = new();
     private TaskReport _report = new(context.Task, "RUNNING");
@@ -45,11 +46,13 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             router, _config.GroupId, Time(SinkProperties.SessionTimeoutMs), Time(SinkProperties.MaxPollIntervalMs));
         try
         {
-            var starts = new StartOffsets(router, _config, sink.UsesVersions(_config), context.Log)
+            var notes = new RestoreNotes(sink, _config, router);
+            await RetryAsync(() => AwaitRepairAsync(notes, cancellation), cancellation, cancellation);
+            var starts = new StartOffsets(router, notes.Config, sink.UsesVersions(_config), context.Log)
             {
                 KeysByOffset = sink.KeysByOffset(_config),
             };
-            var guards = new RowGuards(sink, context, router);
+            var guards = new RowGuards(sink, context with { Config = notes.Config }, router, notes);
             while (true)
             {
                 await RetryAsync(async () =>
@@ -78,12 +81,21 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         await member.LeaveAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>After a restore the first task runs alone, because no other may write what it compares.</summary>
+    private async Task AwaitRepairAsync(RestoreNotes notes, CancellationToken cancellation)
+    {
+        while (await notes.ReadAsync(cancellation) is { AwaitsRepair: true } && context.Task > 0)
+            await Task.Delay(RepairInterval, cancellation);
+    }
+
     /// <summary>Joins the group, and writes the assigned partitions until the next rebalance.</summary>
     private async Task RunAssignmentAsync(
         RequestRouter router, GroupConsumer member, StartOffsets starts, RowGuards guards, CancellationToken stop)
     {
         var subscription = new Subscription(router, _config);
         var topics = await subscription.ReadAsync(stop);
+        if (topics.Count == 0)
+            await sink.IdleAsync(context, stop);
         var partitions = await member.JoinAsync([.. topics.SelectMany(topic => topic.Partitions)], stop);
         Update(report => report with { Partitions = [.. partitions.Select(id => $"{id}")] });
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -109,7 +121,8 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
                 Recover();
                 await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
-            await RetryAsync(() => new SinkSession(sink, context with { Partitions = partitions }, router, member)
+            var assigned = guards.Context with { Partitions = partitions };
+            await RetryAsync(() => new SinkSession(sink, assigned, router, member)
             {
                 Starts = starts,
                 Guards = guards,

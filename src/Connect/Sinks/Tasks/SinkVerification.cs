@@ -13,12 +13,12 @@ namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
 /// Compares a keyed target with its topics, or with the tables that those come from, while all are live. A first pass
-/// finds each key's last record, so that only keys are held in memory. A second pass compares those records, or a scan
+/// finds each key's last record, so that only digests of keys are kept. A second pass compares those records, or a scan
 /// the tables' rows, with the target. A key that has changed since is neither right nor wrong. Differences name keys
 /// and fields, but no values.
 /// </summary>
 internal sealed class SinkVerification(
-    ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
+    ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report) : IDisposable
 {
     private const sbyte TopicResource = 2;
     private const int MaxIdlePolls = 50;
@@ -30,11 +30,14 @@ internal sealed class SinkVerification(
     private readonly HashSet<string> _withSkippedTombstones = [];
     private long _unreadable;
 
+    /// <summary>After <see cref="CompareUpToAsync"/>: whether each key that the topic has had was compared.</summary>
+    public bool HasAllKeys { get; private set; }
+
     /// <summary>Returns the number of keys that differ plus the number of partitions and tables that are not judged.
     /// </summary>
     /// <param name="sources">The connectors whose tables are compared; none to compare the topics.</param>
     /// <param name="cancellation">Cancels the comparison.</param>
-    public async Task<long> RunAsync(IReadOnlyList<SourceComparison> sources, CancellationToken cancellation)
+    public async Task<long> RunAsync(IReadOnlyList<ScannedSource> sources, CancellationToken cancellation)
     {
         foreach (var source in sources)
             await source.AwaitTopicsAsync(cancellation);
@@ -51,24 +54,53 @@ internal sealed class SinkVerification(
             await source.ScanAsync(source.Tables, reader, _rows, cancellation);
         var scanned = sources.Count == 0 ? null : sources.SelectMany(source => source.Scanned)
             .Except(sources.SelectMany(source => source.Failed)).ToHashSet();
-        await CompareAsync(firsts, ends, scanned, cancellation);
+        for (var pass = 0; _rows.Topics.Values.Any(topic => topic.LastPass >= pass); pass++)
+            await CompareAsync(firsts, ends, scanned, pass, cancellation);
         foreach (var topic in _rows.Topics.Values)
         {
-            var isWhole = scanned is null || topic.Keys.Values.All(last => scanned.Contains(last.Partition.Topic));
-            await _rows.CountAsync(topic, isWhole, cancellation);
+            var isWhole = scanned is null || topic.Origins.All(scanned.Contains);
+            await _rows.FindExtraRowsAsync(topic, isWhole, cancellation);
         }
         foreach (var source in sources)
             await source.AwaitTopicsAsync(cancellation);
         var now = await EndsAsync(await subscription.PartitionsAsync(cancellation), sources.Count > 0, cancellation);
         var compared = now.Keys.ToDictionary(id => id, id => ends.GetValueOrDefault(id));
         await foreach (var (record, key) in ChangesAsync(compared, now, cancellation))
-            _rows.Of(record.Topic).Changed.Add(key);
-        await _rows.SettleAsync(cancellation);
+            _rows.Changed(record.Topic, key);
+        await _rows.SettleAsync(isOfSource: scanned is not null, cancellation);
         if (_rows.Topics.Count == 0)
             report(scanned is null ? "the topics have no records to compare" : "the tables have no rows to compare");
         return wrong + ReportTopicsWithoutTable(sources) + sources.Sum(source => source.Unjudged)
             + _rows.Topics.Values.Sum(topic => Report(topic, isOfSource: scanned is not null));
     }
+
+    /// <summary>Compares one topic up to the offsets at which the sink stands still.</summary>
+    /// <param name="differing">Receives the rows that differ, in chunks.</param>
+    public async Task<IReadOnlyCollection<ComparedTopic>> CompareUpToAsync(
+        Dictionary<TopicPartition, long> ends, Func<List<ExpectedRow>, Task> differing, CancellationToken cancellation)
+    {
+        var firsts = await router.AllOffsetsAsync(ends.Keys, OffsetSpec.Earliest, cancellation);
+        _rows.Differing = differing;
+        if (config[SinkProperties.Transforms] is [])
+            _rows.Of(ends.Keys.First().Topic);
+        await FindLastChangesAsync(firsts, ends, tables: [], cancellation);
+        for (var pass = 0; _rows.Topics.Values.Any(topic => topic.LastPass >= pass); pass++)
+            await CompareAsync(firsts, ends, scanned: null, pass, cancellation);
+        foreach (var topic in _rows.Topics.Values)
+        {
+            topic.ExtraRows.MaxNamed = Comparison.MaxNamed;
+            await _rows.FindExtraRowsAsync(topic, isWhole: true, cancellation);
+        }
+
+        await _rows.SettleAsync(isOfSource: false, cancellation);
+
+        // A scan passes over records that expire meanwhile. A compacted topic may have had a retention, or a trim.
+        var starts = await router.AllOffsetsAsync(ends.Keys, OffsetSpec.Earliest, cancellation);
+        HasAllKeys = _unreadable == 0 && starts.Values.All(start => start == 0);
+        return _rows.Topics.Values;
+    }
+
+    public void Dispose() => _rows.Dispose();
 
     /// <summary>
     /// Waits while the sink makes progress. The ends that it does not reach are lowered and reported.
@@ -101,24 +133,17 @@ internal sealed class SinkVerification(
     {
         await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
         {
-            var topic = _rows.Of(record.Topic);
-            var leavesRow = key is not null && reader.LeavesRow(record);
-            topic.Apply(record, key, leavesRow);
-
             // The rows behind change events are those of a database, with which --source compares.
             if (key is null || record.Operation is not null || record.Source is not null)
                 tables.Remove(record.Partition.Topic);
-            else if (tables.Contains(record.Partition.Topic))
-                topic.OwnRows.Apply(record, key, leavesRow);
+            var leavesRow = key is not null && reader.LeavesRow(record);
+            _rows.Of(record.Topic).Apply(record, key, leavesRow, isOfTable: tables.Contains(record.Partition.Topic));
         }
         foreach (var name in _withSkippedTombstones.Intersect(tables))
             report($"note: {name}: the sink skips tombstones, so the target may keep rows that the topic has deleted");
         tables.ExceptWith(_withSkippedTombstones);
-        foreach (var topic in _rows.Topics.Values)
-        {
-            if (topic.Keys.Values.All(last => tables.Contains(last.Partition.Topic)))
-                topic.ExpectRows((key, difference) => _rows.Differs(topic, key, difference));
-        }
+        foreach (var topic in _rows.Topics.Values.Where(topic => topic.Origins.All(tables.Contains)))
+            topic.ExpectRows();
     }
 
     private async Task<HashSet<string>> CompactedAsync(List<TopicPartition> partitions, CancellationToken cancellation)
@@ -171,15 +196,19 @@ internal sealed class SinkVerification(
     /// <summary>Compares each key's last record. After a scan, only the keys that no table has are left.</summary>
     /// <param name="scanned">The topics of which all tables were scanned; null without a source.</param>
     private async Task CompareAsync(Dictionary<TopicPartition, long> firsts, Dictionary<TopicPartition, long> ends,
-        HashSet<string>? scanned, CancellationToken cancellation)
+        HashSet<string>? scanned, int pass, CancellationToken cancellation)
     {
         await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
         {
             var topic = _rows.Of(record.Topic);
-            if (key is null || topic.Scanned.Contains(key) || scanned?.Contains(record.Partition.Topic) == false
-                || topic.Last(record, key) is not { } last)
+            if (key is null || scanned?.Contains(record.Partition.Topic) == false
+                || topic.Last(record, key, pass) is not var (last, change))
                 continue;
-            var row = new ExpectedRow(last, key, topic.Keys[key].HasRow ? () => reader.FieldsOf(last) : null);
+            var row = new ExpectedRow(last, key, change.HasRow ? () => reader.FieldsOf(last) : null)
+            {
+                Conflict = change.Rows <= 1 ? null
+                    : $"stands for {change.Rows} rows of the topic, and the target can keep only one",
+            };
             var isSoftDelete = row.Fields is not null
                 && ChangeReader.Read(last.Value).Operation == ChangeOperation.Delete;
             _rows.Add(scanned is null || isSoftDelete ? row
@@ -187,6 +216,8 @@ internal sealed class SinkVerification(
             await _rows.CompareIfFullAsync(cancellation);
         }
         await _rows.CompareAsync(cancellation);
+        foreach (var topic in _rows.Topics.Values)
+            topic.EndPass();
     }
 
     /// <summary>Returns the last stable offsets.</summary>
@@ -205,13 +236,12 @@ internal sealed class SinkVerification(
         }
     }
 
-    private int ReportTopicsWithoutTable(IReadOnlyList<SourceComparison> sources)
+    private int ReportTopicsWithoutTable(IReadOnlyList<ScannedSource> sources)
     {
         // A sink that follows migrations has renamed or dropped the table of such a topic.
         if (sources.Count == 0 || sink.FollowsMigrations(config))
             return 0;
-        List<string> topics = [.. _rows.Topics.Values
-            .SelectMany(topic => topic.Keys.Values, (_, last) => last.Partition.Topic)
+        List<string> topics = [.. _rows.Topics.Values.SelectMany(topic => topic.Origins)
             .Except(sources.SelectMany(source => source.Scanned.Concat(source.Failed)))];
         foreach (var topic in topics)
             report($"{topic}: not compared: it comes from no table of connector "

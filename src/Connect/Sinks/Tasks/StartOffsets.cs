@@ -159,7 +159,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         {
             Check(topic, history.GetValueOrDefault(topic.Name) ?? _known.GetValueOrDefault(topic.Name),
                 needsReset: !usesVersions || stored.Keys.Any(id => id.Topic == topic.Name));
-            foreach (var id in topic.Partitions)
+            foreach (var id in topic.Partitions.Where(id => committed.GetValueOrDefault(id).Offset > 0))
                 Check(topic, TopicIdentity.Parse(committed.GetValueOrDefault(id).Metadata), needsReset: true);
         }
         await _history.WriteAsync(unknown.Where(topic => history.GetValueOrDefault(topic.Name) != IdentityOf(topic))

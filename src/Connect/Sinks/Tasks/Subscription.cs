@@ -53,5 +53,6 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
     /// <summary>A pattern selects neither the sink's dead letters and history nor the server's topics.</summary>
     private bool IsPrivate(string topic) =>
         topic == config.DeadLetterTopic || topic == TopicHistory.Topic || IConnectors.HasSecrets(topic)
-        || topic.StartsWith("millrace-sql-", StringComparison.Ordinal);
+        || topic.StartsWith("millrace-sql-", StringComparison.Ordinal)
+        || topic.StartsWith(RemovedRows.Prefix, StringComparison.Ordinal);
 }

@@ -30,6 +30,8 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
         WriteIndented = true,
     };
 
+    public bool IsText => form == AnswerForm.Table;
+
     /// <param name="forms">The formats that the command supports; all if empty.</param>
     public static Option<AnswerForm> Option(params AnswerForm[] forms)
     {

@@ -12,8 +12,22 @@ internal static class YamlText
     private static readonly ISerializer Serializer = new SerializerBuilder().DisableAliases().Build();
     private static readonly string[] Words = ["null", "true", "false", "yes", "no", "y", "n", "on", "off"];
 
-    public static void Write(TextWriter output, JsonNode? document) =>
-        output.Write(TerminalText.Lines(Serializer.Serialize(Node(JsonSerializer.SerializeToElement(document)))));
+    /// <param name="hasBlocks">Whether a text of several printable lines is written as those lines.</param>
+    public static void Write(TextWriter output, JsonNode? document, bool hasBlocks = false)
+    {
+        var root = Node(JsonSerializer.SerializeToElement(document));
+        foreach (var text in hasBlocks ? root.AllNodes.OfType<YamlScalarNode>() : [])
+        {
+            if (IsBlock(text.Value ?? ""))
+                text.Style = ScalarStyle.Literal;
+        }
+
+        output.Write(TerminalText.Lines(Serializer.Serialize(root)));
+    }
+
+    /// <summary>White space at either end needs a block's indicators, which the parser does not always read.</summary>
+    private static bool IsBlock(string text) => text.Split('\n') is [[var first, ..], .., [.., not ' ']] lines
+        && char.IsLetter(first) && lines.All(line => TerminalText.IsSafe(line) && !line.Any(char.IsSurrogate));
 
     private static YamlNode Node(JsonElement value) => value.ValueKind switch
     {

@@ -1,7 +1,10 @@
 using System.CommandLine;
+using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
+using Millrace.Pipelines.Products;
+using Millrace.Web.Manifests;
 
 namespace Millrace.Commands.Config;
 
@@ -16,17 +19,25 @@ internal static class ConfigDocsCommand
             DefaultValueFactory = _ => "",
         };
         var connectors = new Option<bool>("--connectors") { Description = "Explain connectors' properties instead." };
+        var targets = new Option<bool>("--targets") { Description = "List what pipelines' targets guarantee instead." };
+        var schema = new Option<bool>("--schema") { Description = "Print the JSON Schema of apply's file instead." };
         var command = new DocumentedCommand(
             "docs", "Explain the settings of a server, in Markdown.", "millrace config docs retention",
             "millrace config docs --connectors snapshot")
         {
             text,
             connectors,
+            targets,
+            schema,
         };
         command.SetAction(result =>
         {
             if (result.GetValue(connectors))
                 ConnectorReference.Write(Console.Out, result.GetValue(text)!);
+            else if (result.GetValue(schema))
+                new Answer(AnswerForm.Json, Console.Out).Show(ManifestSchema.Create());
+            else if (result.GetValue(targets))
+                TargetReference.Write(Console.Out, Plugins.All, result.GetValue(text)!);
             else
                 Write(Console.Out, result.GetValue(text)!);
         });

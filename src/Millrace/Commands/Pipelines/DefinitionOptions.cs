@@ -58,6 +58,12 @@ internal sealed partial class DefinitionOptions
     private readonly Option<bool> _setIdentity = Flag("--set-replica-identity",
         "Give a replica identity to the tables of a PostgreSQL source that lack one, also to later tables.");
 
+    private readonly Option<int?> _timeDigits = new("--time-digits")
+    {
+        Description = "From SQL Server: 6 cuts the seventh digit off the seconds of times, and 7 keeps it.",
+        HelpName = "N",
+    };
+
     private readonly Option<int?> _jobs =
         new("--jobs") { Description = "How many tables or ranges are copied at once; 4 by default.", HelpName = "N" };
 
@@ -104,6 +110,7 @@ internal sealed partial class DefinitionOptions
             _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
             _setIdentity,
             _cast,
+            _timeDigits,
             _eventTrigger,
         ];
         Array.ForEach(all, command.Add);
@@ -136,6 +143,7 @@ internal sealed partial class DefinitionOptions
             NoTopics = Given(_noTopics),
             SetReplicaIdentity = Given(_setIdentity),
             Jobs = result.GetValue(_jobs),
+            TimeDigits = result.GetValue(_timeDigits),
             OnGap = result.GetValue(_onGap),
             OnError = result.GetValue(_onError),
             MaxSourceWalBytes = result.GetValue(_maxWal) is { } size ? BytesOf(size) : null,
@@ -183,11 +191,11 @@ internal sealed partial class DefinitionOptions
 
     private static string VariableOf(string role) => $"MILLRACE_{role.ToUpperInvariant()}_PASSWORD";
 
-    private static Option<string?> PasswordFile(string role) => Text(
+    public static Option<string?> PasswordFile(string role) => Text(
         $"--{role}-password-file", "FILE",
         $"A file with the {role}'s password, if its URL has none. [${VariableOf(role)}]");
 
-    private static string? Password(string role, string? url, string? file)
+    public static string? Password(string role, string? url, string? file)
     {
         if (file is null)
             return url is null ? null : Terminal.Variable(VariableOf(role));

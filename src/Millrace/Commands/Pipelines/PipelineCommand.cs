@@ -16,7 +16,7 @@ internal static class PipelineCommand
         "millrace pipeline status shop --data ./data")
     {
         ListAll(), Status(), Pause(), Resume(), AlterCommand.Create(), Verify(), Diff(), Resync(), Cutover(),
-        Delete(), GrantCommand.Create(),
+        Delete(), GrantCommand.Create(), SelftestCommand.Create(),
     };
 
     private static DocumentedCommand ListAll() => With(

@@ -1,7 +1,5 @@
-using System.Text;
 using System.Text.Json;
 using Millrace.Admin.Records;
-using Millrace.Schemas.Changes;
 
 namespace Millrace.Commands.Records;
 
@@ -15,8 +13,7 @@ internal static class ChangeText
     {
         var before = Fields(change.Before);
         var after = Fields(change.After);
-        var keys = Fields(key.Kind == DecodedKind.Json
-            && JsonChanges.Read(Encoding.UTF8.GetBytes(key.Text)).Struct is { } row ? JsonChanges.Readable(row) : null);
+        var keys = Fields(RecordText.RowOf(key));
         var fields = change.Operation switch
         {
             "u" => after.Where(field => keys.ContainsKey(field.Key) || before.Count == 0
@@ -33,6 +30,7 @@ internal static class ChangeText
             "d" => "-",
             "r" => "=",
             "t" => "truncated",
+            "m" => change.Migration is { } migration ? $"migration: {migration}" : "message",
             var other => other,
         }));
     }

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using Millrace.Backups;
+using Millrace.Backups.Owning;
+using Millrace.Backups.Restoring;
+using Millrace.Backups.Stored;
 using Millrace.Broker.Io.Disk;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Server;
@@ -30,7 +32,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<string?> _topic = new("--topic")
     {
-        Description = "Copies only this topic, into the running cluster of --bootstrap.",
+        Description = "Copies only this topic, which may be a deleted one, into the running cluster of --bootstrap.",
         HelpName = "TOPIC",
     };
 
@@ -56,6 +58,17 @@ internal sealed class RestoreCommand
         Description = "Restores although objects or a recent restore point are missing, without those records.",
     };
 
+    private readonly Option<bool> _stopConnectors = new("--stop-connectors")
+    {
+        Description = "Restores all connectors as stopped. A rehearsal needs it, or they write the real databases.",
+    };
+
+    private readonly Option<PointChoice?> _point = new("--point")
+    {
+        Description = "If the newest restore point leaves out partitions: uses it, or the last complete one.",
+        HelpName = "partial|complete",
+    };
+
     private readonly Option<bool> _adopt = new("--adopt")
     {
         Description = "Restores nothing, but lets a moved or copied data directory write to its cluster's store.",
@@ -69,28 +82,36 @@ internal sealed class RestoreCommand
             "millrace restore s3://logs/prod --config server.properties",
             "millrace restore s3://logs/prod --topic orders --into s3://logs/staging")
         {
-            it._url, it._brokers, it._topic, it._as, it._into, it._dryRun, it._allowMissing, it._adopt,
+            it._url, it._brokers, it._topic, it._as, it._into, it._dryRun, it._allowMissing, it._point, it._adopt,
+            it._stopConnectors,
         };
         it._server.AddDirectoriesTo(command);
-        return command.Runs(async run =>
+        return command.Runs(run => ExplainAsync(async () =>
         {
-            try
-            {
-                await it.RunAsync(run);
-            }
-            catch (DataDirectoryException wrong)
-            {
-                throw new UsageException(wrong.Message);
-            }
-            catch (RemoteStoreException failure)
-            {
-                throw new IOException($"{failure.Message.TrimEnd('.')}. Check the URL, the store and the credentials, "
-                    + "and run the command again.");
-            }
-        });
+            await it.RunAsync(run);
+            return ExitCode.Success;
+        }));
     }
 
-    private static RemoteLocation Locate(string url)
+    /// <summary>Runs a command on a backup, and turns its failures into those that the user is shown.</summary>
+    public static async Task<int> ExplainAsync(Func<Task<int>> command)
+    {
+        try
+        {
+            return await command();
+        }
+        catch (Exception wrong) when (wrong is DataDirectoryException or RefusedException)
+        {
+            throw new UsageException(wrong.Message);
+        }
+        catch (RemoteStoreException failure)
+        {
+            throw new IOException($"{failure.Message.TrimEnd('.')}. Check the URL, the store and the credentials, "
+                + "and run the command again.");
+        }
+    }
+
+    public static RemoteLocation Locate(string url)
     {
         try
         {
@@ -102,20 +123,24 @@ internal sealed class RestoreCommand
         }
     }
 
+    /// <summary>Messages show a store's URL without its query, which has the endpoint and the keys.</summary>
+    private static string Completed(string url, string? configured) =>
+        configured is not null && !url.Contains('?') && Locate(configured).Url == Locate(url).Url ? configured : url;
+
     private async Task RunAsync(ClusterRun run)
     {
         RefuseWithoutEffect(run);
         var settings = _server.Read(run.Arguments);
         var keys = settings.Broker.MasterKeys = MasterKeySource.Read(settings.Broker);
         var configured = settings.Broker[RemoteStoreConfigs.Url] is { Length: > 0 } url ? url : null;
-        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing));
-        using var remote = Locate(run.Get(_url)).Open();
+        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing), run.Get(_stopConnectors));
+        using var remote = Locate(Completed(run.Get(_url), configured)).Open();
         var store = new BackupStore(new RemoteObjects(remote), keys);
         if (run.Get(_topic) is { } topic)
         {
             using var into = Locate(run.Get(_into) ?? configured ?? run.Get(_url)).Open();
             var restore = new TopicRestore(store, new(new RemoteObjects(into), keys), run.Cluster.Router, options);
-            Show(run, await restore.RunAsync(topic, run.Get(_as) ?? topic, run.Cancelled), next: null);
+            Show(run, await restore.RunAsync(topic, run.Get(_as), run.Cancelled), next: null);
         }
         else if (configured is not null && Locate(configured).Url != remote.Url && !options.IsDryRun)
         {
@@ -124,11 +149,20 @@ internal sealed class RestoreCommand
         }
         else if (run.Get(_adopt))
         {
-            run.Answer.Did("adopted", await Takeover.AdoptAsync(store, DataDirectories.MetadataPath(settings.Broker)));
+            var directory = DataDirectories.MetadataPath(settings.Broker);
+            run.Answer.Did("adopted", await Takeover.AdoptAsync(store, directory, Console.Error.WriteLine));
         }
         else
         {
-            var restore = new ClusterRestore(remote, store, settings, options) { Brokers = BrokersOf(run) };
+            using var directory = new RestoredDirectory(settings);
+            var restore = new ClusterRestore(store, directory, options)
+            {
+                Brokers = BrokersOf(run),
+                Point = run.Get(_point),
+                OpenFolder = remote.Below,
+                Services = ServiceTables.Restore,
+                Progress = Console.Error.WriteLine,
+            };
             var report = await restore.RunAsync();
             var start = settings.Cluster is null ? "Start the server" : "Restore the other nodes too. Then start all";
             Show(run, report, $"Restored as cluster {report.ClusterId}. {start} with "
@@ -139,11 +173,11 @@ internal sealed class RestoreCommand
     private void RefuseWithoutEffect(ClusterRun run)
     {
         if (run.Get(_adopt))
-            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing);
+            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing, _point, _stopConnectors);
         if (run.Get(_topic) is null)
             Refuse("without --topic", _as, _into);
         else
-            Refuse("with --topic", _brokers, _server.Data);
+            Refuse("with --topic", _brokers, _point, _server.Data, _stopConnectors);
 
         void Refuse(string when, params Option[] options)
         {
@@ -160,6 +194,16 @@ internal sealed class RestoreCommand
     ];
 
     private void Show(ClusterRun run, RestoreReport report, string? next) => run.Answer.Show(report, output =>
+    {
+        Write(output, report);
+        if ((run.Get(_dryRun) ? "Nothing was changed, because this is a dry run." : next) is { } last)
+            output.WriteLine(last);
+        var hasShownUrl = report.SetAsideUrl is not null || (next is not null && !run.Get(_dryRun));
+        if (hasShownUrl && run.Get(_url).Contains('?', StringComparison.Ordinal))
+            output.WriteLine("Add your URL's query to each URL above. It is not shown, because it can hold secrets.");
+    });
+
+    public static void Write(TextWriter output, RestoreReport report)
     {
         new Answer(AnswerForm.Table, output).Show(report.Topics);
         if (report.EmptyTopics.Count > 0)
@@ -180,10 +224,5 @@ internal sealed class RestoreCommand
         }
 
         report.Notes.ForEach(output.WriteLine);
-        if ((run.Get(_dryRun) ? "Nothing was changed, because this is a dry run." : next) is { } last)
-            output.WriteLine(last);
-        var hasShownUrl = report.SetAsideUrl is not null || (next is not null && !run.Get(_dryRun));
-        if (hasShownUrl && run.Get(_url).Contains('?', StringComparison.Ordinal))
-            output.WriteLine("Add your URL's query to each URL above. It is not shown, because it can hold secrets.");
-    });
+    }
 }

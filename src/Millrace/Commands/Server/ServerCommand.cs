@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting.Systemd;
 using Millrace.Admin.Connectors;
-using Millrace.Backups;
+using Millrace.Backups.Owning;
 using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
@@ -96,6 +96,7 @@ internal static class ServerCommand
         SecuredStart.CreateDataDirectories(settings);
         var validation = new SchemaValidation();
         using var remoteStore = settings.Remote is { } location ? ServerStore.Open(location, Log.Line) : null;
+        var member = remoteStore is null ? settings.Cluster : StoreGuards.Guard(settings, remoteStore, stop.Token);
         Node? node = null;
         try
         {
@@ -106,9 +107,7 @@ internal static class ServerCommand
             var logins = new LoginParts(settings.Broker, bearer => new JwtValidator(bearer, Log.Line), Log.Line);
             node = Node.Start(
                 data, listeners, settings.Broker,
-                settings.Cluster is { } cluster
-                    ? (tls, log) => StartMember(cluster, settings.Broker, tls, logins, log)
-                    : null,
+                member is null ? null : (tls, log) => StartMember(member, settings.Broker, tls, logins, log),
                 Log.Line, settings.Broker[BrokerConfigs.TraceRequests] ? Log.Write : null, logins,
                 new(validation.NewValidator), remoteStore);
             if (!node.Ready.IsCompleted)
@@ -132,6 +131,8 @@ internal static class ServerCommand
 
         using (node)
         {
+            if (remoteStore is null && node.Ready.IsCompleted)
+                StoreGuards.RefuseTieredTopics(node);
             return node.Ready.IsCompleted
                 ? ServeAsync(node, settings, validation, remoteStore, stop, work).GetAwaiter().GetResult()
                 : Outcome(node);
@@ -174,16 +175,26 @@ internal static class ServerCommand
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
     private static async Task<int> ServeAsync(Node node, ServerSettings settings, SchemaValidation validation,
         OwnedStore? remoteStore, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
     {
+        using var backup = remoteStore is null || settings.Cluster is { IsBroker: false } ? null
+            : new ServerBackup(node, settings.Broker, remoteStore);
+        var code = await RunServicesAsync(node, settings, validation, backup, stop, work);
+        if (backup is null || node.Left.IsCompleted)
+            return code;
+        return await backup.BeginShutdown().FinishAsync() || code != ExitCode.Success ? code : ExitCode.Failure;
+    }
+
+    [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
+    private static async Task<int> RunServicesAsync(Node node, ServerSettings settings, SchemaValidation validation,
+        ServerBackup? backup, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
+    {
         var data = settings.Broker[LogDirConfigs.Directories];
-        await using var backup = remoteStore is null || settings.Cluster is { IsBroker: false } ? null
-            : new ClusterBackup(node, settings.Broker, remoteStore);
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
-        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry));
+        var refills = new Refills();
+        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry, refills));
         var login = node.ClientPropertiesOf(null);
         var pipelines = Plugins.PipelinesOf(node);
         var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine)
@@ -206,7 +217,8 @@ internal static class ServerCommand
         await using var own = shared is null ? new Connectors(files, host, providers, store) : null;
         var connectors = pipelines.Connectors = (IConnectors?)shared ?? own!;
         await using var sql = new SqlHosting(node, settings.HttpPort, connectors, SqlOf(settings), Log.Line);
-        var web = await StartWebAsync(node, settings, connectors, registry, sql);
+        refills.Writers = (connectors, sql);
+        var web = await StartWebAsync(node, settings, connectors, registry, sql, backup);
         await using (web)
         await using (settings.SqlPort is null ? null : OpenSqlPort(node, settings, sql))
         using (Environment.GetEnvironmentVariable(OtlpExport.Endpoint) is null ? null : Export(node, connectors, sql))
@@ -234,19 +246,23 @@ internal static class ServerCommand
             await Task.WhenAny(stop.Requested, node.Left);
             systemd.Notify(ServiceState.Stopping);
             Log.Line(Notice.Info("stopping"));
+            backup?.BeginShutdown();
         }
 
         return Outcome(node);
     }
 
-    private static ConnectorContext ContextOf(Node node, BrokerSettings settings, RegistryHost registry) => new()
-    {
-        Node = node.ClusterId is { } cluster ? $"{cluster}/{settings[BrokerConfigs.NodeId]}" : null,
-        Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
-        Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
-        MasterKeys = settings.MasterKeys,
-        OwnRegistry = registry.Open,
-    };
+    private static ConnectorContext ContextOf(
+        Node node, BrokerSettings settings, RegistryHost registry, Refills refills) => new()
+        {
+            Node = node.ClusterId is { } cluster ? $"{cluster}/{settings[BrokerConfigs.NodeId]}" : null,
+            Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
+            Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
+            IsRefilled = refills.IsCompleteAsync,
+            IsBackedUp = settings[TieringConfigs.SystemEnable],
+            MasterKeys = settings.MasterKeys,
+            OwnRegistry = registry.Open,
+        };
 
     /// <summary>
     /// Kafka refuses a data directory with a folder that is no partition, so the state is inside one.
@@ -269,7 +285,8 @@ internal static class ServerCommand
 
     /// <exception cref="UsageException">A port cannot be bound.</exception>
     private static async Task<WebServer> StartWebAsync(
-        Node node, ServerSettings settings, IConnectors connectors, RegistryHost registry, SqlHosting sql)
+        Node node, ServerSettings settings, IConnectors connectors, RegistryHost registry, SqlHosting sql,
+        ServerBackup? backup)
     {
         WebServer? web = null;
         try
@@ -282,6 +299,7 @@ internal static class ServerCommand
                     Loggers = Log.Controls,
                     Registry = registry,
                     Sql = sql,
+                    Backup = backup,
                     SchemaRegistry = new[] { "schema.registry.url", "schema.registry.basic.auth.user.info" }
                         .ToDictionary(name => name, settings.Broker.Text),
                 });

@@ -55,6 +55,11 @@ internal sealed class ServerOptions
     public void AddDirectoriesTo(Command command)
     {
         command.Add(Data);
+        AddSettingsTo(command);
+    }
+
+    public void AddSettingsTo(Command command)
+    {
         command.Add(_config);
         command.Add(_set);
     }

@@ -43,7 +43,8 @@ internal sealed class SqlServerConnection(NpgsqlDataSource source, NpgsqlConnect
         AppContext.SetSwitch("Npgsql.EnableSqlRewriting", false);
         var source = SourceOf(arguments);
         var connection = source.CreateConnection();
-        connection.Notice += (_, it) => Console.Error.WriteLine($"Warning: {it.Notice.MessageText}");
+        connection.Notice += (_, it) => Console.Error.WriteLine(
+            it.Notice.InvariantSeverity == "NOTICE" ? it.Notice.MessageText : $"Warning: {it.Notice.MessageText}");
         await connection.OpenAsync();
         return connection.PostgresParameters.ContainsKey("millrace_version") ? new(source, connection)
             : throw new UsageException($"{connection.Host}:{connection.Port} is not a Millrace server. Give --sql.");

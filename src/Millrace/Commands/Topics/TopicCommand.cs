@@ -194,8 +194,9 @@ internal static class TopicCommand
         var names = ClusterNames.TopicsArgument("Topic names.");
         var force = new Option<bool>("--force") { Description = "Delete even an internal topic, named __..." };
         var ifExists = ClusterRun.IfExists();
-        return new ClusterCommand("delete", "Delete topics and their records.", "millrace topic delete orders",
-            "millrace topic delete orders customers --if-exists")
+        return new ClusterCommand("delete", "Delete topics and their records. Tiered storage keeps its copy for "
+            + "remote.log.deleted.retention.ms.",
+            "millrace topic delete orders", "millrace topic delete orders customers --if-exists")
         {
             names, force, ifExists,
         }.Runs(async run =>

@@ -1,3 +1,5 @@
+using Millrace.Web.Ui.Pipelines;
+
 namespace Millrace.Web.Ui.Flow;
 
 public enum FlowKind
@@ -19,6 +21,9 @@ public sealed record FlowNode(FlowId Id, string Address)
 {
     /// <summary>The number of topics that it stands for, if it is a bundle; otherwise 0.</summary>
     public int Bundled { get; init; }
+
+    /// <summary>What a connector reads or writes; null if that is not known.</summary>
+    public DatabaseLabel? Database { get; init; }
 
     /// <summary>Null while nothing is unusual.</summary>
     public string? State { get; init; }
@@ -61,9 +66,11 @@ public sealed class FlowGraph
     /// <summary>The nodes whose names contain a text, with all that is upstream and downstream of them.</summary>
     public FlowGraph Around(string text)
     {
-        var found = Nodes.Keys.Where(id => id.Name.Contains(text, StringComparison.OrdinalIgnoreCase)).ToList();
+        var found = Nodes.Keys.Where(id => Has(id.Name) || Has(Nodes[id].Database?.Name)).ToList();
         var around = Reached(found, id => Inputs[id]).Union(Reached(found, id => Outputs[id]));
         return new FlowGraph(around.Select(id => Nodes[id]), Edges);
+
+        bool Has(string? name) => name?.Contains(text, StringComparison.OrdinalIgnoreCase) == true;
     }
 
     /// <summary>The connected parts in the order of their first nodes, and then all nodes without an edge.</summary>

@@ -7,12 +7,14 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Core.Authorization;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Targets;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Access;
 using Millrace.Web.Ui.Connectors;
 using Millrace.Web.Ui.Groups;
 using Millrace.Web.Ui.Parts;
+using Millrace.Web.Ui.Pipelines;
 using Millrace.Web.Ui.Topics;
 
 namespace Millrace.Web.Ui.Flow;
@@ -91,8 +93,10 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
             { Findings.Count: > 0 } => (Units.Count(report.Findings.Count, "warning"), "warn"),
             _ => (null!, ""),
         };
-        _nodes.Add(new FlowNode(id, ConnectorList.Address(report.Name))
+        var isPipeline = connectors.Properties(id.Name)?.ContainsKey(PipelineSettings.CaptureProperty) == true;
+        _nodes.Add(new FlowNode(id, isPipeline ? PipelinePage.Address(id.Name) : ConnectorList.Address(id.Name))
         {
+            Database = DatabaseLabel.OfConnector(connectors, id.Name),
             State = state,
             Tone = tone,
             Problem = report.Trace,

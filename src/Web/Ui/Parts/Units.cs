@@ -24,9 +24,11 @@ internal static class Units
         return unit == 0 || bytes >= 100 ? $"{bytes:N0} {Sizes[unit]}" : $"{bytes:0.0} {Sizes[unit]}";
     }
 
+    public static string RecordsPerSecond(double rate) => PerSecond(rate, "records");
+
     /// <summary>Formats a rate: "4.1 records/s".</summary>
-    public static string RecordsPerSecond(double rate) =>
-        rate is > 0 and < 10 ? $"{rate:0.0} records/s" : $"{rate:N0} records/s";
+    public static string PerSecond(double rate, string unit) =>
+        rate is > 0 and < 10 ? $"{rate:0.0} {unit}/s" : $"{rate:N0} {unit}/s";
 
     /// <summary>Formats a duration in its two largest units: "2 d 3 h", "4 min 5 s", "120 ms".</summary>
     public static string Duration(TimeSpan time)

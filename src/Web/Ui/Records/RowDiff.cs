@@ -29,13 +29,15 @@ internal static class RowDiff
         "d" => ("delete", "bad"),
         "r" => ("read", ""),
         "t" => ("truncate", "warn"),
-        "m" => ("message", ""),
+        "m" => change.Migration is null ? ("message", "") : ("migration", "warn"),
         _ => (change.Operation, ""),
     };
 
     /// <summary>Summarizes the row in one line. An update with a before image lists only its changed columns.</summary>
     public static string Line(DebeziumChange change)
     {
+        if (change.Migration is { } migration)
+            return migration;
         var columns = Of(change);
         var changed = columns.Where(column => column.IsChanged)
             .Select(column => $"{column.Column}: {column.Before} → {column.After}").ToList();

@@ -5,7 +5,11 @@ internal enum ValueKind { Other, Text, Whole, Fraction, Flag, Bits, Date, Timest
 /// <summary>A table as its database's catalog describes it.</summary>
 /// <param name="Name">Has the schema unless that is the default one, so that it is equal across products.</param>
 /// <param name="Sql">The quoted name.</param>
-internal sealed record AppTable(string Name, string Sql, List<AppColumn> Columns, List<Reference> References);
+internal sealed record AppTable(string Name, string Sql, List<AppColumn> Columns, List<Reference> References)
+{
+    /// <summary>The name with its schema in PostgreSQL.</summary>
+    public string FullName => Name.Contains('.', StringComparison.Ordinal) ? Name : $"public.{Name}";
+}
 
 /// <summary>A foreign key.</summary>
 internal sealed record Reference(string[] Columns, string Parent, string[] ParentColumns);

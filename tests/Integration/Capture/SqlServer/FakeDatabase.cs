@@ -106,13 +106,18 @@ internal sealed class FakeDatabase(string name)
         table.Version++;
     }
 
-    public sealed record Column(int Id, string Name, string Type, string Bytes);
+    public sealed record Column(int Id, string Name, string Type, string Bytes)
+    {
+        public int Scale => Type is "time" or "datetime2" or "datetimeoffset" ? 7 : 0;
+    }
 
     public sealed record Table(int Id, string Name)
     {
         public List<Column> Columns { get; } = [];
 
         public Dictionary<object, Values> Rows { get; } = [];
+
+        public List<string> Computed { get; } = [];
 
         public int Version { get; set; }
 

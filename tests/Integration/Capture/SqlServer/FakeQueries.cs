@@ -106,7 +106,9 @@ internal sealed class FakeQueries(FakeDatabase database)
                 { t.Id, "dbo", t.Name, instances.Any(it => it.Table == t), t.Rows.Count, 8192, true })],
             "indexes" => [.. tables.Where(t => t.HasKey).Select(
                 t => new object?[] { t.Id, 1, t.Columns[0].Id, t.Columns[0].Name })],
-            "columns" => [.. tables.SelectMany(t => t.Columns, (t, column) => new object?[] { t.Id, column.Name })],
+            "columns" => [.. tables.SelectMany(t => t.Columns.Select(column => column.Name).Concat(t.Computed),
+                (t, column) => new object?[] { t.Id, column, t.Computed.Contains(column) })],
+            "dm_cdc_log_scan_sessions" => [],
             "change_tables" when columns == 2 => [.. instances.Select(it => new object?[] { it.Id, it.Start })],
             "change_tables" => [.. instances.Where(it => it.Table.IsGranted || isOuterJoin).Select(it => new object?[]
             {
@@ -115,8 +117,8 @@ internal sealed class FakeQueries(FakeDatabase database)
             })],
             "captured_columns" => [.. instances.SelectMany(it => it.Columns.Select((c, index) => new object?[]
             {
-                it.Id, c.Name, c.Type, index + 1, it.Table.Columns.Contains(c) ? c.Name : null, c.Bytes, 0, 0,
-                index > 0, null, "Latin1_General_BIN2", c.Id,
+                it.Id, c.Name, c.Type, index + 1, it.Table.Columns.Contains(c) ? c.Name : null, c.Bytes,
+                c.Scale > 0 ? 27 : 0, c.Scale, index > 0, null, "Latin1_General_BIN2", c.Id,
             }))],
             "lsn_time_mapping" => database.Log is [var first, ..]
                 ? [[database.Log[^1], database.AgeSeconds, first, TimeOf(database.Log[^1])]] : [],

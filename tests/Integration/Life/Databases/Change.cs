@@ -3,9 +3,11 @@ namespace Millrace.Integration.Life.Databases;
 /// <summary>A write to the row of a table that has the number <paramref name="Row"/>.</summary>
 internal abstract record Change(Table Table, int Row);
 
-internal sealed record Insert(Table Table, int Row, Dictionary<string, object?> Values) : Change(Table, Row);
+internal abstract record Write(Table Table, int Row, Dictionary<string, object?> Values) : Change(Table, Row);
 
-internal sealed record Update(Table Table, int Row, Dictionary<string, object?> Values) : Change(Table, Row);
+internal sealed record Insert(Table Table, int Row, Dictionary<string, object?> Values) : Write(Table, Row, Values);
+
+internal sealed record Update(Table Table, int Row, Dictionary<string, object?> Values) : Write(Table, Row, Values);
 
 internal sealed record Delete(Table Table, int Row) : Change(Table, Row);
 

@@ -6,7 +6,7 @@ using MongoDB.Driver;
 namespace Millrace.Integration.Life.Databases;
 
 /// <summary>A replica set of one member, with a tiny oplog that only its minimum retention keeps.</summary>
-internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
+internal class MongoDatabase(Side side) : Database("mongodb", side)
 {
     private const string GuardIndex = "guard";
 
@@ -119,6 +119,10 @@ internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
     public override async Task<long?> LedgerAsync(int row) =>
         (await Collection(Table.Ledger).Find($"{{n: {row}}}").FirstOrDefaultAsync())?["amount"].ToInt64();
 
+    protected virtual BsonValue IdOf(BsonDocument key) => key.ElementCount == 1 ? key[0] : key;
+
+    protected IMongoCollection<BsonDocument> Collection(Table table) => Own.GetCollection<BsonDocument>(table.Name);
+
     protected override async Task StartServerAsync()
     {
         _server = new MongoTarget();
@@ -138,7 +142,7 @@ internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
         Connect();
     }
 
-    protected override async Task RemoveServerAsync()
+    protected override async Task RemoveAsync()
     {
         if (_server is null)
             return;
@@ -156,8 +160,6 @@ internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
         $"mongodb://judge:{Password}@127.0.0.1:{Port}/?directConnection=true&readConcernLevel=majority&w=majority")
         .GetDatabase("admin");
 
-    private IMongoCollection<BsonDocument> Collection(Table table) => Own.GetCollection<BsonDocument>(table.Name);
-
     private Task<BsonDocument> CommandAsync(string command) => Admin.RunCommandAsync<BsonDocument>(command);
 
     private Task<BsonDocument> IndexAsync(Table table, string index) =>
@@ -170,8 +172,7 @@ internal sealed class MongoDatabase(Side side) : Database("mongodb", side)
     private async Task ApplyAsync(IClientSessionHandle session, Change change)
     {
         var collection = Collection(change.Table);
-        var key = new BsonDocument(change.Table.KeyOf(change.Row));
-        var id = new BsonDocument("_id", key.ElementCount == 1 ? key[0] : key);
+        var id = new BsonDocument("_id", IdOf(new BsonDocument(change.Table.KeyOf(change.Row))));
         await (change switch
         {
             Insert insert => collection.InsertOneAsync(session, id.AddRange(insert.Values)),

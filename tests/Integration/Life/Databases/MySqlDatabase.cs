@@ -65,7 +65,7 @@ internal sealed class MySqlDatabase(string product, Side side) : SqlDatabase(pro
     protected override async Task StartServerAsync() =>
         _server = await PrivateMySql.StartWithBinlogAsync(Product, "--innodb-buffer-pool-size=32M");
 
-    protected override async Task RemoveServerAsync()
+    protected override async Task RemoveAsync()
     {
         if (_server is not null)
             await _server.DisposeAsync();

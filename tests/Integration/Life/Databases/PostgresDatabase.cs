@@ -40,6 +40,11 @@ internal sealed class PostgresDatabase(Side side) : SqlDatabase("postgresql", si
             """)) is null,
         () => "The slot cannot be dropped.");
 
+    public Task AdvanceSlotsAsync() => Poll.Until(
+        async () => await Record.ExceptionAsync(() => QueryAsync(
+            "SELECT pg_replication_slot_advance(slot_name, pg_current_wal_lsn()) FROM pg_replication_slots")) is null,
+        () => "The slot cannot be advanced.");
+
     public override async Task FailOverAsync()
     {
         await using (var primary = Server)
@@ -64,7 +69,7 @@ internal sealed class PostgresDatabase(Side side) : SqlDatabase("postgresql", si
         _server = await PrivatePostgres.StartAsync();
     }
 
-    protected override async Task RemoveServerAsync()
+    protected override async Task RemoveAsync()
     {
         if (_server is not null)
             await _server.DisposeAsync();

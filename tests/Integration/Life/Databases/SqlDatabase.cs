@@ -83,7 +83,7 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
             reader.IsDBNull(field) ? null : Convert.ToString(reader.GetValue(field), CultureInfo.InvariantCulture);
     }
 
-    protected async Task<List<string>> LinesAsync(string sql) =>
+    public async Task<List<string>> LinesAsync(string sql) =>
         (await QueryAsync(sql)).ConvertAll(row => string.Join(' ', row.Values));
 
     protected abstract DbConnection NewConnection();

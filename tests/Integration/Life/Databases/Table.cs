@@ -65,6 +65,9 @@ internal sealed class Table(int number, string name, KeyKind key)
     /// <summary>The numeric columns that migrations have added.</summary>
     public List<Column> Added { get; } = [];
 
+    /// <summary>Whether it has lacked a key that the target needs.</summary>
+    public bool MayBeRefused { get; set; }
+
     public bool HasAmountIndex { get; set; }
 
     /// <summary>The column that may be masked and renamed.</summary>

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Security.Authentication;
+using Millrace.Connect.SqlServer.Driver;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Security.Stores;
@@ -42,6 +43,36 @@ public sealed class StoreTableTests
         }
 
         Assert.Equal(expected, found);
+    }
+
+    /// <summary>A pipeline's sslrootcert is given to the driver in both ways.</summary>
+    [Theory]
+    [InlineData("server", true)]
+    [InlineData("authority", true)]
+    [InlineData("other", false)]
+    public async Task SqlServersDriverTakesAFileAsTheCertificateOrItsAuthority(string content, bool isTrusted)
+    {
+        using var certificates = new TestCertificates();
+        using var other = new TestCertificates();
+        using var server = certificates.Server("CN=server");
+        using var own = certificates.Client("CN=own");
+        var file = (await StoreFiles.WriteAsync("PEM", certificates, own, certificates.Authority)).Truststore;
+        using var deadline = ChildProcess.Deadline();
+        var trusted = content == "server" ? server : (isTrusted ? certificates : other).Authority;
+        await File.WriteAllTextAsync(file, trusted.ExportCertificatePem(), deadline.Token);
+        using var witness = new TlsWitness();
+        await using var driver = new DriverProcess(MillraceServer.Program);
+        var login = $"Server=tcp:localhost,{witness.Port};UID=u;Encrypt=strict;Server Certificate={file}";
+
+        var connecting = driver.SendAsync(new(login) { Truststore = new(new("file", file)) }, deadline.Token);
+        var hasSent = false;
+        while (!hasSent && !connecting.IsCompleted)
+        {
+            var accepting = witness.AcceptAsync(server, StoreUsers.SqlServerSource, deadline.Token);
+            await Task.WhenAny(accepting, isTrusted ? accepting : (Task)connecting);
+            hasSent = accepting.IsCompletedSuccessfully && await accepting is not null;
+        }
+        Assert.Equal(isTrusted, hasSent);
     }
 
     [Theory]

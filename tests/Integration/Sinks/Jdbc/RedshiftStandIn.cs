@@ -11,7 +11,8 @@ namespace Millrace.Integration.Sinks.Jdbc;
 /// <summary>
 /// Stands in for Redshift: a proxy to PostgreSQL that does what PostgreSQL lacks. It runs COPY by reading the staged
 /// file from MinIO, drops primary keys, which Redshift does not enforce, and refuses the statements that Redshift is
-/// documented not to have. It shows nothing else of Redshift's dialect, and nothing of IAM.
+/// documented not to have. It shows nothing else of Redshift's dialect, and nothing of IAM. A comment on
+/// a column makes it a sort key.
 /// </summary>
 internal sealed partial class RedshiftStandIn : IAsyncDisposable
 {
@@ -81,6 +82,8 @@ internal sealed partial class RedshiftStandIn : IAsyncDisposable
 
     private async Task<string> TranslateAsync(string sql)
     {
+        sql = sql.Replace("a.attisdistkey", "false")
+            .Replace("a.attsortkeyord", "(col_description(c.oid, a.attnum) IS NOT NULL)::int");
         if (Copy().Match(sql) is not { Success: true } copy)
             return Unsupported().IsMatch(Quoted().Replace(sql, "")) ? "SELECT redshift_does_not_have_this()"
                 : sql.StartsWith("CREATE TABLE", StringComparison.Ordinal) ? PrimaryKey().Replace(sql, ")") : sql;
@@ -96,7 +99,7 @@ internal sealed partial class RedshiftStandIn : IAsyncDisposable
         + "FORMAT AS JSON 'auto' GZIP REGION 'us-east-1'")]
     private static partial Regex Copy();
 
-    [GeneratedRegex(@", PRIMARY KEY \(.*\)\)\z")]
+    [GeneratedRegex(@", PRIMARY KEY \(.*\)\) DISTSTYLE (EVEN|KEY DISTKEY \(.+\))( SORTKEY \(.+\))?\z")]
     private static partial Regex PrimaryKey();
 
     [GeneratedRegex("'[^']*'|\"[^\"]*\"")]

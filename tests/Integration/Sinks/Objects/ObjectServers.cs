@@ -127,7 +127,7 @@ internal sealed class AzuriteServer : ObjectServer
         ["azblob.container.name"] = "lake",
     };
 
-    private BlobContainerClient Container =>
+    public BlobContainerClient Container =>
         new(new Uri($"http://127.0.0.1:{_port}/test/lake"), new StorageSharedKeyCredential("test", Key));
 
     public override async IAsyncEnumerable<(string Key, byte[] Content)> ReadAsync(string prefix)

@@ -286,7 +286,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _files.DisposeAsync();
 
-    private static async Task FenceAsync(DirectSink sink)
+    internal static async Task FenceAsync(DirectSink sink)
     {
         Assert.Empty(await sink.PreflightAsync());
         await sink.RunAsync(0, "0", "1", "2");

@@ -60,13 +60,12 @@ public sealed class StoreLoginTests
         await using var server = new RegionalBucket();
         await server.StartAsync();
         var given = new S3Settings("lake", "us-east-1", server.Url, "key", "secret") { SendsChecksums = false };
-        using var strict = new S3Store(given, new SinkStoreContext(new()));
-        using var found = new S3Store(
+        using var strict = S3Store.Open(given, new SinkStoreContext(new()));
+        using var found = S3Store.Open(
             given with { FindsRegion = true, Acl = "bucket-owner-full-control" }, new SinkStoreContext(new()));
 
         await Assert.ThrowsAsync<ConnectorException>(() => strict.ReplaceAsync("a", [1], null, Cancellation));
-        using var content = new MemoryStream("whole"u8.ToArray());
-        await found.PutAsync("a", content, Cancellation);
+        await found.PutAsync("a", "whole"u8.ToArray(), Cancellation);
         Assert.Contains("whole", server.Content, StringComparison.Ordinal);
         Assert.Equal("bucket-owner-full-control", server.Acl);
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Web;
 using Microsoft.AspNetCore.Http;
@@ -6,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace Millrace.Integration.Sinks.Warehouses;
 
 /// <summary>
-/// Google's token endpoint, and datasets.get, tables.get, insert and patch, jobs.query and jobs.getQueryResults as the
+/// Google's token endpoint, and datasets.get, the methods of tables, jobs.query and jobs.getQueryResults as the
 /// description of BigQuery's API has them. Every second query is incomplete at first, and a page has 100 rows.
 /// </summary>
 internal sealed class FakeBigQuery : FakeCloud
@@ -54,6 +55,9 @@ internal sealed class FakeBigQuery : FakeCloud
             ("GET", ["datasets", "data"]) => (200, Dataset),
             ("GET", ["datasets", "data", "tables", var id]) when Sql.Tables.TryGetValue(id, out var table) =>
                 (200, table.Resource),
+            ("GET", ["datasets", "data", "tables"]) => (200, JsonSerializer.SerializeToNode(
+                new { tables = Sql.Tables.Keys.Select(tableId => new { tableReference = new { tableId } }) })!),
+            ("DELETE", ["datasets", "data", "tables", var id]) when Sql.Tables.Remove(id) => (200, new JsonObject()),
             ("POST", ["datasets", "data", "tables"]) => Create(JsonNode.Parse(body)!),
             ("PATCH", ["datasets", "data", "tables", var id]) =>
                 Patch(Sql.Tables[id].Resource, JsonNode.Parse(body)!.AsObject(), request.Headers.IfMatch),
@@ -99,6 +103,7 @@ internal sealed class FakeBigQuery : FakeCloud
     {
         var id = (string)table["tableReference"]!["tableId"]!;
         (table["etag"], table["type"]) = ($"{Guid.NewGuid()}", "TABLE");
+        table["creationTime"] = $"{DateTime.UtcNow.Ticks}";
         table["expirationTime"] = Dataset["defaultTableExpirationMs"]?.DeepClone();
         return id.Contains('.') ? Error(400, "invalid", "Invalid table ID")
             : Sql.Tables.TryAdd(id, new FakeGoogleSql.Table(table, [])) ? (200, table)

@@ -12,8 +12,11 @@ internal sealed class FakeGoogleSql
 {
     public Dictionary<string, Table> Tables { get; } = [];
 
+    public List<string> Scripts { get; } = [];
+
     public (string? Error, List<string?[]> Rows) Run(string script, Dictionary<string, string> parameters)
     {
+        Scripts.Add(script);
         var before =
             Tables.ToDictionary(table => table.Key, table => table.Value with { Rows = [.. table.Value.Rows] });
         List<string?[]> result = [];
@@ -52,9 +55,26 @@ internal sealed class FakeGoogleSql
 
     private static string KeyOf(string sql, JsonObject row) => row[Find(sql, " ON _t.`([^`]+)`")]!.ToJsonString();
 
+    /// <summary>The rows that pass the constant filters. Only those of clustering columns spare reading.</summary>
+    private static List<JsonObject> Scan(Table table, string sql)
+    {
+        var ranges = Regex.Matches(sql, @"_t\.`(\w+)` BETWEEN (-?\d+) AND (-?\d+)")
+            .ToLookup(it => it.Groups[1].Value, it => (From: Number(it.Groups[2]), To: Number(it.Groups[3])));
+        var lists = Regex.Matches(sql, @"_t\.`(\w+)` IN \((?:[, A-Z]*'([^']*)')+\)").ToDictionary(
+            it => it.Groups[1].Value, it => it.Groups[2].Captures.Select(literal => Regex.Replace(
+                literal.Value, @"\\U.{8}", code => char.ConvertFromUtf32(Convert.ToInt32(code.Value[2..], 16)))));
+        var rows = table.Rows.FindAll(row => lists.All(list => list.Value.Contains($"{row[list.Key]}"))
+            && ranges.All(all => all.Any(it => Number(row[all.Key]) is var n && n >= it.From && n <= it.To)));
+        var first = $"{table.Resource["clustering"]?["fields"]?[0]}";
+        table.RowsRead += ranges.Contains(first) || lists.ContainsKey(first) ? rows.Count : table.Rows.Count;
+        return rows;
+
+        static long Number(object? text) => long.Parse($"{text}", CultureInfo.InvariantCulture);
+    }
+
     private static void Merge(Table table, string sql, Dictionary<string, string> parameters)
     {
-        var (stored, seen) = (table.Rows.ToLookup(row => KeyOf(sql, row)), new HashSet<string>());
+        var (stored, seen) = (Scan(table, sql).ToLookup(row => KeyOf(sql, row)), new HashSet<string>());
         foreach (var (op, kept, row) in Source(table, sql, parameters))
         {
             if (!seen.Add(KeyOf(sql, row)))
@@ -73,7 +93,7 @@ internal sealed class FakeGoogleSql
     }
 
     private static IEnumerable<string?[]> Lookup(Table table, string sql, Dictionary<string, string> parameters) =>
-        Source(table, sql, parameters).Join(table.Rows, given => KeyOf(sql, given.Row), row => KeyOf(sql, row),
+        Source(table, sql, parameters).Join(Scan(table, sql), given => KeyOf(sql, given.Row), row => KeyOf(sql, row),
             (given, row) => given.Row.Select(cell => row[cell.Key]?.ToJsonString() ?? "null")
                 .Prepend(given.Op).ToArray());
 
@@ -83,6 +103,14 @@ internal sealed class FakeGoogleSql
         var table = Tables[name];
         switch (sql.Split(' '))
         {
+            case ["INSERT", "INTO", .., "FROM", var source]:
+                table.Rows.AddRange(Tables[source.Trim('`').Split('.')[^1]].Rows);
+                return [];
+            case ["ALTER", "TABLE", _, "RENAME", "TO", var renamed] when Tables.TryAdd(renamed.Trim('`'), table):
+                Tables.Remove(name);
+                return [];
+            case ["SELECT", "TO_JSON_STRING(_t.`kafka_key`)", ..]:
+                return table.Rows.Select(row => new[] { row["kafka_key"]?.ToJsonString() });
             case ["INSERT", "INTO", ..]:
                 var day = (string?)table.Resource["timePartitioning"]?["field"] ?? "";
                 if (Source(table, sql, parameters).DistinctBy(given => $"{given.Row[day]}").Count() > 4000)
@@ -129,5 +157,8 @@ internal sealed class FakeGoogleSql
         }
     }
 
-    public sealed record Table(JsonNode Resource, List<JsonObject> Rows);
+    public sealed record Table(JsonNode Resource, List<JsonObject> Rows)
+    {
+        public int RowsRead { get; set; }
+    }
 }

@@ -20,6 +20,9 @@ internal sealed class FakeSnowflake : FakeCloud
 
     public Dictionary<string, Table> Tables { get; } = [];
 
+    /// <summary>Executes the statements that name a warehouse.</summary>
+    public FakeWarehouse? Warehouse { get; set; }
+
     /// <summary>The scope that the OAuth server requires.</summary>
     public string? Scope { get; set; }
 
@@ -62,7 +65,7 @@ internal sealed class FakeSnowflake : FakeCloud
             [_, "v2", "streaming", "hostname"] => (200, new JsonObject { ["hostname"] = request.Host.Value }),
             [_, "oauth", "token"] when HttpUtility.ParseQueryString(body)["scope"] == request.Host.Value =>
                 (200, new JsonObject { ["token"] = "scoped" }),
-            [_, "api", "v2", "statements"] => Submit($"{JsonNode.Parse(body)!["statement"]}"),
+            [_, "api", "v2", "statements"] => Submit(JsonNode.Parse(body)!),
             [_, "api", "v2", "statements", var handle] => _statements[handle],
             _ => Error(404, "NOT_FOUND"),
         };
@@ -109,7 +112,7 @@ internal sealed class FakeSnowflake : FakeCloud
         else if (Encoding.UTF8.GetByteCount(body) > 4 << 20 || !body.EndsWith('\n'))
             return Error(400, "INVALID_PAYLOAD");
         else
-            channel.Append(request.Query["offsetToken"]!, body);
+            channel.Append(request.Query["endOffsetToken"]!, body);
         return (200, new JsonObject
         {
             ["next_continuation_token"] = channel.Continuation,
@@ -118,11 +121,32 @@ internal sealed class FakeSnowflake : FakeCloud
     }
 
     /// <summary>The first statement is still running when it is submitted.</summary>
-    private (int, JsonNode) Submit(string sql)
+    private (int, JsonNode) Submit(JsonNode request)
     {
         var handle = $"{Guid.NewGuid()}";
-        _statements[handle] = Execute(sql);
+        var sql = $"{request["statement"]}";
+        _statements[handle] = (string?)request["warehouse"] == "W" ? Compute(Warehouse!, sql) : Execute(sql);
         return _statements.Count > 1 ? _statements[handle] : (202, new JsonObject { ["statementHandle"] = handle });
+    }
+
+    /// <summary>The streamed rows that are committed move to the warehouse first.</summary>
+    private (int, JsonNode) Compute(FakeWarehouse warehouse, string sql)
+    {
+        if (sql.StartsWith("CREATE TABLE", StringComparison.Ordinal))
+            Execute(Regex.Replace(sql, @"(?<=\(|, )[A-Z_]+", "\"$0\""));
+        try
+        {
+            foreach (var (name, table) in Tables)
+            {
+                table.Rows.ForEach(row => warehouse.Insert(name, row));
+                table.Rows.Clear();
+            }
+            return Data(warehouse.Run(sql));
+        }
+        catch (InvalidOperationException e)
+        {
+            return Error(422, e.Message.Contains("Table with name", StringComparison.Ordinal) ? "002003" : e.Message);
+        }
     }
 
     private (int, JsonNode) Execute(string sql)
@@ -169,6 +193,8 @@ internal sealed class FakeSnowflake : FakeCloud
 
         public bool Evolves { get; set; }
 
+        public bool IsStuck { get; set; }
+
         public bool LogsErrors { get; set; }
 
         public List<JsonObject> Rows { get; } = [];
@@ -198,7 +224,7 @@ internal sealed class FakeSnowflake : FakeCloud
 
         public JsonObject Commit(Table table)
         {
-            for (; _appends.TryPeek(out var append) && append.Poll < _polls; _appends.Dequeue())
+            for (; !table.IsStuck && _appends.TryPeek(out var append) && append.Poll < _polls; _appends.Dequeue())
             {
                 _state.Token = append.Token;
                 foreach (var line in append.Rows.Split('\n')[..^1])

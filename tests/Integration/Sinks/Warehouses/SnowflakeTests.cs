@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Millrace.Connect;
 using Millrace.Connect.Http.Snowflake;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Integration.Sinks.Warehouses;
 
@@ -216,6 +217,36 @@ public sealed class SnowflakeTests : IAsyncLifetime
 
         Assert.Equal(2, await _scene.WriteAsync(await _scene.OpenAsync(), 0, values));
         Assert.Single(Rows);
+    }
+
+    [Fact]
+    public async Task ATokenThatStandsStillIsReported()
+    {
+        _fake.Tables["T1"] = new FakeSnowflake.Table { IsStuck = true };
+        _scene.Properties[SnowflakeProperties.CommitTimeoutMs] = "1";
+        var task = await _scene.OpenAsync();
+
+        await Assert.ThrowsAsync<SinkUnavailableException>(() => _scene.WriteAsync(task, 0, "1"));
+        Assert.Equal(["token_stuck"], _scene.Found);
+    }
+
+    [Fact]
+    public async Task AFencedTaskNeitherMergesNorEmptiesATable()
+    {
+        await using var warehouse = _fake.Warehouse = new FakeWarehouse();
+        _scene.Properties[SnowflakeProperties.Warehouse] = "w";
+        _scene.Properties["pipeline.source"] = "capture";
+        var old = (ITableSinkTask)await _scene.OpenAsync();
+        await _scene.WriteAsync(old, 0);
+        await _scene.WriteAsync(old, 0, """{"n":1}""");
+        await using var load = await old.Tables!.BeginLoadAsync(
+            new SinkTable("t1", TaskScene.Partition), new LoadOrder(1), TaskScene.Cancellation);
+
+        await _scene.WriteAsync(await _scene.OpenAsync(), 1, """{"n":2}""");
+        await Assert.ThrowsAsync<ConnectorException>(() => load.SwapAsync(TaskScene.Cancellation));
+        await Assert.ThrowsAsync<SinkUnavailableException>(() => _scene.WriteAsync(old, 1, """{"n":3}"""));
+
+        Assert.Equal("2", Assert.Single(warehouse.Run("SELECT N FROM SHOP.DATA.T1"))[0]);
     }
 
     [Fact]

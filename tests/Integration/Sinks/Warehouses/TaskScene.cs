@@ -42,6 +42,8 @@ internal sealed class TaskScene(ISink sink, FakeCloud fake) : IAsyncDisposable
     /// <summary>The offset and field of each refused record.</summary>
     public List<string> Rejected { get; } = [];
 
+    public List<string> Found { get; } = [];
+
     public async Task<IEnumerable<string>> PreflightAsync() =>
         (await sink.PreflightAsync(Config, Cancellation)).Select((Finding finding) => finding.Name);
 
@@ -51,6 +53,7 @@ internal sealed class TaskScene(ISink sink, FakeCloud fake) : IAsyncDisposable
         {
             Cluster = null!,
             WorkerBootstrapServers = "",
+            Found = finding => Found.Add(finding.Name),
         };
         _tasks.Add(await sink.OpenAsync(context, Cancellation));
         if (isAssigned)

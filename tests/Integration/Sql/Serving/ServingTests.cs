@@ -80,7 +80,7 @@ public sealed class ServingTests(ServedShop shop) : IClassFixture<ServedShop>, I
                 await CompareAsync(query.Replace('#', digit));
         }
         Assert.Contains("Look up spent by index spent_name_idx on (name)",
-            string.Concat(await _sql.RunAsync("EXPLAIN SELECT * FROM spent WHERE name = 'c7'")));
+            string.Concat(await _sql.RunAsync("EXPLAIN ANALYZE SELECT * FROM spent WHERE name = 'c7'")));
 
         async Task<int> RowsReadAsync(string query) => int.Parse(
             (await _sql.RunAsync($"EXPLAIN ANALYZE {query.Replace('#', '7')}"))

@@ -29,6 +29,7 @@ public sealed class RecordedStoreTests
     {
         using var recording = await Recording.OpenAsync("tiered", RecordAsync);
         using var bucket = BucketOf(recording);
+        await bucket.VerifyAsync(0);
         await RestoreAsync(recording, bucket);
         await ContinueAsync(recording, bucket, ["first", "second"], "third");
     }
@@ -85,5 +86,5 @@ public sealed class RecordedStoreTests
     private static Bucket BucketOf(Recording recording) => new Bucket($"file://{recording.PathOf("store")}").Often();
 
     private static Task<MillraceServer> StartAsync(Recording recording, Bucket bucket) =>
-        recording.StartServerAsync([.. bucket.Settings.SelectMany(setting => new[] { "--set", setting })]);
+        recording.StartServerAsync(Bucket.Set(bucket.Settings));
 }

@@ -38,7 +38,7 @@ public sealed class PipelineUrlTests
         [
             .. Sources.Select(url => DatabaseUrl.OfTarget(Plugins.All, url)),
             .. ((string[])[$"redshift://{Server}/dev", "redis://127.0.0.1", "rediss://:hunter2@127.0.0.1/3",
-                $"opensearch://{Server}", $"elasticsearch://{Server}/shop?sslmode=disable",
+                $"opensearch://{Server}", $"elasticsearch://{Server}/shop?sslmode=disable", $"clickhouse://{Server}/dw",
                 $"iceberg://{Server}:8181/api/lake?iceberg.catalog.warehouse=w"])
                 .Select(url => DatabaseUrl.OfTarget(Plugins.All, url)),
             DatabaseUrl.OfTarget(Plugins.All, "bigquery://project/shop", account),

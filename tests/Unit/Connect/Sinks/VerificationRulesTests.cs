@@ -1,9 +1,10 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Config;
+using Millrace.Connect.Io;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Verifying;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 
@@ -14,7 +15,8 @@ public sealed class VerificationRulesTests
     [Fact]
     public void TheLatestRecordOfAKeyCountsInWhicheverOrderThePartitionsAreRead()
     {
-        var topic = new ComparedTopic("t");
+        using var store = new DigestStore();
+        var topic = new ComparedTopic("t", store);
 
         topic.Apply(Record(partition: 1, time: 30), "moved", leavesRow: true);
         topic.Apply(Record(partition: 1, time: 30), "tied", leavesRow: true);
@@ -23,9 +25,11 @@ public sealed class VerificationRulesTests
         topic.Apply(Record(partition: 0, time: 10), "truncated", leavesRow: true);
         topic.Apply(Record(partition: 0, time: 30), "tied", leavesRow: true);
 
-        Assert.True(topic.Keys["moved"] is { HasRow: true, Partition.Partition: 1, IsTied: false });
-        Assert.False(topic.Keys["truncated"].HasRow);
-        Assert.True(topic.Keys["tied"].IsTied);
+        Assert.True(Last("moved") is { HasRow: true, Timestamp: 30, IsTied: false });
+        Assert.True(Last("truncated") is { HasRow: false });
+        Assert.True(Last("tied") is { IsTied: true });
+
+        LastChange? Last(string key) => topic.Keys.Find(DigestStore.DigestOf(key));
     }
 
     [Theory]

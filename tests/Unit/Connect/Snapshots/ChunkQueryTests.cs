@@ -8,7 +8,7 @@ namespace Millrace.Unit.Connect.Snapshots;
 
 public sealed class ChunkQueryTests
 {
-    private static readonly TableRead Read = new(new TableDescription(7, "public", "t", 'r', 'd', []),
+    private static readonly TableRead Read = new(new TableDescription(7, "public", "t", 'r', 'd'),
         new TableSchema(new TableNames("public", "t", "t", "t"), [], [], new(false, false, false, false),
             WalSourceBlock.SourceSchema),
         new TableAccess())

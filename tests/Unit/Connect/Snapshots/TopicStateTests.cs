@@ -1,4 +1,5 @@
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Io;
 using static Millrace.Connect.Cdc.Verification.TopicState;
 
 namespace Millrace.Unit.Connect.Snapshots;
@@ -30,7 +31,8 @@ public sealed class TopicStateTests
         var table = new SimulatedTable(random);
         table.Fill();
         var start = table.Snapshot();
-        var state = new TopicState(start);
+        using var store = new DigestStore();
+        var state = new TopicState(start, store);
         foreach (var (key, value) in table.Rows.Where(r => r.Key != lost))
             state.Apply((UInt128)key, new RowVersion((UInt128)(value + 1000), 0, 0));
         var differences = 0;

@@ -1,0 +1,62 @@
+using System.Globalization;
+using Millrace.Backups.Stored;
+using Millrace.Base.Config;
+using Millrace.Broker.Io.Disk;
+
+namespace Millrace.Backups.Owning;
+
+/// <summary>Takes a prefix from a cluster that no longer runs. If that one returns, it finds itself replaced.</summary>
+internal static class Takeover
+{
+    private const int MissedHeartbeats = 3;
+
+    /// <summary>A heartbeat of this age is old by any sane clock.</summary>
+    private static readonly TimeSpan MaxClockError = TimeSpan.FromMinutes(15);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Returns when the owner has been silent for long enough, or a restore has replaced it.</summary>
+    /// <exception cref="RefusedException">The owner runs.</exception>
+    public static async Task AwaitSilenceAsync(BackupStore store, StoreRoot root, Action<string> progress)
+    {
+        var silence = TimeSpan.FromMilliseconds(root.HeartbeatMs * MissedHeartbeats);
+        if (silence == TimeSpan.Zero || store.Time.GetUtcNow() - root.WrittenAt > MaxClockError)
+            return;
+        progress($"Waiting {silence.TotalSeconds:0} s to see that cluster {root.ClusterId} no longer writes.");
+        for (var waited = TimeSpan.Zero; waited < silence; waited += PollInterval)
+        {
+            await Task.Delay(PollInterval, store.Time);
+            var now = await store.ReadRootAsync();
+            if (now?.Restore is not null)
+                return;
+            if (now?.Version != root.Version)
+                throw Running(store, now ?? root);
+        }
+    }
+
+    /// <summary>Makes a moved or copied data directory the one that may write. Returns its cluster's id.</summary>
+    public static async Task<string> AdoptAsync(BackupStore store, string directory, Action<string> progress)
+    {
+        var file = Path.Combine(directory, DataDirectory.MetaPropertiesName);
+        var meta = File.Exists(file) ? JavaProperties.Parse(await File.ReadAllTextAsync(file)) : [];
+        if (!int.TryParse(meta.GetValueOrDefault("node.id"), CultureInfo.InvariantCulture, out var node))
+            throw new RefusedException($"--adopt: {directory} is no data directory. Give a broker's with --data.");
+        var root = await store.ReadRootAsync();
+        if (root is null || root.ClusterId != meta.GetValueOrDefault("cluster.id"))
+        {
+            throw new RefusedException($"--adopt: {store.Objects.Url} does not belong to the cluster of {directory}. "
+                + "Give that cluster's URL, or restore this one into an empty directory.");
+        }
+
+        await AwaitSilenceAsync(store, root, progress);
+        var writer = new StoreWriter(node, Epoch: -1, Incarnation: "", Ownership.FingerprintOf(directory));
+        if (await store.TryCommitAsync(root with { Writers = [writer], HeartbeatMs = 0 }) is null)
+            throw Running(store, root);
+        await Task.Delay(Ownership.Validity, store.Time);
+        return root.ClusterId;
+    }
+
+    public static RefusedException Running(BackupStore store, StoreRoot root) => new(
+        $"Cluster {root.ClusterId} is running and writes to {store.Objects.Url}, so nothing was changed. Stop all of "
+        + "its nodes first. To restore beside it, use --topic, or a copy of the prefix.");
+}

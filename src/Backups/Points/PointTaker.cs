@@ -1,0 +1,121 @@
+using Millrace.Backups.Stored;
+using Millrace.Base;
+using Millrace.Broker.Coordinators;
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Core.Controller;
+using Millrace.Protocol.Messages;
+
+namespace Millrace.Backups.Points;
+
+/// <summary>
+/// Reads the state of a <see cref="RestorePoint"/>. The log does not say which markers in different partitions end the
+/// same transaction, so all coordinators pause their commits while the ends are read.
+/// </summary>
+internal sealed class PointTaker(ClusterReader cluster, BackupStore store, BackupHost host)
+{
+    private static readonly ExponentialBackoff LeaderBackoff = new(FirstMs: 50, MaxMs: 1000);
+    private static readonly TimeSpan MarkerBackoff = TimeSpan.FromMilliseconds(2);
+
+    private readonly List<TableCopy> _tables =
+    [
+        new(cluster, TopicName.ConsumerOffsets, store.Time),
+        new(cluster, TopicName.ShareGroupState, store.Time),
+        .. host.Tables.Select(topic => new TableCopy(cluster, topic, store.Time)),
+    ];
+
+    private readonly OffsetTables _offsets = new(cluster, store.Time);
+
+    private (TopicsImage Topics, long Tables, long Ends)? _taken;
+
+    /// <summary>The metadata at the last point.</summary>
+    public ClusterImage Image { get; private set; } = ClusterImage.Empty;
+
+    private long TablesVersion => _tables.Sum(table => table.Version) + _offsets.Version;
+
+    private IEnumerable<TopicPartition> Tiered =>
+        Image.Topics.Values.Where(topic => topic.IsTiered).SelectMany(topic => topic.PartitionIds);
+
+    /// <param name="onlyIfChanged">Whether to return null if nothing has changed since the last call.</param>
+    public async Task<PendingPoint?> TakeAsync(bool onlyIfChanged, CancellationToken cancellation)
+    {
+        // Only what is written after this first read has to be read during the pause.
+        var ends = await AwaitLeadersAsync(cancellation);
+        var offline = Tiered.Except(ends.Keys).ToHashSet();
+        if (onlyIfChanged && offline.Count == 0 && _taken == (Image.Topics, TablesVersion, ends.Values.Sum()))
+            return null;
+
+        Dictionary<TopicPartition, long> stable = [];
+        await WhilePausedAsync(async () =>
+        {
+            await CatchUpAsync();
+            stable = await cluster.OffsetsAsync(Tiered.Except(offline), OffsetSpec.LastStable);
+            ends = await cluster.OffsetsAsync(stable.Keys, OffsetSpec.Latest);
+        });
+        if (Tiered.Except(offline).Except(ends.Keys).ToList() is [var moved, ..])
+            throw new IOException($"{moved} has no leader");
+
+        _taken = (Image.Topics, TablesVersion, ends.Values.Sum());
+        var partitions = ends.ToDictionary(
+            it => it.Key, it => new PointPartition(stable[it.Key], it.Value, IsUploaded: false));
+        var tables = _tables.Concat(_offsets.Copies).ToDictionary(table => table.Topic, table => table.Rows());
+        return new PendingPoint(cluster, store.Time, Image, partitions, tables);
+    }
+
+    /// <summary>Returns the ends of the partitions, without those that stay unavailable.</summary>
+    private async Task<Dictionary<TopicPartition, long>> AwaitLeadersAsync(CancellationToken cancellation)
+    {
+        var began = store.Time.GetTimestamp();
+        for (var retry = 0; ; retry++)
+        {
+            await CatchUpAsync();
+            var ends = await cluster.OffsetsAsync(Tiered, OffsetSpec.Latest);
+            if (Tiered.All(ends.ContainsKey) || store.Time.GetElapsedTime(began) >= PendingPoint.StuckAfter)
+                return ends;
+            await Task.Delay(LeaderBackoff.Delay(retry), store.Time, cancellation);
+        }
+    }
+
+    private async Task CatchUpAsync()
+    {
+        Image = cluster.Metadata.Image;
+        await Task.WhenAll(_tables.Select(table => table.CatchUpAsync(Image)));
+        var named = host.OffsetTables(topic => _tables.Single(table => table.Topic == topic).Rows());
+        await _offsets.CatchUpAsync(Image, [.. named.Except(_tables.Select(table => table.Topic))]);
+    }
+
+    private async Task WhilePausedAsync(Func<Task> read)
+    {
+        var pause = (long)(store.Random.NewUuid().Low >> 1) | 1;
+        ListTransactionsResponse[] resumed;
+        try
+        {
+            while (!AreSettled(await cluster.SendAsync(BackupStep.Pause, pause)))
+                await Task.Delay(MarkerBackoff, store.Time);
+            await read();
+        }
+        finally
+        {
+            resumed = await cluster.SendAsync(BackupStep.Resume, pause);
+        }
+
+        RequirePaused(resumed);
+    }
+
+    /// <summary>Whether every commit is complete, and this node knows every topic that one may have written.</summary>
+    private bool AreSettled(ListTransactionsResponse[] responses)
+    {
+        RequirePaused(responses);
+        var known = cluster.Metadata.EndOffset.Value;
+        return responses.All(it => it.TransactionStates.Count == 0 && it.MetadataOffset <= known);
+    }
+
+    private void RequirePaused(ListTransactionsResponse[] responses)
+    {
+        foreach (var response in responses)
+            ClusterException.Check(response.ErrorCode, "the transactions");
+        var partitions = cluster.Metadata.Image.Find(TopicName.TransactionState)?.Partitions.Length ?? 0;
+        if (responses.SelectMany(it => it.PausedPartitions).Distinct().Count() < partitions)
+            throw new IOException("a transaction coordinator is unavailable, or too slow to pause its commits");
+    }
+}

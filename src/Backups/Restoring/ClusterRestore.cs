@@ -1,0 +1,191 @@
+using Millrace.Backups.Owning;
+using Millrace.Backups.Stored;
+using Millrace.Core.Controller;
+using Millrace.Core.Model;
+using Millrace.Core.Tiering;
+
+namespace Millrace.Backups.Restoring;
+
+/// <summary>
+/// Makes one node's data directory from the store.
+/// 1. Nothing is changed before the whole backup has been checked.
+/// 2. The first node stores a plan, from which every node and every later attempt derives the same metadata and logs.
+/// 3. The cluster gets a new id, and epochs and producer ids above any that the former one can have used.
+/// 4. No uploaded record is destroyed: what the restored topics lack is <see cref="SetAside"/>.
+/// </summary>
+internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, RestoreOptions options)
+{
+    private const int MaxAttempts = 5;
+
+    /// <summary>The brokers that get replicas; empty for the default.</summary>
+    public int[] Brokers { get; init; } = [];
+
+    /// <summary>Needed only if the newest point is partial.</summary>
+    public PointChoice? Point { get; init; }
+
+    /// <summary>Opens a folder of the prefix as a store of its own.</summary>
+    public required Func<string, IRemoteStore> OpenFolder { get; init; }
+
+    public required ServiceRestore Services { get; init; }
+
+    public required Action<string> Progress { get; init; }
+
+    public async Task<RestoreReport> RunAsync()
+    {
+        if (!options.IsDryRun)
+            target.RequireEmpty();
+        var backup = await ChoosePointAsync(await Backup.ReadAsync(store));
+        if (backup.Root.IsSetAside)
+            throw new RefusedException($"{store.Objects.Url} has only what a restore set aside. Copy it with --topic.");
+        var layout = LayoutOf(backup.Root.Restore);
+        if (!options.IsDryRun)
+            await Takeover.AwaitSilenceAsync(store, backup.Root, Progress);
+        var partitions = await StoredPartition.InspectAsync(backup, backup.Image.Topics.Values.Where(backup.IsRemote));
+        if (!options.AllowsMissing)
+            StoredPartition.RequireIntact(partitions);
+        if (!options.AllowsMissing && backup.Root.Restore is null)
+            partitions.ForEach(partition => partition.RequireRecentPoint());
+        var root = layout.Fits(backup.Root.Restore) ? backup.Root : Planned(backup, layout, partitions);
+        if (options.StopsConnectors && !root.Restore!.StopsConnectors)
+            throw new RefusedException($"A restore of {store.Objects.Url} has begun without --stop-connectors, and "
+                + "all its attempts must agree. Rehearse on a new copy of the prefix.");
+        using var aside = new SetAside(backup, OpenFolder, root.Restore!.FormerClusterId);
+        if (!options.IsDryRun)
+        {
+            target.Begin();
+            if (root != backup.Root)
+                root = await store.TryCommitAsync(root) ?? await PlanOfOtherNodeAsync(backup.Root, layout);
+            await Task.Delay(Ownership.Validity, store.Time);
+            await StoredPartition.EachAsync(partitions, partition => CutAsync(partition, root.Restore!, aside));
+        }
+
+        var metadata = new RestoredMetadata(backup, root);
+        var tables = new RestoredTables(backup, metadata, partitions, Services);
+        if (options.IsDryRun)
+        {
+            return RestoreReport.OfCluster(backup, backup.Root, partitions, tables)
+                .WithNotes(await StoredTopic.OffersAsync(backup));
+        }
+
+        var ranges = await aside.ListAsync(partitions);
+        target.Write(metadata, tables.Rows);
+        return RestoreReport.OfCluster(backup, root, partitions, tables).WithSetAside(aside.Url, ranges);
+    }
+
+    private StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions)
+    {
+        var (root, now) = (backup.Root, new Instant(backup.Store.Time.GetUtcNow().ToUnixTimeMilliseconds()));
+        var highestEpoch = partitions.Select(partition => partition.Manifest.LeaderEpoch)
+            .Concat([Rebuild.HighestEpoch(backup.Image), root.Restore?.Counters.Epoch ?? 0]).Max();
+        var changedAt = new Instant(root.Definitions!.Time.ToUnixTimeMilliseconds());
+        var counters = Rebuild.Beyond(highestEpoch, endOffset: 0, backup.Image.NextProducerId, changedAt, now);
+        var former = root.Restore?.FormerClusterId ?? root.ClusterId;
+        return root with
+        {
+            ClusterId = $"{backup.Store.Random.NewUuid()}",
+            Writers = [],
+            HeartbeatMs = 0,
+            StoppingEpochs = [],
+            ReplacedClusterIds = [.. root.ReplacedClusterIds.Union([former])],
+            Restore = new RestorePlan(former, now.Milliseconds, counters, layout.Brokers, layout.Voters)
+            {
+                AllowsMissing = options.AllowsMissing,
+                StopsConnectors = options.StopsConnectors,
+                EarlierClusterIds = [.. root.ReplacedClusterIds.Except([former])],
+            },
+        };
+    }
+
+    /// <summary>Another node's restore, or a former leader's last write, can commit first.</summary>
+    private static async Task CutAsync(StoredPartition partition, RestorePlan plan, SetAside aside)
+    {
+        var epoch = plan.Counters.Epoch;
+        for (var attempt = 1; partition.Restored is null; attempt++)
+        {
+            if (partition.Manifest.LeaderEpoch > epoch)
+            {
+                throw new IOException("The restored cluster has started meanwhile, or another restore has replaced "
+                    + "this one. A node joins a running cluster with an empty directory.");
+            }
+
+            if (partition.Manifest.LeaderEpoch == epoch)
+            {
+                partition.Restored = partition.Manifest;
+                return;
+            }
+
+            await aside.KeepAsync(partition);
+            try
+            {
+                var cut = new PartitionCut(partition.Log, partition.Manifest, epoch, new Instant(plan.TimeMs));
+                partition.Restored = await cut.CommitAsync(partition.Cut);
+            }
+            catch (RemoteStoreException lost) when (lost.Error == RemoteError.AlreadyExists && attempt < MaxAttempts)
+            {
+                await partition.InspectAsync();
+            }
+        }
+    }
+
+    /// <summary>Either choice loses something and cannot be undone, so there is no default.</summary>
+    private async Task<Backup> ChoosePointAsync(Backup backup)
+    {
+        if (backup.Root.PartialPoint is not { } partial)
+            return backup;
+        var root = backup.Root with { PartialPoint = null };
+        var complete = root.Point is { } older ? $"the point of {older.Time:u}" : "the state without any point";
+        return Point switch
+        {
+            PointChoice.Complete => backup with { Root = root },
+            PointChoice.Partial => new Backup(store, root with { Point = partial, ReplacedClusterIds = [] },
+                backup.Definitions, await store.ReadAsync<RestorePoint>(partial)),
+            _ => throw new IOException($"The newest restore point, of {partial.Time:u}, leaves out {partial.LeftOut}. "
+                + "With --point partial, the restore uses it, and transactions and sources that wrote there may be "
+                + $"incomplete. With --point complete, it returns to {complete}."),
+        };
+    }
+
+    private async Task<StoreRoot> PlanOfOtherNodeAsync(StoreRoot read, Layout layout) =>
+        await store.ReadRootAsync() is { } now && layout.Fits(now.Restore)
+        && (now.Point, now.Definitions) == (read.Point, read.Definitions)
+            ? now
+            : throw Takeover.Running(store, read);
+
+    private Layout LayoutOf(RestorePlan? begun)
+    {
+        if (target.Cluster is not { } cluster)
+        {
+            return Brokers.Length == 0 ? new Layout([target.NodeId], [])
+                : throw new RefusedException("--brokers is for a cluster: give this node's settings with --config.");
+        }
+
+        int[] voters = [.. cluster.Voters.Select(voter => voter.Id).Order()];
+        if (voters.Length == 0)
+            throw new RefusedException("A restored cluster forms from controller.quorum.voters: set it on every node.");
+        int[] brokers = Brokers.Length > 0 ? [.. Brokers.Distinct().Order()]
+            : begun is not null && begun.Voters.SequenceEqual(voters) ? begun.Brokers
+            : voters;
+        if (brokers.Contains(cluster.NodeId) != cluster.IsBroker)
+        {
+            throw new RefusedException($"The replicas would go to the nodes {string.Join(',', brokers)}, but node "
+                + $"{cluster.NodeId} is {(cluster.IsBroker ? "a broker too" : "no broker")}. Run the restore on every "
+                + "node with the ids of all brokers in --brokers.");
+        }
+
+        return new Layout(brokers, voters);
+    }
+
+    private sealed record Layout(int[] Brokers, int[] Voters)
+    {
+        public bool Fits(RestorePlan? plan) =>
+            plan is not null && plan.Brokers.SequenceEqual(Brokers) && plan.Voters.SequenceEqual(Voters);
+    }
+}
+
+internal enum PointChoice
+{
+    Complete,
+    Partial,
+}
+
+internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, bool StopsConnectors = false);

@@ -1,0 +1,145 @@
+using System.Runtime.CompilerServices;
+using Millrace.Connect.ClickHouse.Sessions;
+using Millrace.Connect.ClickHouse.Tables;
+using Millrace.Connect.ClickHouse.Types;
+using Millrace.Connect.ClickHouse.Writing;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Stored;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
+using static Millrace.Connect.ClickHouse.Sessions.SqlText;
+
+namespace Millrace.Connect.ClickHouse;
+
+/// <summary>Reads rows as a user does: with FINAL, and as the text that the server prints.</summary>
+internal sealed class ClickHouseReader(Session session) : IRowRemover
+{
+    private const string AsJson = "SETTINGS date_time_output_format = 'iso', output_format_json_quote_denormals = 1, "
+        + "output_format_json_quote_64bit_integers = 0, output_format_json_validate_utf8 = 1 FORMAT JSONCompact";
+
+    private readonly Catalog _catalog = new(session);
+
+    public bool RowsMove { get; private set; }
+
+    public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
+        IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        if (records.Count == 0 || await FindAsync(records[0].Topic, cancellation) is not { } table)
+            return new IReadOnlyDictionary<string, StoredValue>?[records.Count];
+        var key = session.Settings.KeyOf(records[0]);
+        table.RequireKey(key);
+        RowsMove |= table.All.Any(column => column.Places && !key.Contains(column.Name));
+        var encoder = new RowEncoder(table, key, session.Settings);
+        var keys = records.Select(record => encoder.KeyOf(record)).ToList();
+        var schema = records.Select(record => record.Row?.Schema).OfType<Schema>().Distinct()
+            .SelectMany(row => row.Fields!).ToLookup(field => field.Name, field => field.Schema);
+        var columns = table.All.Where(column => column.IsStored && schema.Contains(column.Name))
+            .Select(column => Selected(table, column, schema))
+            .Append(new Selection(ISinkReader.RowKey, PlaceOf(table), DataType.Of(Schema.String))).ToList();
+        var json = await session.RunAsync($"""
+            SELECT base64Encode(formatRow('RowBinary', {encoder.KeyColumns})),
+                {string.Join(", ", columns.Select(column => column.Expression))}
+            FROM {Current(table)} WHERE {encoder.HasKeyIn(keys)} {AsJson}
+            """, cancellation);
+        var rows = Value.OfJson(json).Entries.First(member => member.Key.Is("data"u8)).Value.Items
+            .ToLookup(row => Value.OfBytes(row.Items[0].AsBytes), row => columns.Zip(row.Items.Skip(1)).ToDictionary(
+                it => it.First.Name, it => new StoredValue(it.First.Type, Respelled(it.First.Type, it.Second))));
+        return [.. keys.Select(id => rows[id].FirstOrDefault())];
+    }
+
+    public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
+        await FindAsync(topic, cancellation) is { } table
+            ? await session.ScalarAsync<long>("count()", $"FROM {Current(table)}", cancellation)
+            : 0;
+
+    public async IAsyncEnumerable<string> KeysAsync(
+        string topic, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (await FindAsync(topic, cancellation) is not { } table)
+            yield break;
+        await foreach (var line in session.LinesAsync(
+            $"SELECT {PlaceOf(table)} FROM {Current(table)} {AsJson}EachRow", cancellation))
+            yield return $"{Value.OfJson(line).Items[0]}";
+    }
+
+    public async Task<IReadOnlyList<string>> MissingColumnsAsync(
+        string topic, IReadOnlyList<string> fields, CancellationToken cancellation)
+    {
+        var table = await FindAsync(topic, cancellation);
+        return [.. fields.Where(field => table?.Find(field) is null)];
+    }
+
+    public async Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation)
+    {
+        if (await FindAsync(topic, cancellation) is not { } table)
+            return;
+        await session.RunAsync($"""
+            ALTER TABLE {session.Qualified(table.Name)}
+            DELETE WHERE {IsAmong(table, keys)} SETTINGS mutations_sync = 2
+            """, cancellation);
+    }
+
+    public async Task<List<byte[]>> ReadWholeAsync(
+        string topic, IReadOnlyList<string> keys, CancellationToken cancellation)
+    {
+        if (await FindAsync(topic, cancellation) is not { } table)
+            return [];
+        var lines = await session.RunAsync(
+            $"SELECT * FROM {Current(table)} WHERE {IsAmong(table, keys)} FORMAT JSONEachRow", cancellation);
+        var rows = new List<byte[]>();
+        foreach (var line in lines.AsSpan().Split((byte)'\n'))
+            rows.Add(lines[line]);
+        return rows.FindAll(row => row.Length > 0);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        session.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>The text of a row's sorting key, which also tells apart two rows that have one key.</summary>
+    private static string PlaceOf(Table table)
+    {
+        var text = $"toString(tuple({table.Entry.SortingKey}))";
+        return $"if(isValidUTF8({text}), {text}, hex({text}))";
+    }
+
+    private static string IsAmong(Table table, IReadOnlyList<string> keys) =>
+        $"{PlaceOf(table)} IN ({string.Join(", ", keys.Select(Literal))})";
+
+    private static Selection Selected(Table table, ColumnEntry column, ILookup<string, Schema> fields)
+    {
+        var field = fields[column.Name].Last();
+        var (type, value) = (ColumnType.Parse(column.Type), Quoted(column.Name));
+        if (field.Logical.Kind is LogicalKind.Bytes or LogicalKind.Bits)
+            value = $"base64Encode({value})";
+        else if (type.Form == Form.Array && field.Items?.Logical.Kind is LogicalKind.Bytes or LogicalKind.Bits)
+            value = $"arrayMap(item -> base64Encode(item), {value})";
+        else if (type.Form == Form.FixedString)
+            value = $"toStringCutToZero({value})";
+        if (type.Form != Form.Array)
+            return new(column.Name, value, type.Logical);
+        var presence = table.Find(SourceColumn.PresenceOf(column.Name, fields.Contains));
+        return new(column.Name, $"if({(presence is null ? "true" : Quoted(presence.Name))}, [{value}], [])",
+            type.Logical with { Element = type.Parts[0].Logical });
+    }
+
+    private static Value Respelled(DataType type, Value value) => type switch
+    {
+        // An array comes within another, which is empty for null.
+        { Element: { } element } => value.Items is [var array]
+            ? Value.OfItems([.. array.Items.Select(item => Respelled(element, item))])
+            : default,
+        { Kind: LogicalKind.Float } when value.Kind == DataKind.String =>
+            Value.Of(value.Text switch { "inf" => "Infinity", "-inf" => "-Infinity", _ => "NaN" }),
+        _ => value,
+    };
+
+    private string Current(Table table) => session.Qualified(table.Name) + (table.Version < 0 ? "" : " FINAL");
+
+    private Task<Table?> FindAsync(string topic, CancellationToken cancellation) =>
+        _catalog.FindAsync(session.Settings.TableOf(topic), cancellation);
+
+    private sealed record Selection(string Name, string Expression, DataType Type);
+}

@@ -1,0 +1,52 @@
+using Millrace.Pipelines.Products;
+using static Millrace.Connect.ClickHouse.Config.ClickHouseProperties;
+
+namespace Millrace.Connect.ClickHouse.Config;
+
+/// <summary>ClickHouse as a pipeline's target.</summary>
+public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
+{
+    internal const int MaxDigits = 76, FirstYear = 1900, LastYear = 2299;
+
+    internal static TargetLimits Declared { get; } = new("ClickHouse")
+    {
+        Visibility = "each table's batch at once, with FINAL",
+        Swap = "EXCHANGE TABLES",
+        StandIn = "its engine (chdb) behind an HTTP front",
+        Alters = Alterations.All,
+        MaxDigits = MaxDigits,
+        Years = (FirstYear, LastYear),
+    };
+
+    internal override TargetLimits Limits => Declared;
+
+    internal override UrlForm Form => new(UrlForm.Login, 8443)
+    {
+        Tls = "verify-full",
+        Files = TlsFiles.StoreNames,
+        Others = OtherParameters.OfSink,
+    };
+
+    internal override IReadOnlyList<string> PasswordProperties => [Password.Name];
+
+    internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new()
+    {
+        [Hostname.Name] = url.Server.Host,
+        [Port.Name] = $"{url.Server.Port}",
+        [Ssl.Name] = HttpUrlOf(url, takesAuthority: true).StartsWith("https", StringComparison.Ordinal) ? "true" : "",
+        [Database.Name] = url.Database,
+        [Username.Name] = url.User,
+        [Password.Name] = url.Password,
+        [TruststoreLocation.Name] = url.Files.Authority,
+        [TruststorePassword.Name] = url.Files.AuthorityPassword,
+        [KeystoreLocation.Name] = url.Files.Certificate,
+        [KeystorePassword.Name] = url.Files.CertificatePassword,
+    };
+
+    internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()
+    {
+        [AppliesChanges.Name] = "true",
+        [AutoCreate.Name] = "true",
+        [AutoEvolve.Name] = "true",
+    };
+}

@@ -1,0 +1,141 @@
+using System.Security.Cryptography;
+using System.Text;
+using Millrace.Connect.ClickHouse.Config;
+using Millrace.Connect.ClickHouse.Sessions;
+using Millrace.Connect.ClickHouse.Tables;
+using Millrace.Connect.ClickHouse.Types;
+using Millrace.Connect.ClickHouse.Writing;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Tables;
+using static Millrace.Connect.ClickHouse.Sessions.SqlText;
+
+namespace Millrace.Connect.ClickHouse;
+
+/// <summary>Loads, alters and drops a pipeline's tables. What a user has changed about one stays, where it can.
+/// </summary>
+internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTables
+{
+    public TargetLimits Limits => ClickHouseScheme.Declared;
+
+    public int MaxLoads => 4;
+
+    public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
+    {
+        var name = session.Settings.TableOf(table.Topic);
+        await DropStagedAsync(name, cancellation);
+        var old = await ddl.Catalog.FindAsync(name, cancellation);
+        var hasReplicas = old?.Engine.StartsWith("Replicated", StringComparison.Ordinal) == true;
+        if (hasReplicas && !(await ddl.Catalog.DatabaseAsync(cancellation)).IsReplicated)
+            throw new ConnectorException($"table {name} has replicas that a swap of tables would not reach",
+                "use a database with ENGINE = Replicated");
+        var staged = old is null && order.IsFirst ? name : $"{StagePrefixOf(name)}{order.Version}";
+        if (table.Row is { } row)
+            await StageAsync(staged, old, SourceColumn.AllOf(row, table.Key), table.Key, cancellation);
+        else if (old is not null)
+            await ddl.CreateLikeAsync(staged, old, cancellation);
+
+        // The materialized views of a table that a user has prepared get the rows only if they are loaded in place.
+        if (old is not null && order.IsFirst
+            && !await session.ScalarAsync<bool>("true", $"FROM {session.Qualified(name)} LIMIT 1", cancellation))
+        {
+            await SwapAsync(staged, name, cancellation);
+            staged = name;
+        }
+        return new TableLoad(session, ddl, staged, swap: async token =>
+        {
+            if (staged != name && await SwapAsync(staged, name, token) is { } replaced)
+                ddl.WarnOfViews(replaced, "copied again");
+        });
+    }
+
+    public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
+    {
+        if (table.Row is not { } row
+            || await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is not { } old)
+            return false;
+        var columns = SourceColumn.AllOf(row, table.Key);
+
+        // A field with the name of a presence column displaces that column.
+        if (migration.Kept.SelectMany(it => new[] { it.Old, it.New }).Concat(migration.Added).Concat(migration.Dropped)
+            .Any(column => column.Name.StartsWith(SourceColumn.PresencePrefix, StringComparison.Ordinal)))
+            return false;
+
+        // A new or renamed column may take the name of one that has other values.
+        var renamed = migration.Kept.Where(it => it.Old.Name != it.New.Name).ToList();
+        if (migration.Added.Concat(renamed.Select(it => it.New)).Any(column => old.Find(column.Name) is not null))
+            return false;
+        var renames =
+            from column in renamed
+            from prefix in (string[])["", SourceColumn.PresencePrefix]
+            where old.Find(prefix + column.Old.Name) is not null
+            select $"RENAME COLUMN {Quoted(prefix + column.Old.Name)} TO {Quoted(prefix + column.New.Name)}";
+        return await ddl.TryAlterAsync(old, renames, cancellation) is { } present
+            && columns.TrueForAll(column => KeepsValues(present, column, migration))
+            && await ddl.TryAlterAsync(present, TableDdl.Difference(present, columns), cancellation) is not null;
+    }
+
+    public async Task DropAsync(SinkTable table, CancellationToken cancellation)
+    {
+        var name = session.Settings.TableOf(table.Topic);
+        await DropStagedAsync(name, cancellation);
+        await ddl.DropAsync(name, cancellation);
+    }
+
+    /// <summary>Whether the old rows have the source's values in a column once it is added or altered.</summary>
+    private static bool KeepsValues(Table table, SourceColumn column, Migration migration)
+    {
+        if (table.Find(column.Name) is not { } present)
+            return migration.Added.Any(
+                added => column.Name == added.Name || column.Name == SourceColumn.PresencePrefix + added.Name);
+        if (!TableDdl.IsOutdated(present, column))
+            return true;
+        var (from, to) = (ColumnType.Parse(present.Type), ColumnType.Parse(column.FullType));
+        return from.Parts.Count == 0 && !from.IsUnsigned && to.Logical.Covers(from.Logical)
+            && (to.IsNullable || !from.IsNullable);
+    }
+
+    /// <summary>A hash, because a table's name may have all the length that ClickHouse allows.</summary>
+    private static string StagePrefixOf(string table) =>
+        $"millrace_copy_{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(table)), 0, 8)}_";
+
+    private async Task DropStagedAsync(string table, CancellationToken cancellation)
+    {
+        foreach (var staged in (await ddl.Catalog.IdsAsync(StagePrefixOf(table), cancellation)).Keys)
+            await ddl.DropAsync(staged, cancellation);
+    }
+
+    private async Task StageAsync(string staged, Table? old, List<SourceColumn> columns, IReadOnlyList<string> key,
+        CancellationToken cancellation)
+    {
+        if (old is not null)
+        {
+            var oldKey = old.All.Where(column => column.Source?.IsKey == true).Select(it => it.Name).ToHashSet();
+            var isPreparedByUser = oldKey.Count == 0;
+            if (isPreparedByUser || (oldKey.SetEquals(key) && !columns.Exists(column => old.IsOfEngine(column.Name))))
+            {
+                old.RequireKey(key);
+                var like = await ddl.CreateLikeAsync(staged, old, cancellation);
+                if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
+                    return;
+                await ddl.DropAsync(staged, cancellation);
+            }
+            if (!oldKey.SetEquals(old.Order) || old.HasOwnParts)
+                ddl.Warn("layout_replaced", $"the definition of table {old.Name} in ClickHouse no longer fits the "
+                    + $"source, so it is replaced with the default one. It was: {old.Entry.Creation}",
+                    "give it your own again with CREATE OR REPLACE TABLE; the pipeline then fills it");
+        }
+        await ddl.CreateAsync(staged, columns, key, old, cancellation);
+    }
+
+    /// <summary>Returns the table that was replaced. Without a schema and without rows, nothing is staged.</summary>
+    private async Task<Table?> SwapAsync(string staged, string name, CancellationToken cancellation)
+    {
+        var (from, to) = (session.Qualified(staged), session.Qualified(name));
+        var old = await ddl.Catalog.FindAsync(name, cancellation);
+        await session.RunAsync(
+            old is null ? $"RENAME TABLE IF EXISTS {from} TO {to}" : $"EXCHANGE TABLES {from} AND {to}", cancellation);
+        await ddl.DropAsync(staged, cancellation);
+        return old;
+    }
+}

@@ -1,0 +1,135 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Http.BigQuery;
+
+/// <summary>
+/// A pipeline's tables. A copy is appended to a new table, which reads nothing. If the present table's columns still
+/// suit, one transaction moves the rows there, so its access rules stay. Otherwise the new table takes its name.
+/// </summary>
+internal sealed class PipelineTables(
+    BigQuerySettings settings, BigQueryApi api, OffsetTable offsets, SinkContext context) : ISinkTables
+{
+    private const string Prefix = "_millrace_copy_";
+    private readonly TableLayout _layout = new(settings);
+
+    public TargetLimits Limits => BigQueryScheme.Declared;
+
+    public int MaxLoads => 4;
+
+    public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
+    {
+        var name = settings.TableOf(table.Topic);
+        var staged = name with { Table = $"{Prefix}{order.Version}_{name.Table}" };
+        await RemoveCopiesAsync(name, order.Version, cancellation);
+        var keepsOthers = order.IsFirst || new PipelineSettings(context.Config.Given).AllowsDrops is null;
+        var resource = _layout.Of(table, await api.TableAsync(name, cancellation), keepsOthers);
+        var hasColumns = TableLayout.FieldsOf(resource).Count > 0;
+        if (hasColumns)
+            await api.CreateAsync(staged, resource, cancellation);
+        return new Load(context, staged, swapping => SwapAsync(name, staged, hasColumns, swapping));
+    }
+
+    public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
+    {
+        var name = settings.TableOf(table.Topic);
+        if (await api.TableAsync(name, cancellation) is not { } present)
+            return false;
+
+        // A column of a new one's name has old values, and a new array is empty where the source has NULL.
+        var wanted = _layout.Of(table, present, keepsOthers: true);
+        var (before, after) = (new Column(present["schema"]), new Column(wanted["schema"]));
+        if (!TableLayout.Extends(wanted, present)
+            || migration.Added.Any(column => before.IndexOf(settings.ColumnOf(column.Name)) >= 0)
+            || (!settings.EmptiesNullArrays && after.Fields.Skip(before.Fields.Count).Any(it => it.IsRepeated)))
+            return false;
+        await ExtendAsync(name, present, wanted, cancellation);
+        return true;
+    }
+
+    public async Task DropAsync(SinkTable table, CancellationToken cancellation)
+    {
+        await RemoveCopiesAsync(settings.TableOf(table.Topic), long.MaxValue, cancellation);
+        await api.DeleteAsync(settings.TableOf(table.Topic), cancellation);
+    }
+
+    private async Task RemoveCopiesAsync(TableName name, long before, CancellationToken cancellation)
+    {
+        foreach (var other in await api.ListAsync(name.Dataset, cancellation))
+        {
+            if (other.StartsWith(Prefix, StringComparison.Ordinal)
+                && other[Prefix.Length..].Split('_', 2) is [var number, var copied] && copied == name.Table
+                && long.TryParse(number, CultureInfo.InvariantCulture, out var version) && version < before)
+                await api.DeleteAsync(name with { Table = other }, cancellation);
+        }
+    }
+
+    private async Task ExtendAsync(
+        TableName name, JsonObject present, JsonObject wanted, CancellationToken cancellation)
+    {
+        if (TableLayout.Extends(present, wanted))
+            return;
+        present["schema"] = wanted["schema"]?.DeepClone();
+        await api.PatchAsync(name, present, cancellation);
+    }
+
+    private async Task SwapAsync(TableName name, TableName staged, bool hasColumns, CancellationToken cancellation)
+    {
+        var present = await api.TableAsync(name, cancellation);
+        if (await api.TableAsync(staged, cancellation) is not { } loaded)
+        {
+            // An empty collection has no columns, and so no table.
+            if (hasColumns)
+                throw new SinkUnavailableException($"table {staged} was deleted");
+            return;
+        }
+        var script = offsets.RequireOwner(new Script(), context.Partitions);
+        if (present is not null && TableLayout.Extends(loaded, present))
+        {
+            await ExtendAsync(name, present, loaded, cancellation);
+            await api.QueryAsync(script.Overwrite(name, new Column(loaded["schema"]), staged), cancellation);
+            await api.DeleteAsync(staged, cancellation);
+            return;
+        }
+        if (present is not null)
+        {
+            await RequireNoPolicyAsync(name, cancellation);
+            script.Add($"DROP TABLE {Script.Quote(name)}");
+        }
+        script.Add($"ALTER TABLE {Script.Quote(staged)} RENAME TO {Script.Quote(name.Table)}");
+        await api.QueryAsync(script, cancellation);
+    }
+
+    private async Task RequireNoPolicyAsync(TableName name, CancellationToken cancellation)
+    {
+        var hasPolicies = await api.HasRowPoliciesAsync(name, cancellation);
+        if (hasPolicies is null)
+            context.Found?.Invoke(new Finding("policies_lost", $"table {name} is replaced, and loses any row access "
+                + "policies", "create them again. With bigquery.rowAccessPolicies.list, the pipeline stops first")
+            { Severity = Severity.Hint });
+        if (hasPolicies == true)
+            throw new ConnectorException($"table {name} must get other columns, and would lose its row access policies",
+                $"drop the table, run 'millrace pipeline resume {context.Name}', and create the policies again");
+    }
+
+    private sealed class Load(SinkContext context, TableName staged, Func<CancellationToken, Task> swap) : ITableLoad
+    {
+        private readonly BigQueryTask _writer = new(context with { Partitions = [] }, staged);
+
+        public bool TakesSmallBatches => true;
+
+        public Task WriteAsync(SinkBatch rows, CancellationToken cancellation) =>
+            _writer.WriteAsync(rows, cancellation);
+
+        public Task CompleteAsync(CancellationToken cancellation) => _writer.FlushAsync(isFinal: true, cancellation);
+
+        public Task SwapAsync(CancellationToken cancellation) => swap(cancellation);
+
+        public ValueTask DisposeAsync() => _writer.DisposeAsync();
+    }
+}

@@ -1,0 +1,99 @@
+using System.Text.Json.Nodes;
+using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Http.BigQuery;
+
+/// <summary>Derives the resource of a pipeline's table from the source's table and from the present one.</summary>
+internal sealed class TableLayout(BigQuerySettings settings)
+{
+    private const int MaxClusterColumns = 4;
+
+    private static readonly string[] KeptOptions = ["description", "labels", "encryptionConfiguration"];
+    private static readonly string[] Arrangements = ["timePartitioning", "rangePartitioning", "clustering"];
+
+    public static JsonArray FieldsOf(JsonNode? table) => table?["schema"]?["fields"]?.AsArray() ?? [];
+
+    /// <summary>Whether a table has the columns of another, and maybe more after them.</summary>
+    public static bool Extends(JsonNode table, JsonNode present) => FieldsOf(present).Index()
+        .All(field => JsonNode.DeepEquals(field.Item, FieldsOf(table).ElementAtOrDefault(field.Index)));
+
+    /// <summary>A present column stays as it is if its type suits, since the user may have chosen that.</summary>
+    /// <param name="keepsOthers">Whether the columns stay that the source does not have.</param>
+    public JsonObject Of(SinkTable table, JsonObject? present, bool keepsOthers)
+    {
+        var (wanted, fields) = (FieldsFor(table), new JsonArray());
+        foreach (var field in FieldsOf(present).OfType<JsonNode>())
+        {
+            var own = Find(wanted, $"{field["name"]}");
+            wanted.Remove(own);
+            if (own is null && !keepsOthers && table.Row is not null && $"{field["name"]}" != settings.DataColumn)
+                continue;
+            var isKept = own is null || Suits(new Column(field), new Column(own));
+            fields.Add(isKept ? field.DeepClone() : own);
+            if (field["policyTags"] is { } tags)
+                fields[^1]!["policyTags"] = tags.DeepClone();
+        }
+        foreach (var field in wanted)
+            fields.Add(field?.DeepClone());
+        var resource = new JsonObject { ["schema"] = new JsonObject { ["fields"] = fields } };
+        if (present is null)
+            Tables.Arrange(resource, settings.Config, byIngestion: false);
+        else
+            Inherit(resource, present);
+        if (resource["clustering"] is null && (present is null || !Extends(resource, present)))
+            ClusterByKey(resource, table);
+        return resource;
+    }
+
+    private static JsonNode? Find(JsonArray fields, string name) =>
+        fields.FirstOrDefault(field => name.Equals($"{field?["name"]}", StringComparison.OrdinalIgnoreCase));
+
+    private static bool Suits(Column present, Column wanted) => present.IsRepeated == wanted.IsRepeated
+        && present.Fields.Select(it => it.Name).SequenceEqual(wanted.Fields.Select(it => it.Name))
+        && present.Fields.Zip(wanted.Fields, Suits).All(suits => suits)
+        && (present.Type == wanted.Type || (present.Type, wanted.Type) is ("DATETIME", "TIMESTAMP")
+            or ("NUMERIC" or "BIGNUMERIC", "INT64" or "BIGNUMERIC") or ("JSON" or "GEOGRAPHY", "STRING"));
+
+    /// <summary>Partitions and clusters stay while their columns do. Those by the key follow the key.</summary>
+    private static void Inherit(JsonObject resource, JsonObject present)
+    {
+        foreach (var name in KeptOptions.Concat(Arrangements.Where(name => HasColumnsOf(present[name]))))
+        {
+            if (present[name] is { } option)
+                resource[name] = option.DeepClone();
+        }
+
+        bool HasColumnsOf(JsonNode? option) => option?["fields"] is JsonArray names
+            ? names.All(IsSame) && !names.All(name => new Column(Find(FieldsOf(present), $"{name}")).RepeatsKey)
+            : IsSame(option?["field"]);
+
+        bool IsSame(JsonNode? name) =>
+            JsonNode.DeepEquals(Find(FieldsOf(resource), $"{name}"), Find(FieldsOf(present), $"{name}"));
+    }
+
+    private JsonArray FieldsFor(SinkTable table)
+    {
+        if (table.Row is not { Fields: { } fields } row)
+            return [];
+        var key = Schema.Struct("key", null, [.. table.Key.Select(name => fields[row.IndexOf(name)])]);
+        var resource = new JsonObject { ["schema"] = new JsonObject() };
+        new NewColumns(settings).Add(resource["schema"]!,
+            row with { Fields = [.. fields, new Field(settings.KeyColumn, key)] }, null, isInferred: false);
+        return FieldsOf(resource);
+    }
+
+    private void ClusterByKey(JsonObject resource, SinkTable table)
+    {
+        var key = table.Key.Where(name => table.Definition?.Find(name)?.IsMasked != true)
+            .Select(name => Find(FieldsOf(resource), settings.ColumnOf(name))).OfType<JsonNode>()
+            .Where(field => new Column(field) is
+            { IsRepeated: false, Type: "INT64" or "STRING" or "DATE" or "TIMESTAMP" or "BIGNUMERIC" })
+            .Take(MaxClusterColumns).ToList();
+        foreach (var field in key)
+            field["description"] = KeyFilter.Description;
+        if (key.Count > 0)
+            resource["clustering"] =
+                new JsonObject { ["fields"] = new JsonArray([.. key.Select(field => field["name"]?.DeepClone())]) };
+    }
+}

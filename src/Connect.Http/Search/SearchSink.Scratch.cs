@@ -1,0 +1,24 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Selftests;
+
+namespace Millrace.Connect.Http.Search;
+
+/// <summary>A selftest has an index of its own for deleted keys and offsets, under the URL's prefix.</summary>
+public sealed partial class SearchSink : IScratchTarget
+{
+    Dictionary<string, string> IScratchTarget.ScratchPropertiesOf(ConnectorConfig config)
+    {
+        var prefix = config.Given[TargetProperties.RoutedName].Split('$')[0];
+        return new() { [SearchProperties.DeletedIndex] = $"{prefix}{config.Name}_deleted" };
+    }
+
+    async Task IScratchTarget.RemoveScratchAsync(
+        ConnectorConfig config, IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        using var client = new SearchClient(new SearchSettings(config));
+        await client.SendAsync(
+            HttpMethod.Delete, config[SearchProperties.DeletedIndex], null, cancellation, "index_not_found_exception");
+    }
+}

@@ -1,0 +1,148 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Http.Search;
+
+/// <summary>
+/// A pipeline's indices. A table's first index has the table's name, so templates and an index that the user has
+/// prepared apply. With index.managed, a later copy fills a successor, and the name becomes its alias. Without it, or
+/// behind the user's own alias, a copy overwrites the documents and then deletes the older ones.
+/// </summary>
+internal sealed class SearchTables(SearchSettings settings, SearchClient client, SinkContext context) : ISinkTables
+{
+    private const string Infix = "-millrace-";
+    private readonly bool _isManaged = settings.Config[SearchProperties.Managed];
+
+    public TargetLimits Limits => SearchScheme.Declared;
+
+    public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
+    {
+        var name = settings.IndexOf(table.Topic);
+        var present = _isManaged ? await IndexDefinition.ReadAsync(client, name, cancellation) : [];
+        await RemoveSuccessorsAsync(name, order.Version, cancellation);
+        var replaced = present is [var only] && IsOwn(name, only) && !(order.IsFirst && only.Columns is null)
+            && !settings.Merges ? only : null;
+        var index = replaced is null ? name : $"{name}{Infix}{order.Version}";
+        var uuid = await CreateAsync(index, replaced?.SuccessorFor(table) ?? [], table, cancellation);
+        await MapAsync(index, table, cancellation);
+
+        // Dead letters are written by one thread.
+        var writers = Enumerable.Range(0, context.Config.ToleratesErrors ? 1 : IndexLoad.MaxRequests)
+            .Select(_ => new IndexWriter(settings, client, context, index, uuid, new BulkRequest(client)));
+        return new IndexLoad([.. writers], async (rows, swapping) =>
+        {
+            // The marks make a frozen task take back what it writes later, to either index.
+            foreach (var marked in (await client.UuidsAsync(name, swapping)).Union([uuid]))
+                await new DeletedIndex(client, settings.Config[SearchProperties.DeletedIndex], marked)
+                    .MarkLoadAsync(table.Partition, order.Version, swapping);
+            var count = await client.CountAsync(index, swapping);
+            if (!(await client.UuidsAsync(index, swapping)).Contains(uuid))
+                throw new SinkUnavailableException($"index {index} was deleted while it was loaded");
+            if (replaced is not null)
+                await MoveAliasesAsync(name, replaced.Name, index, swapping);
+            else if (count != rows || !order.IsFirst)
+                await SweepAsync(index, order.Version, swapping);
+        });
+    }
+
+    public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
+    {
+        var name = settings.IndexOf(table.Topic);
+        if (!_isManaged || table.Row is null)
+            return true;
+        if (await IndexDefinition.ReadAsync(client, name, cancellation) is not [{ Columns: { } mapped }])
+            return false;
+
+        // OpenSearch indexes vectors only with a setting that an index gets at its creation.
+        var columns = IndexDefinition.ColumnsOf(table);
+        if (!mapped.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
+            || !IndexDefinition.VectorsOf(table).Keys.All(mapped.ContainsKey))
+            return false;
+        await MapAsync(name, table, cancellation);
+        return true;
+    }
+
+    public async Task DropAsync(SinkTable table, CancellationToken cancellation)
+    {
+        var name = settings.IndexOf(table.Topic);
+        await RemoveSuccessorsAsync(name, long.MaxValue, cancellation);
+        if (await IndexDefinition.ReadAsync(client, name, cancellation) is [var index] && IsOwn(name, index))
+            await DeleteAsync(index, cancellation);
+    }
+
+    private static bool IsOwn(string name, IndexDefinition index) => index.Name == name || VersionOf(name, index) > 0;
+
+    private static long? VersionOf(string name, IndexDefinition index) =>
+        index.Name.StartsWith(name + Infix, StringComparison.Ordinal)
+        && long.TryParse(index.Name[(name + Infix).Length..], CultureInfo.InvariantCulture, out var version)
+            ? version : null;
+
+    private async Task DeleteAsync(IndexDefinition index, CancellationToken cancellation) => await client.SendAsync(
+        HttpMethod.Delete, Uri.EscapeDataString(index.Name), null, cancellation, SearchClient.NoIndex);
+
+    /// <summary>Removes what interrupted loads have left.</summary>
+    private async Task RemoveSuccessorsAsync(string name, long before, CancellationToken cancellation)
+    {
+        if (!_isManaged)
+            return;
+        foreach (var index in await IndexDefinition.ReadAsync(client, $"{name}{Infix}*", cancellation))
+        {
+            if (VersionOf(name, index) > before)
+                throw new SinkUnavailableException($"a later copy has created index {index.Name}");
+            if (VersionOf(name, index) > 0 && !index.Aliases.ContainsKey(name))
+                await DeleteAsync(index, cancellation);
+        }
+    }
+
+    private async Task<string> CreateAsync(
+        string index, JsonObject definition, SinkTable table, CancellationToken cancellation)
+    {
+        if (_isManaged && IndexDefinition.VectorsOf(table).Count > 0)
+        {
+            // Only OpenSearch with its k-NN plugin knows this setting.
+            var withVectors = definition.DeepClone();
+            (withVectors["settings"] ??= new JsonObject())["index.knn"] ??= true;
+            await client.TryPutAsync(Uri.EscapeDataString(index), withVectors, cancellation);
+        }
+        return await client.EnsureAsync(index, definition, cancellation);
+    }
+
+    private async Task MapAsync(string index, SinkTable table, CancellationToken cancellation)
+    {
+        if (!_isManaged)
+            return;
+        if (table.Row is { } row && settings.MapsSchemas(table.Topic))
+            await new IndexMapping(client, index, context) { Vectors = IndexDefinition.VectorsOf(table) }
+                .MapAsync(row, cancellation);
+        await client.SetMetaAsync(index, IndexDefinition.ColumnsMeta, IndexDefinition.ColumnsOf(table), cancellation);
+    }
+
+    /// <summary>The request is atomic, and fails if a later copy has replaced the old index.</summary>
+    private async Task MoveAliasesAsync(string name, string old, string index, CancellationToken cancellation)
+    {
+        if (await IndexDefinition.ReadAsync(client, name, cancellation) is not [var present] || present.Name != old)
+            throw new SinkUnavailableException($"index {old} was replaced while its table was copied");
+        var aliases = present.Aliases;
+        aliases[name] ??= new JsonObject();
+        List<object> actions = [new { remove_index = new { index = old } }];
+        foreach (var (alias, add) in aliases)
+        {
+            add!["index"] = index;
+            add["alias"] = alias;
+            actions.Add(new { add });
+        }
+        await client.SendAsync(HttpMethod.Post, "_aliases", new { actions }, cancellation);
+    }
+
+    private async Task SweepAsync(string index, long version, CancellationToken cancellation)
+    {
+        var bulk = new BulkRequest(client);
+        await foreach (var hits in client.ScanAsync(index, cancellation))
+            await bulk.DeleteAsync(hits.Where(hit => hit.Version < version), cancellation);
+    }
+}

@@ -1,0 +1,47 @@
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Connect.Jdbc.Config;
+
+/// <summary>The limits of the relational products as a pipeline's targets.</summary>
+internal static class JdbcLimits
+{
+    /// <summary>The decimals of SQL Server and Redshift.</summary>
+    public const int DecimalDigits = 38, DefaultScale = 18;
+
+    public const int RedshiftTextBytes = 65_535;
+
+    /// <summary>What a staging table has beyond the columns of its original.</summary>
+    private const int StageColumns = 1;
+
+    public static TargetLimits Postgres { get; } = Of("PostgreSQL") with { TakesKeyless = true };
+
+    public static TargetLimits MySql { get; } = Of("MySQL, MariaDB") with { TakesKeyless = true, MaxDigits = 65 };
+
+    public static TargetLimits SqlServer { get; } = OfRows("SQL Server") with
+    {
+        MaxTimeDigits = 7,
+        Years = (1, 9999),
+        MaxColumns = 1024 - StageColumns,
+        MaxKeyBytes = 900,
+    };
+
+    public static TargetLimits Redshift { get; } =
+        OfRows("Redshift") with { MaxColumns = 1600 - StageColumns, MaxValueBytes = RedshiftTextBytes };
+
+    /// <summary>Other migrations alter such a table too, but its rows are then copied again.</summary>
+    private static TargetLimits OfRows(string product) => Of(product) with
+    {
+        StandIn = "a stand-in",
+        Alters = Alterations.AddColumn,
+        MaxDigits = DecimalDigits,
+        DefaultScale = DefaultScale,
+    };
+
+    private static TargetLimits Of(string product) => new(product)
+    {
+        Visibility = "whole transactions",
+        Swap = "one transaction",
+        Alters = Alterations.All,
+        MaxTimeDigits = 6,
+    };
+}

@@ -1,0 +1,63 @@
+using Millrace.Connect.Objects.Columns;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Objects.Iceberg;
+
+/// <summary>A pipeline's tables in a catalog. A table keeps its identity, properties and history in a load.</summary>
+internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings, SinkContext context) : ISinkTables
+{
+    public TargetLimits Limits => IcebergScheme.Declared;
+
+    public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
+    {
+        var name = NameOf(table);
+        var stored = await FindAsync(table, cancellation);
+        if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates))
+            return new UpsertingLoad(name, stored, catalog, settings, context) { Source = table };
+        if (stored is null)
+        {
+            var creation = settings.Creation(name, wanted.Root, table.Key);
+            creation["properties"]?[SourceColumns.DerivedProperty] = "true";
+            await catalog.CreateAsync(name, creation, cancellation);
+            stored = await FindAsync(table, cancellation)
+                ?? throw new SinkUnavailableException($"table {name} was dropped");
+        }
+        var shape = wanted.Replacing(stored, order.IsFirst);
+        if (SourceColumns.FindLostLayout(stored, shape) is { } column)
+            throw new SinkRecordException($"table {name} is partitioned or sorted by column {column}, which the source "
+                + "has renamed, dropped or changed. First give the column its new name in Iceberg, or drop that table "
+                + "and correct any partition-by in the target's URL");
+        return new ReplacingLoad(stored, shape, catalog, settings) { Source = table, Order = order };
+    }
+
+    public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation) =>
+        await FindAsync(table, cancellation) is { } stored && ColumnsOf(table)?.Altering(stored, migration) is { } shape
+        && SourceColumns.FindLostLayout(stored, shape) is null
+        && (shape.SchemaId == stored.SchemaId || await catalog.CommitAsync(
+            stored, Evolution.Requirements(stored), Evolution.Updates(stored, shape), cancellation));
+
+    public async Task DropAsync(SinkTable table, CancellationToken cancellation)
+    {
+        if (await FindAsync(table, cancellation) is { } stored)
+            await catalog.DropAsync(stored.Name, purges: !Expiry.KeepsFiles(stored), cancellation);
+    }
+
+    public async Task<long?> NextVersionAsync(SinkTable table, CancellationToken cancellation) =>
+        ReplacesTable(table) && await FindAsync(table, cancellation) is { } stored
+            ? TableOffsets.NextOfHead(stored, TableOffsets.KeyOf(context.Name, table.Partition)) : null;
+
+    private string NameOf(SinkTable table) => settings.OfTopic(table.Topic)[0];
+
+    private Task<Table?> FindAsync(SinkTable table, CancellationToken cancellation) =>
+        catalog.LoadAsync(NameOf(table), settings.Branch(NameOf(table)), cancellation);
+
+    /// <summary>Configured id columns may not be unique in the source.</summary>
+    private bool ReplacesTable(SinkTable table) => settings.Evolves && settings.IdColumns(NameOf(table)).Count == 0;
+
+    /// <summary>Null unless the table gets the source's columns and key.</summary>
+    private SourceColumns? ColumnsOf(SinkTable table) => table.Row is { } row && ReplacesTable(table)
+        && IcebergTypes.Known(NewColumns.Default.Of("", row, default)) is { } root ? new(root, row, table.Key) : null;
+}

@@ -1,0 +1,85 @@
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
+using StackExchange.Redis;
+
+namespace Millrace.Connect.Redis;
+
+/// <summary>
+/// Loads a table in place, because Redis cannot swap a prefix: it overwrites each key, and then deletes the others.
+/// Each script sets the table's position to the load's version, which fences earlier tasks and loads.
+/// </summary>
+/// <param name="oldKeys">The pattern of the table's keys; null if it has none.</param>
+internal sealed class RedisLoad(RedisConnection redis, string partition, long version, string? oldKeys) : ITableLoad
+{
+    /// <summary>Redis runs the scripts of so many bytes of events while the next ones are encoded.</summary>
+    private const int MaxBytesInFlight = 1 << 20;
+
+    private readonly CopiedKeys? _copied = oldKeys is null ? null : new();
+    private readonly Queue<(Task Scripts, int Bytes)> _inFlight = [];
+    private long _bytesInFlight;
+
+    public bool TakesSmallBatches => true;
+
+    public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
+    {
+        var scripts = new Dictionary<int, WriteScript>();
+        var bytes = 0;
+        foreach (var record in rows.Records)
+        {
+            var key = redis.Settings.Keys.KeyOf(record);
+            _copied?.Add(key);
+            var slot = redis.SlotOf(key);
+            if (!scripts.TryGetValue(slot, out var script))
+                scripts[slot] = script = new(redis.OffsetKey(slot), redis.Settings) { HasNewKeys = oldKeys is null };
+            script.Set(key, record, stored: null);
+            bytes += record.Raw.OwnLength;
+        }
+        await DrainAsync(MaxBytesInFlight, cancellation);
+        _inFlight.Enqueue((Task.WhenAll(scripts.Values.Select(RunAsync)), bytes));
+        _bytesInFlight += bytes;
+    }
+
+    public async Task CompleteAsync(CancellationToken cancellation)
+    {
+        await DrainAsync(0, cancellation);
+        if (oldKeys is null || _copied is null)
+            return;
+        var stale = RedisReader.KeysAsync(redis, oldKeys, cancellation).Where(key => _copied.IsExtra((byte[]?)key));
+        await foreach (var some in stale.Chunk(WriteScript.MaxKeys).WithCancellation(cancellation))
+            await Task.WhenAll(some.GroupBy(redis.SlotOf).Select(DeleteAsync));
+        _copied.Dispose();
+    }
+
+    /// <summary>All scripts store one position, so it cannot show that a restart has lost some of them.</summary>
+    public Task SwapAsync(CancellationToken cancellation) => redis.WasInterrupted
+        ? throw new SinkUnavailableException("the connection to Redis broke during a copy") : Task.CompletedTask;
+
+    public ValueTask DisposeAsync()
+    {
+        _copied?.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private async Task DrainAsync(int bytes, CancellationToken cancellation)
+    {
+        while (_bytesInFlight >= bytes && _inFlight.TryDequeue(out var oldest))
+        {
+            await oldest.Scripts.WaitAsync(cancellation);
+            _bytesInFlight -= oldest.Bytes;
+        }
+    }
+
+    private Task DeleteAsync(IGrouping<int, RedisKey> slot)
+    {
+        var script = new WriteScript(redis.OffsetKey(slot.Key), redis.Settings);
+        foreach (var key in slot)
+            script.Delete(key);
+        return RunAsync(script);
+    }
+
+    private async Task RunAsync(WriteScript script)
+    {
+        if (await script.RunAsync(redis.Database, partition, lowest: 0, highest: version, next: version) is not null)
+            throw new SinkUnavailableException($"another task has written {partition} to Redis");
+    }
+}

@@ -1,0 +1,138 @@
+using Millrace.Client.Routing;
+using Millrace.Connect.Config;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>
+/// What a sink keeps in the <see cref="TopicHistory"/> because of restores. Owned by one task. Its entries are:
+/// - "*", from the last restore: the lowest epoch of versions, and until the target is examined, how many clusters
+///   have run since the restore point.
+/// - TOPIC, a doubt: how many lost records the target may have, why it is not repaired, and with what force.
+/// - TOPIC/TABLE/empty or /filled: how the table was before the topic of that id first wrote it.
+/// </summary>
+internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
+{
+    public const string FindingName = "target_ahead";
+    public const string LacksRecords = "the topic does not have all of its records";
+    public const int UnknownCount = int.MaxValue;
+    private const string Prefix = "/ahead/", Restored = "*", AnyId = "*";
+    private const string NotCompared = "the sink has yet to compare them";
+
+    private readonly TopicHistory _history = new(router, config, _ => { }, Prefix + config.GroupId);
+    private Dictionary<string, TopicIdentity?> _entries = [];
+
+    /// <summary>Whether a record that is written again leaves the target as it is.</summary>
+    public bool HasKeys { get; } = sink.IsKeyed(config) && !sink.KeysByOffset(config);
+
+    /// <summary>Whether the doubts of the last restore have yet to be noted.</summary>
+    public bool IsUnexamined => _entries.GetValueOrDefault(Restored)?.Count > 0;
+
+    /// <summary>Whether a restored cluster was lost before its first restore point, and its doubts with it.</summary>
+    public bool MayLackDoubts => _entries.GetValueOrDefault(Restored)?.Count > 1;
+
+    public List<string> Doubted =>
+    [
+        .. _entries.Where(it => it.Value is not null && it.Key != Restored && !it.Key.Contains('/'))
+            .Select(it => it.Key).Where(Subscription.Selector(config)),
+    ];
+
+    /// <summary>The properties with an epoch whose versions are above those of all lost records.</summary>
+    public ConnectorConfig Config =>
+        HasKeys && _entries.GetValueOrDefault(Restored)?.Epoch is { } epoch
+        && epoch > config[SinkProperties.VersionEpoch]
+            ? config.With(new(config.All) { [SinkProperties.VersionEpoch.Name] = $"{epoch}" })
+            : config;
+
+    public List<Finding> Findings => IsUnexamined
+        ? [FindingOf("its topics", NotCompared)]
+        : Doubted.ConvertAll(topic => FindingOf($"topic {topic}", Uri.UnescapeDataString(_entries[topic]?.Id ?? "")));
+
+    /// <summary>Whether the user has accepted the target since the last restore.</summary>
+    public bool IsAccepted => config[SinkProperties.RestoreAccepted] == Number;
+
+    /// <summary>Whether a doubt has had no repair yet that may do as much as the properties now allow.</summary>
+    public bool AwaitsRepair => IsUnexamined || (HasKeys && Doubted.Exists(topic => _entries[topic]?.Epoch < Force));
+
+    private int Number => (_entries.GetValueOrDefault(Restored)?.Epoch ?? 0) + 1;
+
+    private int Force => config[SinkProperties.RestoreRepair] switch { "none" => 1, "own" => 2, _ => 3 };
+
+    /// <summary>Changes the whole history for a restore. A refilled topic stands for its predecessor.</summary>
+    /// <param name="groups">Sinks that the history may lack.</param>
+    public static void Restore(Dictionary<(string Name, string Group), TopicIdentity> entries,
+        IEnumerable<string> groups, RestoredTopics topics)
+    {
+        var (clusters, refilled) = (topics.Ends.Count, topics.Refilled);
+        var epochs = entries.ToLookup(it => it.Key.Group, it => it.Value.Epoch);
+        var sinks = epochs.Select(it => it.Key).Where(group => !group.StartsWith('/')).Concat(groups).ToHashSet();
+        foreach (var (key, identity) in entries.Where(it => refilled.Contains(it.Key.Name.Split('/')[0])).ToList())
+        {
+            if (sinks.Contains(key.Group))
+                entries.Remove(key);
+            else if (key.Group.StartsWith(Prefix, StringComparison.Ordinal) && key.Name.Contains('/'))
+                entries[key] = identity with { Id = AnyId };
+        }
+
+        foreach (var group in sinks)
+        {
+            var highest = epochs[group].Append(entries.GetValueOrDefault((Restored, Prefix + group))?.Epoch ?? 0).Max();
+            entries[(Restored, Prefix + group)] = new TopicIdentity(highest + clusters, AnyId, clusters);
+        }
+    }
+
+    public async Task<RestoreNotes> ReadAsync(CancellationToken cancellation)
+    {
+        _entries = await _history.ReadAsync(cancellation);
+        return this;
+    }
+
+    public int LostRecordsOf(string topic) => _entries.GetValueOrDefault(topic)?.Count ?? 0;
+
+    public Task DoubtAsync(string topic, long lostRecords, CancellationToken cancellation)
+    {
+        var count = (int)Math.Min(UnknownCount, LostRecordsOf(topic) + lostRecords);
+        return WriteAsync(topic, new(0, Uri.EscapeDataString(NotCompared), count), cancellation);
+    }
+
+    /// <param name="obstacle">Why the doubt stays; null ends it.</param>
+    public Task JudgeAsync(string topic, string? obstacle, CancellationToken cancellation) => WriteAsync(
+        topic, obstacle is null ? null : new(Force, Uri.EscapeDataString(obstacle), LostRecordsOf(topic)),
+        cancellation);
+
+    public Task ExaminedAsync(CancellationToken cancellation) =>
+        WriteAsync(Restored, new(_entries[Restored]?.Epoch ?? 0, AnyId, Count: 0), cancellation);
+
+    /// <summary>Null if it is not noted. One task can find the table empty, and a later one filled.</summary>
+    public bool? WasEmpty(SubscribedTopic topic, string table)
+    {
+        return IsNoted(isEmpty: true) ? true : IsNoted(isEmpty: false) ? false : null;
+
+        bool IsNoted(bool isEmpty) =>
+            _entries.GetValueOrDefault(NameOf(topic, table, isEmpty))?.Id is { } id && (id == topic.Id || id == AnyId);
+    }
+
+    public Task NoteTableAsync(SubscribedTopic topic, string table, bool isEmpty, CancellationToken cancellation) =>
+        WriteAsync(NameOf(topic, table, isEmpty), new(0, topic.Id, topic.Count), cancellation);
+
+    private static string NameOf(SubscribedTopic topic, string table, bool isEmpty) =>
+        $"{topic.Name}/{table}/{(isEmpty ? "empty" : "filled")}";
+
+    private Finding FindingOf(string topics, string obstacle)
+    {
+        var property = SinkProperties.RestoreRepair.Name;
+        var mayForce = HasKeys && config[SinkProperties.RestoreRepair] != "all"
+            && !obstacle.EndsWith(LacksRecords, StringComparison.Ordinal);
+        var cure = obstacle == NotCompared ? "none is needed while the sink and its source run"
+            : (mayForce ? $"set {property}=all if the target is to have only the topic's rows. Otherwise " : "")
+                + $"correct the target yourself, and set {SinkProperties.RestoreAccepted.Name}={Number}";
+        var problem = $"the target may have changes that a restore has lost in {topics}: {obstacle}";
+        return new Finding(FindingName, problem, cure) { Severity = Severity.Hint };
+    }
+
+    private async Task WriteAsync(string name, TopicIdentity? value, CancellationToken cancellation)
+    {
+        if (_entries.GetValueOrDefault(name) != value)
+            await _history.WriteAsync(new() { [name] = value }, cancellation);
+        _entries[name] = value;
+    }
+}

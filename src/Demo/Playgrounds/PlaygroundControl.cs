@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Text.Json;
+
+namespace Millrace.Demo.Playgrounds;
+
+internal enum PlaygroundRequest
+{
+    Describe,
+    StopApplication,
+    WriteToSource,
+    WriteToTarget,
+    Stop,
+}
+
+internal sealed record PlaygroundResponse(string[] Lines, bool IsRefusal = false);
+
+/// <summary>
+/// How commands reach the user's one playground: a Unix socket in a private directory. A request is one byte, and its
+/// response is JSON. No process id is stored, so files that a crash leaves behind do no harm.
+/// </summary>
+internal static class PlaygroundControl
+{
+    /// <summary>The host's last line of output, once the socket takes requests.</summary>
+    public const string Ready = "ready";
+
+    private static readonly string Folder = Path.Combine(
+        Environment.GetEnvironmentVariable("XDG_STATE_HOME") is ['/', ..] state ? state
+            : $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.local/state",
+        "millrace");
+
+    public static string SocketFile => Path.Combine(Folder, "playground");
+
+    public static string LockFile => $"{SocketFile}.lock";
+
+    /// <summary>Has the reason why the last playground has failed.</summary>
+    public static string FailureFile => $"{SocketFile}.failure";
+
+    /// <summary>Starts a host that outlives this process and its terminal, and returns whether it is ready.</summary>
+    /// <param name="report">Receives the host's progress and errors.</param>
+    public static async Task<bool> LaunchAsync(
+        IEnumerable<string> arguments, Action<string> report, CancellationToken cancelled)
+    {
+        var detach = ChildProcess.IsOnPath("setsid") ? "setsid" : "nohup";
+        string[] words = ["-c", $"exec {detach} \"$@\" </dev/null 2>&1", "sh", .. ChildProcess.ThisProgram(arguments)];
+        var start = new ProcessStartInfo("/bin/sh", words) { RedirectStandardOutput = true, WorkingDirectory = "/" };
+
+        // These are the settings of the user's real server, such as its bucket.
+        foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())
+            start.Environment.Remove(name);
+        using var host = Process.Start(start)!;
+        while (await host.StandardOutput.ReadLineAsync(cancelled) is { } line)
+        {
+            if (line == Ready)
+                return true;
+            report(line);
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns null if no playground runs.</summary>
+    public static async Task<PlaygroundResponse?> SendAsync(PlaygroundRequest request, CancellationToken cancelled)
+    {
+        var address = CreateAddress();
+        using var socket = NewSocket();
+        try
+        {
+            await socket.ConnectAsync(address, cancelled);
+            await using var stream = new NetworkStream(socket);
+            stream.WriteByte((byte)request);
+            return await JsonSerializer.DeserializeAsync<PlaygroundResponse>(stream, cancellationToken: cancelled);
+        }
+        catch (Exception ended) when (ended is SocketException or IOException or JsonException)
+        {
+            return null;
+        }
+    }
+
+    public static Socket NewSocket() => new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+
+    /// <summary>Creates the socket's directory, and returns the socket's address.</summary>
+    public static UnixDomainSocketEndPoint CreateAddress()
+    {
+        try
+        {
+            if (!OperatingSystem.IsWindows())
+                Directory.CreateDirectory(Folder, (UnixFileMode)0b111_000_000);
+            return new(SocketFile);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
+        {
+            throw new DemoException($"Cannot create the socket {SocketFile}. Set XDG_STATE_HOME to a directory "
+                + "with a short path that you can write.");
+        }
+    }
+}

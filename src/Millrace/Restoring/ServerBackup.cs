@@ -1,0 +1,76 @@
+using Millrace.Backups.Owning;
+using Millrace.Backups.Points;
+using Millrace.Backups.Stored;
+using Millrace.Broker.Hosting;
+using Millrace.Broker.Io.Disk;
+using Millrace.Client;
+using Millrace.Client.Routing;
+using Millrace.Connect.Runtime;
+using Millrace.Core.Configs;
+using Millrace.Core.Tiering;
+using Millrace.Streams.Catalogs;
+using Millrace.Web.Rest;
+using Millrace.Web.Sql;
+
+namespace Millrace.Restoring;
+
+/// <summary>Connects the backup of a running server with its broker, its services and its HTTP port.</summary>
+internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
+{
+    private static readonly TimeSpan MaxUploadWait = TimeSpan.FromHours(1);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly RequestRouter _router;
+    private readonly BackupHost _host;
+    private readonly ClusterBackup _backup;
+    private BackupShutdown? _shutdown;
+
+    public ServerBackup(Node node, BrokerSettings settings, OwnedStore store)
+    {
+        _router = new RequestRouter(new ClientSettings($"{node.InProcessAddress}", node.ClientPropertiesOf(null))
+        {
+            ClientId = "millrace-backup",
+        });
+        _host = new BackupHost(node.ClusterId!, node.Parts.Metadata, node.Parts.Tiering!, this)
+        {
+            IsSingleNode = node.Quorum is null,
+            Fingerprint = Ownership.FingerprintOf(DataDirectories.MetadataPath(settings)),
+            Tables = ServiceTables.Topics,
+            OffsetTables = rowsOf => RestoredConnectors.OwnOffsetTopics(rowsOf(IConnectors.Topic)).Values,
+            DefinitionTables = [IConnectors.Topic, CatalogTopic.Name],
+        };
+        _backup = new ClusterBackup(_host, new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys));
+        store.Use(_backup.Ownership);
+    }
+
+    public void Start(SqlHosting sql)
+    {
+        var views = new ViewTiering(sql, _router, _host.Log);
+        _backup.Start(image => views.ExtendAsync(image, _stopping.Token));
+    }
+
+    /// <inheritdoc cref="BackupShutdown.Begin"/>
+    public BackupShutdown BeginShutdown()
+    {
+        if (_shutdown is not null)
+            return _shutdown;
+        _shutdown = new BackupShutdown(_backup, _host, TimeProvider.System);
+        _shutdown.Begin();
+        _stopping.Cancel();
+        return _shutdown;
+    }
+
+    public async Task<object> StatusAsync() => await _backup.StatusAsync();
+
+    public Task SaveNowAsync(CancellationToken cancellation) => _backup.SaveNowAsync(MaxUploadWait, cancellation);
+
+    Task<TResponse> IBrokerCalls.CallAsync<TResponse>(int broker, Request<TResponse> request) =>
+        _router.BrokerAsync(broker, request, CancellationToken.None);
+
+    public void Dispose()
+    {
+        _backup.Dispose();
+        _router.Dispose();
+        _stopping.Dispose();
+    }
+}

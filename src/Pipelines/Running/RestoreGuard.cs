@@ -1,0 +1,43 @@
+using Millrace.Connect;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// Keeps the copy after a restore of the server from undoing what only the target remembers: a cutover, and columns
+/// that were hidden after the restore point.
+/// </summary>
+internal static class RestoreGuard
+{
+    /// <summary>Checks a stored state before it takes new requests, and notes this session's facts in it.</summary>
+    /// <exception cref="ConnectorException">The restored pipeline lacks one of those.</exception>
+    public static async Task PassAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        var (parts, state, name) = (cursor.Parts, cursor.State, cursor.Policy.Pipeline);
+        var requests = cursor.Policy.Repairs().Where(request => request.Id > state.RepairId).ToList();
+        await NoteCutoverAsync(cursor, cancellation);
+        if (requests.Exists(request => request.IsOfRestore) && parts.Cutover is null
+            && (state.CutoverId ?? cursor.State.CutoverId) is { } id && id != cursor.Progress.Summary.CutoverId)
+        {
+            await parts.Mark(new CutoverMark(id, CutoverStage.Activated) { IsSafe = true }, cancellation);
+            cursor.Progress.Update(report => report with { CutoverId = id });
+            throw new ConnectorException("the target has had a cutover, so a copy could undo an application's writes",
+                "if the application has moved to the target, delete the pipeline. Otherwise run "
+                + $"'millrace pipeline cutover {name} --undo'");
+        }
+
+        if (requests is [.., { IsOfRestore: true }] && state.Hidden?.Except(parts.Hidden).ToList() is [_, ..] lost)
+            throw new ConnectorException(
+                "the restored definition would show columns that a later one has hidden from the target",
+                $"run 'millrace pipeline alter {name} {lost[0]}'. To show them, resync the pipeline");
+        cursor.State = cursor.State with { Hidden = parts.Hidden is [] ? null : parts.Hidden };
+    }
+
+    /// <summary>A cutover that has nothing to activate starts no new session, so a running one looks for it.</summary>
+    public static async Task NoteCutoverAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        var id = cursor.Parts.Cutover?.Id ?? (await cursor.Parts.IsStillSafe(cancellation) ? Guid.Empty : (Guid?)null);
+        if (id != cursor.State.CutoverId)
+            cursor.State = cursor.State with { CutoverId = id };
+    }
+}

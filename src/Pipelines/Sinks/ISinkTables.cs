@@ -1,0 +1,95 @@
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Sinks;
+
+/// <summary>A task of a keyed sink whose tables a pipeline can load, replace, alter and drop.</summary>
+internal interface ITableSinkTask : ISinkTask
+{
+    /// <summary>Null if the sink's settings allow none of that. Copies then arrive as ordinary records.</summary>
+    ISinkTables? Tables { get; }
+}
+
+/// <summary>
+/// The tables of a sink's task. The pipeline guarantees:
+/// 1. The task is flushed before each call, and replaced after a swap, an alteration or a drop, so no cache survives.
+/// 2. The pipeline owns the table, and the user has allowed what a call drops.
+/// 3. A table whose load or alteration is interrupted is loaded again, and gets no older record before that.
+/// A new or renamed table is loaded, and the table of the former name is dropped.
+/// </summary>
+internal interface ISinkTables
+{
+    TargetLimits Limits { get; }
+
+    /// <summary>How many tables may begin, write and complete their loads at once, on different threads.</summary>
+    int MaxLoads => 1;
+
+    /// <summary>Begins an empty table beside the present one, and removes what earlier loads of it have left.</summary>
+    Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation);
+
+    /// <summary>Follows a migration that has only <see cref="TargetLimits.Alters"/>. False orders a load.</summary>
+    /// <param name="table">As it is after the migration.</param>
+    Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation) =>
+        Task.FromResult(true);
+
+    /// <summary>Drops a table, if it exists, and what its loads have left.</summary>
+    /// <param name="table">It has only its names.</param>
+    Task DropAsync(SinkTable table, CancellationToken cancellation);
+
+    /// <summary>
+    /// For a target that stores positions with each table: the version after the table's last durable record or load.
+    /// It shows a table from the past, and is requested every few seconds. Null if it is not known.
+    /// </summary>
+    /// <param name="table">It has only its names.</param>
+    Task<long?> NextVersionAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult<long?>(null);
+}
+
+/// <summary>One load of one table. Calls are not concurrent. Disposal waits for no server.</summary>
+internal interface ITableLoad : IAsyncDisposable
+{
+    /// <summary>
+    /// Whether a write only encodes its rows, and seldom waits. It then gets a few rows at a time, just after they are
+    /// decoded, so that no record survives a garbage collection.
+    /// </summary>
+    bool TakesSmallBatches => false;
+
+    /// <summary>
+    /// Takes a few megabytes of whole rows, with keys that the load has not had, while the next are read. It may keep
+    /// the records, and return before they are sent. The batch has no ranges.
+    /// </summary>
+    /// <exception cref="SinkRecordException">The target refuses a row, which ends the load.</exception>
+    Task WriteAsync(SinkBatch rows, CancellationToken cancellation);
+
+    /// <summary>Makes all rows durable, and frees the buffers. Other tables load before the swap.</summary>
+    Task CompleteAsync(CancellationToken cancellation);
+
+    /// <summary>Puts the table in the present one's place, and removes that one. There may be none.</summary>
+    Task SwapAsync(CancellationToken cancellation);
+}
+
+/// <summary>A source's table, as a sink gets it.</summary>
+/// <param name="Topic">Its records' <see cref="SinkRecord.Topic"/>, which names it in the target.</param>
+/// <param name="Partition">Its records' <see cref="SinkRecord.Partition"/>.</param>
+internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
+{
+    /// <summary>The schema of its rows; null if only records show it, as for documents and after transforms.</summary>
+    public Schema? Row { get; init; }
+
+    /// <summary>The key's fields in <see cref="Row"/>, if that is known.</summary>
+    public IReadOnlyList<string> Key { get; init; } = [];
+
+    /// <summary>Null if the source gives none, or if <see cref="Row"/> is null.</summary>
+    public TableDefinition? Definition { get; init; }
+}
+
+/// <param name="Version">
+/// The offset and the version of every row. It is above all earlier records and loads of the table, and below all
+/// later ones, so it can also name what the load stages.
+/// </param>
+internal sealed record LoadOrder(long Version)
+{
+    /// <summary>Whether the table was never complete, so that no reader relies on it. It may still have rows.</summary>
+    public bool IsFirst { get; init; }
+}

@@ -1,0 +1,144 @@
+using Millrace.Client;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Sinks;
+
+// Alters and drops tables, and notices those that the target has lost.
+internal sealed partial class SinkTarget
+{
+    /// <summary>Each table costs a request, so they take turns after a session's first check.</summary>
+    private const int TablesPerCheck = 20;
+
+    /// <summary>The topics whose tables this session has altered since its last commit.</summary>
+    private readonly HashSet<string> _altered = [];
+    private long _checks;
+
+    private ISinkTables? Tables => KeepsHistory ? null : _writer.Tables;
+
+    private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits);
+
+    /// <summary>A list of changes has a new table's rows as its inserts, and keeps old rows as they were.</summary>
+    public bool NeedsRows(Migration migration) => KeepsHistory
+        ? migration is { IsDeparture: false } and ({ FillsRows: true } or { RenamesTable: true })
+        : Rules.NeedsRows(migration);
+
+    public async Task<IReadOnlyList<string>> LostAsync(
+        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    {
+        await _places.SetAsync(tables.Select(NameOf), cancellation);
+        await DropAsync(await _owners.FollowAsync(tables, Owned, cancellation), cancellation);
+        var lost = tables.Where(table => _notes[table.Topic].IsAltering).Select(table => table.FullName).ToHashSet();
+        var isFirst = _checks == 0;
+        var count = isFirst ? tables.Count : Math.Min(tables.Count, TablesPerCheck);
+        for (var i = 0; i < count; i++)
+        {
+            var table = tables[(int)(_checks++ % tables.Count)];
+            await _writer.RunAsync(isSlow: i >= TablesPerCheck, async () =>
+            {
+                if (!await HasSameTableAsync(table, cancellation) || await IsFromPastAsync(table, cancellation))
+                    lost.Add(table.FullName);
+            }, cancellation);
+        }
+        if (isFirst || lost.Count > 0)
+            await DropReturnedAsync(cancellation);
+        return [.. lost];
+    }
+
+    /// <summary>Drops tables that a restore has brought back. Their offsets or ids tell them from a user's.</summary>
+    private async Task DropReturnedAsync(CancellationToken cancellation)
+    {
+        var returned = new List<OwnedTable>();
+        foreach (var table in _owners.Tables.Where(it => it.Fate == TableFate.Gone && !_owners.IsKnown(it.Place)))
+        {
+            if (table.TableId is null ? _writer.Stored.ContainsKey(new(table.Names.Topic, 0))
+                : table.TableId == await _writer.Current.TableIdAsync(table.RoutedTopic, cancellation))
+                returned.Add(table);
+        }
+        await DropAsync(returned, cancellation);
+    }
+
+    /// <summary>The tables of the sink, if this one has only the pipeline's rows, and so may be replaced.</summary>
+    private async Task<ISinkTables?> TablesForAsync(JournalTable table, CancellationToken cancellation) =>
+        AppliesTruncates(table) && _records.HasOnePlace(table)
+        && await _places.FindOtherAsync(NameOf(table), cancellation) is null ? Tables : null;
+
+    /// <summary>After a crash, earlier rows would not fit the altered table, so a note then has it copied.</summary>
+    private async Task AlterAsync(
+        JournalTable table, Migration migration, ChangeEntry change, CancellationToken cancellation)
+    {
+        if (Tables is null)
+            return;
+        var tables = await TablesForAsync(table, cancellation);
+        var after = _records.Describe(table, migration.Table, change.Record);
+        var isAltered = false;
+        if (tables is not null && after.Row is not null)
+        {
+            await FlushAsync(isFinal: true, cancellation);
+            _notes[table.Topic] = _notes[table.Topic] with { IsAltering = true };
+            _altered.Add(table.Topic);
+            await _progress.NoteAsync(cancellation);
+            await _writer.RunAsync(isSlow: true,
+                async () => isAltered = await tables.TryAlterAsync(after, migration, cancellation), cancellation);
+        }
+        if (!isAltered)
+            throw new TableRefusedException(table.FullName, $"the target cannot alter table {table.FullName}")
+            {
+                IsOfMigration = true,
+                CopyReason = "the target cannot alter it in place",
+            };
+        await _writer.OpenAsync([], cancellation);
+    }
+
+    /// <summary>Call it just before the note that has a durable commit.</summary>
+    private void EndAlterations()
+    {
+        foreach (var topic in _altered)
+            _notes[topic] = _notes[topic] with { IsAltering = false };
+        _altered.Clear();
+    }
+
+    private async Task DropAsync(List<OwnedTable> retired, CancellationToken cancellation)
+    {
+        if (retired.Count == 0 || Tables is not { } tables)
+            return;
+        await FlushAsync(isFinal: true, cancellation);
+        foreach (var table in retired)
+        {
+            var id = await _writer.Current.TableIdAsync(table.RoutedTopic, cancellation);
+            _progress.Restart(table.Names.Topic);
+            _writer.Forget(table.Names.Topic);
+            await _progress.NoteAsync(cancellation);
+            var name = _writer.Current.TargetOf(table.RoutedTopic, null);
+            if (name is { AppliesTruncates: true, IsRouted: false } && name.Stored == table.Place
+                && await _places.FindOtherAsync(name, cancellation) is null)
+            {
+                var dropped = new SinkTable(table.RoutedTopic, new(table.Names.Topic, 0));
+                await _writer.RunAsync(isSlow: true, () => tables.DropAsync(dropped, cancellation), cancellation);
+                _context.Altered($"drop {table.Place}");
+            }
+            if (_writer.HasMark)
+                await _writer.Current.SetOffsetsAsync(
+                    new Dictionary<TopicPartition, long?> { [new(table.Names.Topic, 0)] = null }, cancellation);
+            await _owners.ReleaseAsync(table with { TableId = id }, cancellation);
+        }
+        await _writer.OpenAsync([], cancellation);
+    }
+
+    private bool HasGotAllColumns(string topic) =>
+        _notes[topic].IsLoaded && _records.DeliversAll && !Rules.KeepsDropped;
+
+    /// <summary>A write creates a dropped table again, so only its id shows the loss. The first id is noted.</summary>
+    private async Task<bool> HasSameTableAsync(JournalTable table, CancellationToken cancellation)
+    {
+        var id = await _writer.Current.TableIdAsync(_records.RoutedTopicOf(table), cancellation);
+        if (id is not null && _notes[table.Topic].TableId is null)
+            _notes[table.Topic] = _notes[table.Topic] with { TableId = id };
+        return id == _notes[table.Topic].TableId;
+    }
+
+    private async Task<bool> IsFromPastAsync(JournalTable table, CancellationToken cancellation) =>
+        _notes[table.Topic] is { IsLoaded: true, IsWritten: true, Next: var next } && _records.DeliversAll
+        && Tables is { } tables && await tables.NextVersionAsync(_records.Describe(table), cancellation) < next;
+}

@@ -1,0 +1,132 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Sinks;
+
+/// <summary>Takes one table from a view to a sink's load. A batch is read while the last one is written.</summary>
+internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTable source, LoadOrder order)
+    : IAsyncDisposable
+{
+    private const int SmallBatchRows = 100;
+
+    private ITableLoad? _load;
+    private RowTemplate? _template;
+
+    public JournalTable Table => source.Table.Names;
+
+    public LoadOrder Order => order;
+
+    public long Rows { get; private set; }
+
+    private ITableLoad Load => _load ?? throw new InvalidOperationException("The load has not begun.");
+
+    /// <param name="records">Used by no other task meanwhile.</param>
+    public async Task StageAsync(ISinkTables tables, TableRecords records, CancellationToken cancellation)
+    {
+        var table = records.Describe(source);
+        await RunAsync(
+            isSlow: true, async () => _load = await tables.BeginLoadAsync(table, order, cancellation), cancellation);
+        await WriteAllAsync(records, cancellation);
+        await RunAsync(isSlow: true, () => Load.CompleteAsync(cancellation), cancellation);
+    }
+
+    public Task SwapAsync(CancellationToken cancellation) =>
+        RunAsync(isSlow: true, () => Load.SwapAsync(cancellation), cancellation);
+
+    public ValueTask DisposeAsync() => Interlocked.Exchange(ref _load, null)?.DisposeAsync() ?? default;
+
+    private async Task WriteAllAsync(TableRecords records, CancellationToken cancellation)
+    {
+        var writing = Task.CompletedTask;
+        try
+        {
+            await foreach (var batches in Read(records, cancellation))
+            {
+                await writing;
+                writing = RunAsync(
+                    writer.Buffers, () => Task.Run(() => WriteAsync(batches, cancellation)), cancellation);
+            }
+            await writing;
+        }
+        finally
+        {
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Small batches are decoded only when they are written.</summary>
+    private IAsyncEnumerable<IEnumerable<Decoded>> Read(TableRecords records, CancellationToken cancellation)
+    {
+        if (Load.TakesSmallBatches && records.DeliversAll && copy.View is IRawCopyView raw && raw.CanCopy(source.Table))
+            return raw.ReadRowsAsync(source.Table, null, cancellation).Select(batch => Decode(batch, records));
+        return copy.View.ReadAsync(source.Table, null, cancellation).Select(changes => Load.TakesSmallBatches
+            ? changes.Chunk(SmallBatchRows).Select(it => Decode(it, records))
+            : [Decode(changes, records)]);
+    }
+
+    /// <summary>An event that fails ends the load, so bare rows always follow a record.</summary>
+    private IEnumerable<Decoded> Decode(RowBatch batch, TableRecords records)
+    {
+        var events = Decode(batch.Events, records);
+        _template ??= events.Rows is [{ Key.IsNull: false } first, ..] ? new RowTemplate(first) : null;
+        yield return events;
+        foreach (var rows in batch.Rows.Chunk(SmallBatchRows))
+            yield return new Decoded([.. Array.ConvertAll(rows, _template!.RecordOf)], []);
+    }
+
+    private Decoded Decode(IReadOnlyList<ChangeEntry> changes, TableRecords records)
+    {
+        var decoded = new Decoded(new(changes.Count), []);
+        foreach (var change in changes)
+        {
+            var item = records.Convert(Table, change.Record, order.Version);
+            if (item.Failure is { } failure)
+                decoded.Failures.Add(failure);
+            else if (item.Record is { Kind: ChangeKind.Upsert } row)
+                decoded.Rows.Add(row);
+        }
+        return decoded;
+    }
+
+    private async Task WriteAsync(IEnumerable<Decoded> batches, CancellationToken cancellation)
+    {
+        var before = Rows;
+        foreach (var (rows, failures) in batches)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (failures.Count > 0)
+                await writer.RejectAsync(Table, failures, cancellation);
+            if (rows.Count > 0)
+                await Load.WriteAsync(new SinkBatch(rows, [], RejectAsync), cancellation);
+            Rows += rows.Count;
+        }
+        copy.Progress.Advance(Table.FullName, Rows - before);
+
+        Task RejectAsync(SinkRecordException refusal) => refusal.Record is { } record
+            ? writer.RejectAsync(Table, [FailureOf(record, refusal)], cancellation) : Task.FromException(refusal);
+    }
+
+    private async Task RunAsync(bool isSlow, Func<Task> call, CancellationToken cancellation)
+    {
+        try
+        {
+            await writer.RunAsync(isSlow, call, cancellation);
+            copy.Progress.Advance(Table.FullName, 0);
+        }
+        catch (Exception refusal) when (RecordFailure.IsOfRecord(refusal))
+        {
+            throw refusal is SinkRecordException { Record: { } record }
+                ? writer.RefusalOf(Table, FailureOf(record, refusal))
+                : TableRecords.Refusal(Table, "", refusal.Message, refusal);
+        }
+    }
+
+    /// <summary>The record of a bare row lacks the bytes of its key, which the message needs.</summary>
+    private static RecordFailure FailureOf(SinkRecord record, Exception refusal) => new(record.Partition,
+        record.Raw with { Key = record.Raw.Key ?? record.Key.ToJson() }, RecordFailure.Put, "", refusal);
+
+    private sealed record Decoded(List<SinkRecord> Rows, List<RecordFailure> Failures);
+}

@@ -1,0 +1,11 @@
+using Millrace.Pipelines.Core;
+
+namespace Millrace.Pipelines.Topics;
+
+/// <summary>Tells the topics of a capture's tables from other topics with the same prefix.</summary>
+public static class StoredTopics
+{
+    /// <param name="state">What the offsets topic has beside the capture's position.</param>
+    public static IEnumerable<string> Of(byte[] state) => TopicsState.Parse(state) is not { } stored ? []
+        : TargetState.Parse(stored.Tables).NamesOf(_ => true).Select(table => table.Topic);
+}

@@ -1,0 +1,18 @@
+namespace Millrace.Protocol;
+
+/// <summary>What a backup does with the topics in which a server keeps its own state.</summary>
+public static class ServerTopics
+{
+    /// <summary>
+    /// Whether a restore needs the topic's log. The others stay local, so that a server starts without its store.
+    /// </summary>
+    /// <param name="schemaTopic">The topic of the server's schema registry.</param>
+    public static bool NeedsTiering(string topic, string? schemaTopic) =>
+        topic != schemaTopic && !IsInRestorePoint(topic) && !IsOfRunningProcesses(topic);
+
+    private static bool IsInRestorePoint(string topic) => topic is "__consumer_offsets" or "__share_group_state"
+        or "connect-offsets" or "millrace-connectors" or "millrace-sink-topics" or "millrace-sql-catalog";
+
+    private static bool IsOfRunningProcesses(string topic) => topic is "__transaction_state" or "millrace-sql-nodes"
+        || topic.StartsWith("millrace-connector-workers", StringComparison.Ordinal);
+}

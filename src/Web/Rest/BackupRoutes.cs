@@ -1,0 +1,45 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Millrace.Web.Rest;
+
+/// <summary>The backup of this server's cluster. Its methods fail with an <see cref="IOException"/>.</summary>
+public interface IBackupControl
+{
+    Task<object> StatusAsync();
+
+    /// <summary>Returns once a complete restore point has all that was committed before the call.</summary>
+    Task SaveNowAsync(CancellationToken cancellation);
+}
+
+/// <summary>/backup: GET returns the status, and POST first takes a restore point.</summary>
+/// <param name="backup">Null on a node that has no store, or is no broker.</param>
+internal sealed class BackupRoutes(IBackupControl? backup)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/backup", (CancellationToken aborted) => RespondAsync(takesPoint: false, aborted));
+        routes.MapPost("/backup", (CancellationToken aborted) => RespondAsync(takesPoint: true, aborted));
+    }
+
+    private async Task<IResult> RespondAsync(bool takesPoint, CancellationToken aborted)
+    {
+        if (backup is null)
+        {
+            return RestBodies.Refused((StatusCodes.Status409Conflict, "This node has no backup. Use a broker that has "
+                + "remote.log.storage.system.enable=true and remote.log.storage.url."));
+        }
+
+        try
+        {
+            if (takesPoint)
+                await backup.SaveNowAsync(aborted);
+            return Results.Json(await backup.StatusAsync(), RestBodies.SnakeCase);
+        }
+        catch (IOException failure)
+        {
+            return RestBodies.Refused((StatusCodes.Status500InternalServerError, failure.Message));
+        }
+    }
+}

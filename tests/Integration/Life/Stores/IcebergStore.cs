@@ -1,0 +1,46 @@
+using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Sinks.Objects;
+
+namespace Millrace.Integration.Life.Stores;
+
+/// <summary>A namespace of a catalog. Only the catalog is behind the proxy, and not the files.</summary>
+internal sealed class IcebergStore(SharedServers servers) : Store("iceberg")
+{
+    private readonly string _namespace = $"copy{Guid.NewGuid():N}"[..12];
+    private IcebergClient? _client;
+
+    public override string Url =>
+        $"iceberg://127.0.0.1:{Proxy.Number}/{_namespace}?sslmode=disable&iceberg.control.commit.interval-ms=2000"
+        + string.Concat(Client.Properties.Where(it => it.Key.Contains(".s3.", StringComparison.Ordinal))
+            .Select(it => $"&{it.Key}={it.Value}"));
+
+    protected override int Port => new Uri(Client.Properties["iceberg.catalog.uri"]).Port;
+
+    private IcebergClient Client => _client ?? throw new InvalidOperationException("not started");
+
+    public override Task EmptyAsync() => Client.CallAsync("empty", _namespace);
+
+    public override Task DropAsync(Table table) => Client.CallAsync("drop", NameOf(table));
+
+    public override async Task CommitAsync(params IEnumerable<Change> changes)
+    {
+        foreach (var change in changes)
+            await Client.CallAsync("change", NameOf(change.Table), change.Row, (change as Write)?.Values);
+    }
+
+    public override async Task<List<string>> TablesAsync() =>
+        [.. (await Client.CallAsync("tables", _namespace)).Select(name => $"{name}")];
+
+    public override async Task<List<Dictionary<string, string?>>> RowsAsync(Table table, string? column = null) =>
+        [.. (await Client.CallAsync("rows", NameOf(table))).Select(TargetStores.RowOf)];
+
+    protected override async Task PrepareAsync()
+    {
+        var lake = await servers.GetAsync(Product, PrivateSeaweed.StartAsync);
+        _client = await servers.GetAsync("pyiceberg", () => Task.FromResult(new IcebergClient(lake.Properties)));
+    }
+
+    protected override Task RemoveAsync() => Task.CompletedTask;
+
+    private string NameOf(Table table) => $"{_namespace}.{table.Name}";
+}

@@ -1,0 +1,92 @@
+using System.Text.RegularExpressions;
+using Millrace.Integration.Commands;
+using Millrace.Integration.Connect;
+using Millrace.Shared;
+using static Millrace.Integration.Restoring.Librdkafka;
+
+namespace Millrace.Integration.Restoring;
+
+/// <summary>Plain sources after a restore, with their offsets in the shared topic or in their own.</summary>
+public sealed class RestoredConnectorTests
+{
+    private const string Tiered = "topic.creation.default.remote.storage.enable=true";
+
+    [Fact]
+    public async Task ASourceContinuesOrIsStoppedWithItsRemedy()
+    {
+        PrivatePostgres.Require();
+        await using var postgres = await PrivatePostgres.StartAsync();
+        await postgres.SqlAsync("postgres", """
+            CREATE TABLE orders (id int PRIMARY KEY, item text); INSERT INTO orders VALUES (1, 'tea')
+            """);
+        using var bucket = new Bucket();
+        await using var server = await bucket.StartAsync("data");
+        var cli = new CommandLine(server.Bootstrap);
+        await cli.Run($"topic create team {Bucket.Tiered} -c cleanup.policy=compact");
+        await cli.Run($"topic create notes {Bucket.Tiered} -c retention.ms=-1");
+        await cli.Feed("a:first\na:second\n", "produce notes --key-separator :");
+        var (polling, cdc) = (PollingOf(postgres.Port), CdcOf(postgres.Port));
+        await CreateAsync("table", "orders", [.. polling, "table.whitelist=orders"]);
+        await CreateAsync("query", "items", [.. polling, "query=SELECT * FROM orders", "topic.prefix=items"]);
+        await CreateAsync("kept", "kept-orders", [.. polling, "table.whitelist=orders", "topic.prefix=kept-", Tiered]);
+        await CreateAsync("shop", "shop.public.orders",
+            [.. cdc, "topic.prefix=shop", "slot.name=shop", "offset.storage.topic=team", Tiered]);
+        await CreateAsync("local", "local.public.orders",
+            [.. cdc, "topic.prefix=local", "slot.name=local", "offsets.storage.topic=local-offsets"]);
+        await CreateAsync("odd", "odd", [.. polling, "query=SELECT * FROM orders", "topic.prefix=odd",
+            "offset.storage.topic=notes"]);
+        await postgres.ConfirmedAsync("shop", () => server.Errors);
+        await RunAsync("backup now");
+        await server.Kill();
+
+        // The slot moves past the restore point.
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await server.StartAgain();
+        await postgres.SqlAsync("postgres", "INSERT INTO orders VALUES (2, 'milk')");
+        await UntilAsync("shop.public.orders", "milk");
+        await postgres.ConfirmedAsync("shop", () => server.Errors);
+        await server.Kill();
+        await early.RestoreTo(bucket.PathOf("store"));
+        Directory.Delete(bucket.PathOf("data"), recursive: true);
+
+        var report = await bucket.RestoreAsync("data");
+        await server.StartAgain();
+
+        var stopped = Regex.Matches(report, @"Source (\w+) is stopped").Select(it => it.Groups[1].Value);
+        Assert.Equal(["local", "odd", "query", "table"], stopped.Order());
+        Assert.Matches("(?i)table .*stopped", await RunAsync("connector list"));
+        Assert.Equal(["first", "second"], Values(server.Bootstrap, "notes").Take(2));
+        await UntilAsync("shop.public.orders", "milk");
+        await UntilAsync("kept-orders", "milk");
+        foreach (var command in Regex.Matches(report, @"'millrace (connector \w+ table.*?)'").ToList())
+            await RunAsync(command.Groups[1].Value);
+        await UntilAsync("orders", "tea");
+
+        async Task CreateAsync(string name, string topic, string[] properties)
+        {
+            await File.WriteAllLinesAsync(bucket.PathOf("source.properties"), [$"name={name}", .. properties]);
+            await RunAsync($"connector create {bucket.PathOf("source.properties")}");
+            await Poll.Until(async () => (await cli.Run("topic list -o name")).Split('\n').Contains(topic),
+                () => server.Errors);
+            await UntilAsync(topic, "tea");
+        }
+
+        Task UntilAsync(string topic, string item) => Poll.Until(
+            () => Values(server.Bootstrap, topic).Any(value => value.Contains(item)), () => server.Errors);
+
+        Task<string> RunAsync(string command) => InProcess.Run("", [.. command.Split(' '), "--http", server.Http]);
+    }
+
+    private static string[] PollingOf(int port) =>
+    [
+        "connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "mode=incrementing",
+        $"connection.url=jdbc:postgresql://127.0.0.1:{port}/postgres", "connection.user=postgres",
+        "incrementing.column.name=id",
+    ];
+
+    private static string[] CdcOf(int port) =>
+    [
+        "connector.class=io.debezium.connector.postgresql.PostgresConnector", "database.hostname=127.0.0.1",
+        $"database.port={port}", "database.user=postgres", "database.dbname=postgres",
+    ];
+}

@@ -1,0 +1,101 @@
+using System.Net.Http.Json;
+using Millrace.Integration.Commands;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks;
+using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Integration.Sinks.Stores;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Restoring;
+
+/// <summary>A plain sink's target loses what its topic has lost in a restore.</summary>
+public sealed class RestoredSinkTests
+{
+    [Theory]
+    [InlineData("redis", true)]
+    [InlineData("clickhouse", Explicit = true)]
+    [InlineData("mysql", Explicit = true)]
+    [InlineData("mongodb", Explicit = true)]
+    [InlineData("opensearch", Explicit = true)]
+    public async Task TheTargetEqualsTheRestoredTopic(string product, bool allowsMissing = false)
+    {
+        await using var target = await StartAsync(product);
+        using var bucket = new Bucket();
+        bucket.Settings.Add("log.remote.storage.enable=true");
+        await bucket.AddMasterKeyAsync();
+        await using var server = await bucket.StartAsync("data");
+        await using var scene = new SinkScene(server.Bootstrap, target);
+        var topic = await scene.CreateTopicAsync("orders", partitions: 2);
+        var properties = await target.ConfigureAsync([topic.Name]);
+        (properties["topics"], properties["tasks.max"]) = (topic.Name, "2");
+        await ConfigureAsync();
+        await WriteAsync("kept", "changed", "deleted");
+        var saved = await RowsAsync();
+        await InProcess.Run("", "backup", "now", "--http", server.Http);
+        await server.Kill();
+
+        // A later restore point could have the changes that are to be lost.
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await server.StartAgain();
+        topic.Delete("deleted");
+        await WriteAsync("changed", "it's \"lost\", é\\");
+        var ahead = await RowsAsync();
+        await server.Kill();
+        await early.RestoreTo(bucket.PathOf("store"));
+
+        Directory.Delete(bucket.PathOf("data"), recursive: true);
+        string[] options = allowsMissing ? ["--allow-missing"] : [];
+        await bucket.RunAsync(0, ["--data", bucket.PathOf("data"), .. options]);
+        await server.StartAgain();
+
+        if (allowsMissing)
+        {
+            await Poll.Until(() => server.Errors.Contains("backup of the topic was incomplete"), () => server.Errors);
+            Assert.Equal(ahead, await RowsAsync());
+            properties["restore.repair"] = "all";
+            await ConfigureAsync();
+        }
+
+        await UntilVerifiedAsync(server);
+        Assert.Equal(saved, await RowsAsync());
+        var removed = $"millrace-removed-{topic.Name}";
+        Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [removed])).Value);
+
+        async Task ConfigureAsync()
+        {
+            using var http = new HttpClient();
+            using var response =
+                await http.PutAsJsonAsync(new Uri($"http://{server.Http}/connectors/copy/config"), properties);
+            response.EnsureSuccessStatusCode();
+        }
+
+        async Task WriteAsync(params string[] ids)
+        {
+            foreach (var id in ids)
+                topic.Upsert(topic.NewRow(id, $"{ids.Length}", null));
+            await topic.FlushAsync();
+            await UntilVerifiedAsync(server);
+        }
+
+        async Task<List<string>> RowsAsync() =>
+            [.. (await target.ReadAsync(topic.Name))
+                .Select(row => $"{row.Fields["id"]} {row.Fields["seq"]}").Order()];
+    }
+
+    private static Task UntilVerifiedAsync(MillraceServer server)
+    {
+        (int Code, string Output, string Errors) last = default;
+        string[] verify = ["connector", "verify", "copy", "--http", server.Http];
+        return Poll.Until(
+            async () => (last = await InProcess.Try("", verify)).Code == 0, () => $"{last}\n{server.Errors}");
+    }
+
+    private static async Task<SinkTarget> StartAsync(string product) => product switch
+    {
+        "redis" => await StoreTarget.StartAsync(new RedisTarget()),
+        "clickhouse" => await StoreTarget.StartAsync(new ClickHouseTarget()),
+        "mongodb" => await StoreTarget.StartAsync(new MongoTarget()),
+        "opensearch" => await StoreTarget.StartAsync(new SearchTarget()),
+        _ => new MySqlTarget(await PrivateMySql.StartAsync(product), Delivery.Keyed),
+    };
+}

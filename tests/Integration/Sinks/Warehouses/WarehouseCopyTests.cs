@@ -1,0 +1,138 @@
+using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Sinks.Warehouses;
+
+/// <summary>Pipelines from PostgreSQL to the stand-ins of the warehouses.</summary>
+public sealed class WarehouseCopyTests(Servers servers)
+{
+    private const string Tables = """
+        CREATE TABLE empty (id int PRIMARY KEY);
+        CREATE TABLE docs (id int, part text DEFAULT E'o''\\é', n int DEFAULT 0, body text, tags text[] DEFAULT '{a}',
+          price numeric(20,2) DEFAULT 123456789012345678.91, ratio float8 DEFAULT 0.1::float8 + 0.2,
+          at timestamptz DEFAULT now(), day date DEFAULT now(), raw bytea DEFAULT '\x00ff', meta jsonb DEFAULT '[1]',
+          ok bool DEFAULT true, PRIMARY KEY (id, part));
+        ALTER TABLE docs ALTER body SET STORAGE EXTERNAL;
+        INSERT INTO docs (id, body) SELECT i, repeat('x', 3000 + i) FROM generate_series(1, 9) i
+        """;
+
+    private static readonly string[] Steps =
+    [
+        """
+        UPDATE docs SET body = repeat('y', 4000) WHERE id = 1; UPDATE docs SET body = NULL WHERE id = 2;
+        UPDATE docs SET n = n + 1; DELETE FROM docs WHERE id IN (3, 4); INSERT INTO docs (id, body) VALUES (3, '');
+        INSERT INTO empty VALUES (1); TRUNCATE empty; INSERT INTO empty VALUES (2)
+        """,
+        "ALTER TABLE docs ADD more int, ALTER n TYPE bigint; UPDATE docs SET more = 1, tags = NULL WHERE id > 5",
+        "ALTER TABLE docs RENAME more TO most; ALTER TABLE docs DROP ok; UPDATE docs SET n = 7 WHERE id = 7",
+        "UPDATE docs SET id = 50 WHERE id = 5",
+        "ALTER TABLE docs ALTER n TYPE text USING 'n' || n; DROP TABLE empty",
+    ];
+
+    private readonly string _name = $"w{Guid.NewGuid():N}"[..9];
+
+    private string Source => $"postgresql://postgres@127.0.0.1:{servers.Postgres.Port}/{_name}";
+
+    [Fact(Explicit = true)]
+    public async Task SnowflakeFollowsChangesAndMigrationsAndIsRepaired()
+    {
+        await using var warehouse = new FakeWarehouse();
+        await using var fake = new FakeSnowflake { Warehouse = warehouse };
+        await using var server = await StartAsync(fake, Tables);
+        var url = $"snowflake://loader:{Uri.EscapeDataString(FakeCloud.PrivateKey)}@{new Uri(fake.Url).Authority}"
+            + $"/shop/data?snowflake.url.name={fake.Url}&snowflake.merge.warehouse=w&snowflake.merge.interval.ms=100";
+        Assert.Contains("merged every", await server.RunAsync(0, "replicate", Source, url, "--allow-drops"));
+
+        fake.LoseResponseTo = "MAX_BY(IS_DELETE";
+        await FollowAsync(server, () => Query("SELECT concat_ws(' ', id, n, length(body)) FROM SHOP.DATA.DOCS"));
+        Query("UPDATE SHOP.DATA.DOCS SET id = 77 WHERE id = 1");
+        await RepairAsync(server);
+
+        Assert.Equal(["DOCS"], Query("SELECT table_name FROM duckdb_tables()"));
+
+        List<string> Query(string sql)
+        {
+            lock (fake.Gate)
+                return warehouse.Run(sql).ConvertAll(row => $"{row[0]}");
+        }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task BigQueryFollowsChangesAndMigrationsAndIsRepaired()
+    {
+        await using var fake = new FakeBigQuery();
+        await using var server = await StartAsync(fake, Tables);
+        Assert.Contains("NULL as an array",
+            await server.RunAsync(0, "replicate", Source, $"{UrlOf(fake)}&emptyNullArrays=true", "--allow-drops"));
+
+        await FollowAsync(server, () =>
+        {
+            lock (fake.Gate)
+                return fake.Sql.Tables["docs"].Rows
+                    .ConvertAll(row => $"{row["id"]} {row["n"]} {row["body"]?.ToString().Length}".Trim());
+        });
+        lock (fake.Gate)
+            fake.Sql.Tables["docs"].Rows[0]["kafka_key"]!["id"] = "77";
+        await RepairAsync(server);
+
+        Assert.Equal(["docs"], fake.Sql.Tables.Keys);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task TheCostOfACopyInBigQueryGrowsWithItsRowsAndThatOfAMergeDoesNot()
+    {
+        await using var fake = new FakeBigQuery();
+        await using var server = await StartAsync(fake, """
+            CREATE TABLE small (id int PRIMARY KEY, body text); CREATE TABLE large (LIKE small INCLUDING ALL);
+            INSERT INTO large SELECT i, repeat('x', 1000) FROM generate_series(1, 30000) i;
+            INSERT INTO small SELECT * FROM large WHERE id <= 3000
+            """);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+
+        // A request has 4 MiB, and one more renames the table.
+        Assert.Equal(((2, 0), (9, 0)), (CostOf("small"), CostOf("large")));
+        await servers.Postgres.SqlAsync(_name,
+            "DELETE FROM small WHERE id IN (1, 2, 3000); DELETE FROM large WHERE id IN (1, 2, 30000)");
+        await Poll.Until(() => CostOf("large").Rows >= 3, () => server.Errors);
+        Assert.Equal((3, 3), (CostOf("small").Rows, CostOf("large").Rows));
+        await server.RunAsync(0, "pipeline", "delete", _name);
+
+        (int Requests, int Rows) CostOf(string table)
+        {
+            lock (fake.Gate)
+                return (fake.Sql.Scripts.Count(script => script.Contains($"{table}`", StringComparison.Ordinal)),
+                    fake.Sql.Tables[table].RowsRead);
+        }
+    }
+
+    private static string UrlOf(FakeBigQuery fake) => $"bigquery://:{Uri.EscapeDataString(fake.Properties["keyfile"])}"
+        + $"@shop-1/data?bigquery.endpoint={fake.Url}&mergeIntervalMs=100";
+
+    private async Task<MillraceServer> StartAsync(FakeCloud fake, string tables)
+    {
+        servers.Require();
+        await servers.Postgres.CreateDatabaseAsync(_name);
+        await servers.Postgres.SqlAsync(_name, tables);
+        await fake.StartAsync();
+        return await MillraceServer.Start();
+    }
+
+    private async Task FollowAsync(MillraceServer server, Func<List<string>> read)
+    {
+        foreach (var step in Steps)
+        {
+            await servers.Postgres.SqlAsync(_name, step);
+            await server.RunAsync(0, "pipeline", "verify", _name);
+            var rows = await servers.Postgres.ScalarAsync<string[]>(
+                _name, "SELECT array_agg(concat_ws(' ', id, n, length(body))) FROM docs");
+            Assert.Equivalent(rows, read(), strict: true);
+        }
+    }
+
+    private async Task RepairAsync(MillraceServer server)
+    {
+        Assert.Matches(@"key \S*77", await server.RunAsync(0, "pipeline", "verify", _name, "--repair"));
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+}

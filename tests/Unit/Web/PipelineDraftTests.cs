@@ -1,0 +1,63 @@
+using Millrace.Connect;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
+using Millrace.Web.Ui.Pipelines;
+
+namespace Millrace.Unit.Web;
+
+public sealed class PipelineDraftTests
+{
+    private static readonly CatalogTable[] Listed =
+        [.. "a.orders a.log_1 a.log_2 b.orders b.users".Split(' ').Select(name => new CatalogTable(name, name, null))];
+
+    [Fact]
+    public void AfterAnyClicksThePipelineCopiesTheTickedTablesAndKeepsItsMasks()
+    {
+        var random = new Random(1);
+        string[] names = ["orders", "a.orders", "a.*", "log_*", "B.USERS"];
+        for (var round = 0; round < 300; round++)
+        {
+            var stored = new PipelineDefinition(new(""), new(""))
+            {
+                Tables = Some(),
+                Exclude = Some(),
+                Mask = ["b.users.x"],
+            };
+            var draft = new PipelineDraft(stored) { Listed = Listed };
+            for (var click = 0; click < round % 6; click++)
+            {
+                var (table, isTicked) = (Listed[random.Next(Listed.Length)], random.Next(2) == 0);
+                var others = Listed.Except([table]).Where(draft.Copies).ToList();
+                draft.Choose([table], isTicked);
+                if (random.Next(3) == 0)
+                    draft.TakesNewTables = !draft.TakesNewTables;
+                Assert.Equal(isTicked && !draft.Exclude.HasByPattern(table.Name), draft.Copies(table));
+                Assert.Equal(others, Listed.Except([table]).Where(draft.Copies));
+            }
+
+            if (draft is { TakesNewTables: false, Tables.Names.Count: 0 })
+            {
+                Assert.Throws<ConnectorException>(() => draft.AddTo(new()));
+                continue;
+            }
+
+            var wanted = stored.With(draft.AddTo(new()));
+            var selection = new TableSelection(new Dictionary<string, string>
+            {
+                [TableSelection.TablesProperty] = TableSelection.OfTables(wanted.Tables, wanted.Exclude),
+            });
+            Assert.Equal(Listed.Where(draft.Copies), Listed.Where(table => selection.Includes(table.Name)));
+            Assert.Equal(stored.Mask, wanted.Mask);
+        }
+
+        string[] Some() => [.. names.Where(_ => random.Next(4) == 0)];
+    }
+
+    [Theory]
+    [InlineData("x\n  Fix: do it, and run 'millrace pipeline alter shop --skip-migration 0/1A-2'", "migration 0/1A-2.")]
+    [InlineData("x. Fix: run 'millrace pipeline resync shop --tables \"a.b*c\"'", "row of a.b*c is")]
+    [InlineData("a row has 'millrace pipeline resync shop'\n  Fix: run 'millrace pipeline resume shop'", "repeats")]
+    public void TheCommandOfAFixBecomesAButton(string message, string consequence) =>
+        Assert.Contains(consequence, Assert.Single(Remedy.In(message)).Consequence);
+}
