@@ -11,8 +11,8 @@ using NpgsqlTypes;
 namespace Millrace.Connect.Jdbc.Postgres;
 
 /// <summary>
-/// Writes to PostgreSQL: COPY for many new rows, and otherwise one statement over arrays for each step. It keeps no
-/// state in the session, so it also works through a pooler in transaction mode.
+/// Writes to PostgreSQL: COPY where most of a batch is new rows of one table, and otherwise a statement over arrays for
+/// each step, all in one round trip. Behind a pooler it keeps no state in the session, so that transaction mode works.
 /// </summary>
 internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
 {
@@ -21,7 +21,12 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     private const string AsReplica = "SET LOCAL session_replication_role = replica";
 
+    private const string VersionCheck = "millrace_version";
+
     private readonly NewRows _newRows = new();
+
+    /// <summary>Whether the session has <see cref="VersionCheck"/>, which takes longer to plan than to run.</summary>
+    private bool _hasVersionCheck;
     private PostgresDialect _dialect = new(new Dictionary<string, string>());
 
     /// <summary>Whether this is a pipeline's session, and its user may set session_replication_role.</summary>
@@ -34,9 +39,19 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override bool HasTransactionalDdl => true;
 
-    protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED"
-        + (WritesAsReplica ? $"; {AsReplica}" : "")
-        + (Settings.IsPipeline ? string.Concat(OwnSettings.Select(it => $"; SET LOCAL {it.Name} = '{it.Value}'")) : "");
+    protected override string BeginStatement => string.Join("; ", BeginStatements);
+
+    private IEnumerable<string> BeginStatements
+    {
+        get
+        {
+            yield return "BEGIN ISOLATION LEVEL READ COMMITTED";
+            if (WritesAsReplica)
+                yield return AsReplica;
+            foreach (var (name, value) in Settings.IsPipeline ? OwnSettings : [])
+                yield return $"SET LOCAL {name} = '{value}'";
+        }
+    }
 
     /// <summary>A pipeline's copies and indexes may take longer than the application's statements may.</summary>
     private (string Name, string Value)[] OwnSettings => [("application_name", Owner), ("statement_timeout", "0")];
@@ -167,15 +182,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
           AND {Role} {(inEffect ? "<>" : "=")} 'replica'
         """;
 
-    /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
-    protected override string VersionQuery(TableName name) => $"""
-        SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
-          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger
-            WHERE tgrelid = {OidOf(name)} AND {IsUsersTrigger} ORDER BY 1),
-          ARRAY(SELECT oid || ev_enabled::text FROM pg_rewrite WHERE ev_class = {OidOf(name)} ORDER BY 1),
-          ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {OidOf(name)} AND indisunique ORDER BY 1)))
-        FROM pg_attribute WHERE attrelid = {OidOf(name)} AND attnum > 0 AND NOT attisdropped
-        """;
+    protected override string VersionQuery(TableName name) => VersionQueryOf($"(SELECT {OidOf(name)})");
 
     protected override IEnumerable<string> ReactionQueries(TableName? name)
     {
@@ -213,32 +220,48 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         _dialect = new PostgresDialect(
             types.DistinctBy(type => type[0]).ToDictionary(type => type[0]!, type => type[1]!));
         WritesAsReplica = Settings.IsPipeline && await MayWriteAsReplicaAsync(cancellation);
+        await PrepareUnlessPooledAsync(cancellation);
     }
 
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
     {
-        var (begin, commit) = IsInTransaction ? ("", "SELECT") : (BeginStatement + "; ", "COMMIT");
+        var pending = new PendingStatements(Connection);
+        pending.AddRange(IsInTransaction ? [] : BeginStatements);
+        pending.AddRange([$"SET LOCAL application_name = '{Owner}'", TextSettings.ForWriting,
+            "SET LOCAL lock_timeout = '60s'", "SET CONSTRAINTS ALL DEFERRED"]);
+
+        // A lost fence fails the statements behind it. In an open transaction it must leave that usable.
+        var fence = offsets is null ? null : pending.Add(IsInTransaction ? offsets.Sql
+            : $"WITH passed AS ({offsets.Sql} RETURNING 1) "
+                + $"{PendingStatements.Requiring($"count(*) = {offsets.Rows}")} FROM passed");
         try
         {
-            var begun = await RunAsync($"{begin}SET LOCAL application_name = '{Owner}'; "
-                + $"{TextSettings.ForWriting}; SET LOCAL lock_timeout = '60s'; SET CONSTRAINTS ALL DEFERRED"
-                + (offsets is null ? "" : $"; {offsets.Sql} RETURNING 1::text"), cancellation);
-            if (begun.Count != (offsets?.Rows ?? 0))
+            if (IsInTransaction && fence is not null)
             {
-                if (!IsInTransaction)
-                    await RollBackAsync();
-                return false;
+                await pending.SendAsync(cancellation);
+                if (fence.RecordsAffected != offsets?.Rows)
+                    return false;
             }
+            var rows = steps.Sum(step => step.Rows.Count);
             foreach (var step in steps)
             {
-                if (!await TryCopyAsync(step, cancellation))
-                    await ExecuteAsync(step, cancellation);
+                var repaysRoundTrips = step.Rows.Count >= NewRows.MinRows && 2 * step.Rows.Count > rows;
+                if (!repaysRoundTrips || !await TryCopyAsync(step, pending, cancellation))
+                    await AddAsync(step, pending, cancellation);
             }
-            // The writes have locked the tables. Changed columns cause a division by zero, which saves a round trip.
-            await RunAsync(string.Concat(TablesOf(steps).Select(table =>
-                $"SELECT 1 / (({VersionQuery(table.Name)}) = '{table.Version}')::int; ")) + commit, cancellation);
+
+            // The writes have locked the tables, so their columns stay as they are found here.
+            pending.AddRange(TablesOf(steps).Select(VersionCheckOf));
+            pending.AddRange(IsInTransaction ? [] : ["COMMIT"]);
+            await pending.SendAsync(cancellation);
             return true;
+        }
+        catch (PostgresException e)
+            when (e.SqlState == PostgresErrorCodes.DivisionByZero && fence is not null && e.BatchCommand == fence)
+        {
+            await RollBackAsync();
+            return false;
         }
         catch (Exception e) when (e is not OperationCanceledException && !IsInTransaction)
         {
@@ -254,6 +277,16 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             throw;
         }
     }
+
+    /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
+    /// <param name="table">An expression for its OID.</param>
+    private static string VersionQueryOf(string table) => $"""
+        SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
+          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {table} AND {IsUsersTrigger} ORDER BY 1),
+          ARRAY(SELECT oid || ev_enabled::text FROM pg_rewrite WHERE ev_class = {table} ORDER BY 1),
+          ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {table} AND indisunique ORDER BY 1)))
+        FROM pg_attribute WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped
+        """;
 
     /// <summary>Text is sent from the record's own bytes, without a copy.</summary>
     private static NpgsqlParameter ParameterOf(Row row, int column) =>
@@ -297,12 +330,26 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         }
     }
 
-    private async Task ExecuteAsync(Step step, CancellationToken cancellation)
+    private string VersionCheckOf(Table table) => _hasVersionCheck
+        ? $"EXECUTE {VersionCheck} ({OidOf(table.Name)}, '{table.Version}')"
+        : PendingStatements.Requiring($"({VersionQuery(table.Name)}) = '{table.Version}'");
+
+    /// <summary>A pooler gives its clients process ids of its own.</summary>
+    private async Task PrepareUnlessPooledAsync(CancellationToken cancellation)
     {
-        if (step.Operation == Operation.DeleteOnce)
-            await RunAsync($"{TextSettings.ForReading}; SET LOCAL jit = off", cancellation);
+        _hasVersionCheck = await RunAsync("SELECT pg_backend_pid()", cancellation) is [[var id]]
+            && id == $"{Connection.ProcessID}";
+        if (_hasVersionCheck)
+            await RunAsync($"PREPARE {VersionCheck} (regclass, text) AS "
+                + PendingStatements.Requiring($"({VersionQueryOf("$1")}) = $2"), cancellation);
+    }
+
+    private async Task AddAsync(Step step, PendingStatements pending, CancellationToken cancellation)
+    {
+        var countsRows = step.Operation == Operation.DeleteOnce;
+        pending.AddRange(countsRows ? [TextSettings.ForPrinting, "SET LOCAL jit = off"] : []);
         var isLarge = step.Rows is [{ Record.Raw.OwnLength: > Row.LargeBytes }];
-        await using var command = new NpgsqlCommand(_dialect.Statement(step, takesArrays: !isLarge), Connection);
+        var command = pending.Add(_dialect.Statement(step, takesArrays: !isLarge));
         for (var column = 0; column < step.Columns.Count; column++)
         {
             if (isLarge)
@@ -315,28 +362,26 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
                 texts[i] = step.Rows[i].TextAt(column);
             command.Parameters.Add(new NpgsqlParameter<string?[]> { TypedValue = texts });
         }
-        step.RequireFound(await command.ExecuteNonQueryAsync(cancellation));
+        if (!countsRows)
+            return;
+        await pending.SendAsync(cancellation);
+        step.RequireFound(command.RecordsAffected);
     }
 
     /// <summary>Upserts of new rows, as a snapshot's, are tried as COPY too, which is three times as fast.</summary>
-    private async Task<bool> TryCopyAsync(Step step, CancellationToken cancellation)
+    private async Task<bool> TryCopyAsync(Step step, PendingStatements pending, CancellationToken cancellation)
     {
-        if (step.Rows.Count < NewRows.MinRows || !step.Table.TakesCopy)
+        var isAttempt = step.Operation != Operation.Insert;
+        if (!step.Table.TakesCopy || (isAttempt && !_newRows.ShouldTry(step)))
             return false;
-        if (step.Operation == Operation.Insert)
-        {
-            await CopyRows.SendAsync(Connection, Dialect, step, cancellation);
-            return true;
-        }
-        if (!_newRows.ShouldTry(step))
-            return false;
-        await RunAsync("SAVEPOINT copy", cancellation);
+        pending.AddRange(isAttempt ? ["SAVEPOINT copy"] : []);
+        await pending.SendAsync(cancellation);
         try
         {
             await CopyRows.SendAsync(Connection, Dialect, step, cancellation);
             return true;
         }
-        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UniqueViolation)
+        catch (PostgresException e) when (isAttempt && e.SqlState == PostgresErrorCodes.UniqueViolation)
         {
             await RunAsync("ROLLBACK TO copy", cancellation);
             _newRows.MetExistingKey();
@@ -345,8 +390,13 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     }
 
     /// <summary>Npgsql closes the connection at an internal error, with which some types refuse their input.</summary>
-    private Task ReopenIfClosedAsync(CancellationToken cancellation) =>
-        Connection.State == System.Data.ConnectionState.Open ? Task.CompletedTask : Connection.OpenAsync(cancellation);
+    private async Task ReopenIfClosedAsync(CancellationToken cancellation)
+    {
+        if (Connection.State == System.Data.ConnectionState.Open)
+            return;
+        _hasVersionCheck = false;
+        await Connection.OpenAsync(cancellation);
+    }
 
     /// <summary>The error of a cast does not name its column, so each value of the row is cast alone.</summary>
     private async Task<SinkRecordException?> RefusalOfCastAsync(Row row, CancellationToken cancellation)

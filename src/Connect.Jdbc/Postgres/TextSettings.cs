@@ -10,9 +10,11 @@ internal static class TextSettings
     public static readonly string ForWriting = Local(
         ("TimeZone", "UTC"), ("array_nulls", "on"), ("xmloption", "content"), ("standard_conforming_strings", "on"));
 
-    /// <summary>Also prints values in full, and in a form that any session reads back as they were.</summary>
-    public static readonly string ForReading = $"{ForWriting}; " + Local(
+    /// <summary>Prints values in full, and in a form that any session reads back as they were.</summary>
+    public static readonly string ForPrinting = Local(
         ("DateStyle", "ISO"), ("IntervalStyle", "postgres"), ("extra_float_digits", "3"), ("bytea_output", "hex"));
+
+    public static readonly string ForReading = $"{ForWriting}; {ForPrinting}";
 
     /// <summary>SET LOCAL would log a warning outside a transaction block.</summary>
     public static string Local(params (string Name, string Value)[] settings)

@@ -49,6 +49,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
             await _objects.AfterCommitAsync(position, token);
         }, cancellation);
 
+    public void Prepare(IReadOnlyList<JournalEntry> entries) => target.Prepare(entries);
+
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
     public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(

@@ -78,6 +78,8 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
             if (original != copy)
                 _differing.Enqueue(new(_source.Within(range), original.Rows, target.Within(range), copy.Rows));
             order.Progress.Advance(FullName, original == copy ? original.Rows : 0);
+            if (order.Pace is { } pace)
+                await pace.PassAsync(original.Rows, cancellation);
         }
         catch (Exception e) when (e is ConnectorException or FormatException)
         {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Millrace.Client;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Mapping;
@@ -28,6 +29,9 @@ internal sealed class TargetWriter
     private readonly RowWriter _rows;
     private readonly StreamedTables _streamed;
     private readonly Migrator? _migrator;
+
+    /// <summary>Null for a source without definitions, whose conversion depends on the earlier records.</summary>
+    private readonly SinkPipeline? _ahead;
     private StoredPosition _stored = new(Position: null);
     private long _commits;
 
@@ -46,6 +50,7 @@ internal sealed class TargetWriter
         };
         _writer = new BatchWriter(database, _tables, [], context.Log);
         _rows = new RowWriter(database, NewPipeline(), _writer, new Refusals(database, isCopying: false));
+        _ahead = database.Settings.FollowsMigrations ? NewPipeline() : null;
         _streamed = NewSchema().ForStream();
         _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
             database, new StoredTexts(database, StoredTexts.Marks), context.Log, context.Found, _streamed);
@@ -99,6 +104,16 @@ internal sealed class TargetWriter
         Database.Altered = Context.Altered;
         _stored = StoredPosition.Parse(await Store.ReadAsync(PipelineStore.Position, cancellation));
         return Durable is { } position ? new(position, await Store.ReadAsync(State, cancellation)) : null;
+    }
+
+    /// <summary>Converts rows for <see cref="RowWriter.Convert"/>. A large one would double the memory.</summary>
+    public void Prepare(IReadOnlyList<JournalEntry> entries)
+    {
+        for (var i = 0; _ahead is not null && i < entries.Count; i++)
+        {
+            if (entries[i] is ChangeEntry { Table: not null, Migration: null, Record.OwnLength: <= Row.LargeBytes } row)
+                row.Prepared = _ahead.Convert(new TopicPartition(row.Topic, 0), row.Record).Record;
+        }
     }
 
     public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)

@@ -30,6 +30,9 @@ internal static class JournalProperties
     public static readonly LongSetting MaxSourceLogBytes = new(All, "journal.source.wal.max.bytes", 0,
         "The retained WAL at which the capture gives up its slot; 0 for no limit");
 
+    public static readonly LongSetting CopyRate = new(All, "journal.copy.rows.per.second", 0,
+        "How many rows each target's copy may read from the source in a second; 0 for no limit", ConfigRule.AtLeast(0));
+
     public static readonly StringSetting Repairs = new(All, "journal.repairs", "",
         "Set by a pipeline: the latest requests to copy tables again");
 

@@ -35,6 +35,9 @@ internal sealed record ChangeEntry(JournalTable? Table, string Topic, ReadRecord
 {
     /// <summary>Set if the record changes the table's definition.</summary>
     public Migration? Migration { get; init; }
+
+    /// <summary>What the reader's target has made of the record ahead of its turn. Only that target uses it.</summary>
+    public object? Prepared { get; set; }
 }
 
 /// <summary>Says that the journal lacks rows of some tables, so that each reader must copy them.</summary>

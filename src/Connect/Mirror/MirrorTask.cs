@@ -62,6 +62,12 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
             if (change is not null)
                 throw new ConnectorException($"{change}, so the mirror's offsets no longer apply",
                     $"stop the connector and reset its offsets (millrace connector offsets {context.Name})");
+            if (before.SourceCluster is { } cluster && cluster != now.SourceCluster)
+                throw new ConnectorException(
+                    $"the source has a new cluster id, as after a restore, so {now.Name} may have records that topic "
+                    + $"{id.Topic} has lost, and would lack those that get their offsets",
+                    "stop the connector, save what you need of the copies, and delete them. Then run "
+                    + $"'millrace connector offsets {context.Name} --reset --execute', and resume it");
         }
         return writer.Latest.ToDictionary(latest => latest.Key, latest => latest.Value.Next);
     }

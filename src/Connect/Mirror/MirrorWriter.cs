@@ -87,7 +87,7 @@ internal sealed class MirrorWriter : IDisposable
             _latest[new(position.Topic, position.Partition)] = position;
         var begun = all.Values.Where(it => it.Connector == _context.Name).Select(it => it.Topic).ToHashSet();
         var other = all.Values.FirstOrDefault(
-            it => !begun.Contains(it.Topic) && it.Copy == _claim.Copies.GetValueOrDefault(it.Topic));
+            it => !begun.Contains(it.Topic) && it.Copy.HasTopicsOf(_claim.Copies.GetValueOrDefault(it.Topic)));
         Predecessor = other is null || await _log.WasResetAsync(_context.Name, cancellation) ? null : other;
     }
 

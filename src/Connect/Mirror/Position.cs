@@ -45,4 +45,11 @@ internal sealed record Position(
 }
 
 /// <summary>A topic's copy. A topic that is deleted and created again has another id.</summary>
-internal sealed record CopiedTopic(string Name, string SourceId, string TargetId);
+internal sealed record CopiedTopic(string Name, string SourceId, string TargetId)
+{
+    /// <summary>A restored cluster has a new id, and its topics keep theirs. Null in positions of 0.3.0.</summary>
+    public string? SourceCluster { get; init; }
+
+    public bool HasTopicsOf(CopiedTopic? other) =>
+        (Name, SourceId, TargetId) == (other?.Name, other?.SourceId, other?.TargetId);
+}

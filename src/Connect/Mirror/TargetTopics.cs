@@ -58,6 +58,9 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
         }, cancellation);
         return topics.ToDictionary(name => name, name => originals.TryGetValue(name, out var original)
             ? new CopiedTopic(CopyOf(name), $"{original.TopicId}", $"{copies[CopyOf(name)].TopicId}")
+            {
+                SourceCluster = sourceCluster,
+            }
             : throw new SinkUnavailableException($"the source no longer has topic {name}"));
 
         bool IsWide(string name) =>

@@ -55,6 +55,9 @@ internal sealed record TargetState
     /// <summary>The options that mask or exclude columns; null if there are none.</summary>
     public IReadOnlyList<string>? Hidden { get; init; }
 
+    /// <summary>The lists that select the tables; null unless a pipeline's commands have written them.</summary>
+    public TableLists? Lists { get; init; }
+
     [JsonIgnore]
     public IEnumerable<string> Due => Tables.Where(table => table.Value.IsDue).Select(table => table.Key);
 

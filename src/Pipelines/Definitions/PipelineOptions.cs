@@ -10,6 +10,10 @@ namespace Millrace.Pipelines.Definitions;
 public abstract record PipelineOptions
 {
     public const string Stop = "stop", Resync = "resync", SetAside = "set-aside";
+
+    /// <summary>At a lower rate a source would close the connections and cursors that wait.</summary>
+    private const int MinCopyRate = 100;
+
     private const int MaxListItems = 5000;
     private const int MaxItemLength = 500;
     private const string Wildcard = "write * for any text, so that one name stands for several";
@@ -55,6 +59,9 @@ public abstract record PipelineOptions
     /// <summary>How many tables or ranges are copied at once.</summary>
     public int? Jobs { get; init; }
 
+    /// <summary>The rows that a copy may read each second; 0 for no limit.</summary>
+    public long? MaxCopyRate { get; init; }
+
     /// <summary><see cref="Stop"/> or <see cref="Resync"/>.</summary>
     public string? OnGap { get; init; }
 
@@ -85,6 +92,8 @@ public abstract record PipelineOptions
         _ = new CastRules(Cast);
         CheckList("migrations to skip", SkipMigrations, "give only the id that the pipeline's status names");
         Require(Jobs is null or (>= 1 and <= PipelineSettings.MaxJobs), "--jobs", $"1 to {PipelineSettings.MaxJobs}");
+        Require(MaxCopyRate is null or 0 or >= MinCopyRate, "--max-copy-rate",
+            $"at least {MinCopyRate} rows per second, or 0 for no limit");
         Require(OnGap is null or Stop or Resync, "--on-gap", $"{Stop} or {Resync}");
         Require(OnError is null or Stop or SetAside, "--on-error", $"{Stop} or {SetAside}");
         Require(TimeDigits is null or 6 or 7, "--time-digits", "6 or 7");

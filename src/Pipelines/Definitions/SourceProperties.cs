@@ -72,6 +72,7 @@ internal static class SourceProperties
             [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
             [SetsIdentities] = PropertyLists.Unless(options.SetReplicaIdentity, standard: false),
             [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
+            [JournalProperties.CopyRate.Name] = PropertyLists.Unless(options.MaxCopyRate, standard: 0),
             [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),
         };
         if (scheme.TimeDigitsProperty is { } digits)

@@ -49,6 +49,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     /// <param name="confirm">Returns once it is certain that this node may run it.</param>
     public async Task RunAsync(RunPolicy policy, Func<CancellationToken, Task> confirm, CancellationToken cancellation)
     {
+        policy = policy with
+        {
+            Capture = () => host.Connectors.Properties(capture) ?? new Dictionary<string, string>(),
+        };
         var run = new TargetRun(async token =>
         {
             await confirm(token);
@@ -113,6 +117,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             IsStillSafe = async token =>
                 isPipeline && await CutoverMark.IsStillSafeAsync(context.Notes, Progress.Summary.WrittenAtMs(), token),
             Hidden = isPipeline ? HidingOptionsOf(source) : [],
+            Lists = isPipeline && SourceProperties.TablesIn(source.Given) is { } lists
+                ? new TableLists(lists.Tables, lists.Excluded) : null,
             Rules = rules.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
             Recast = Target.RecastAsync,
@@ -204,7 +210,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         for (var (stored, storedAtMs) = (Progress.Summary, 0L); ; await Task.Delay(Tick, cancellation))
         {
             var now = Progress.Summary;
-            var isNews = !ReferenceEquals(now.History, stored.History) || now.Phase != stored.Phase;
+            var isNews = !ReferenceEquals(now.History, stored.History) || now.Phase != stored.Phase
+                || now.Choices != stored.Choices;
             if (!isNews && Progress.NowMs - storedAtMs < StoreInterval.TotalMilliseconds)
                 continue;
             (stored, storedAtMs) = (now, Progress.NowMs);

@@ -114,8 +114,11 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         if (state.CopiesAll is not null)
             _progress.Forget(_ => true);
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
-        var order = new CopyOrder(view, await view.DescribeAsync(plan.Tables, cancellation), _progress)
+        var pace = new CopyPace(cursor.Policy.CopyRate, _progress.Time, _progress);
+        var described = await view.DescribeAsync(plan.Tables, cancellation);
+        var order = new CopyOrder(new PacedView(view, pace), described, _progress)
         {
+            Pace = pace,
             Jobs = cursor.Policy.Jobs,
             Era = era,
             Foreign = adopts ? [] : plan.Foreign(),

@@ -51,17 +51,16 @@ internal sealed class Follower(TargetCursor cursor)
     {
         if (EndsAt(cursor.Position))
             return;
-        using var reader = cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var reading = reader.ReadAsync(ended.Token);
+        await using var journal =
+            new ReadAhead(cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content), _target, cancellation);
         try
         {
             for (var isEnded = false; !isEnded;)
             {
                 cursor.Progress.Await("the journal");
-                var entries = await reading;
+                var entries = await journal.NextAsync();
                 var applying = ApplyAsync(entries, cancellation);
-                reading = reader.ReadAsync(ended.Token); // The next entries are decoded while the target works.
+                await journal.DuringAsync(applying);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }
@@ -69,11 +68,6 @@ internal sealed class Follower(TargetCursor cursor)
         catch (TableRefusedException refused) when (IsAboutToBeCopied(refused))
         {
             throw new TableRefusedException(refused.Table, refused.Message, refused) { IsExpected = true };
-        }
-        finally
-        {
-            await ended.CancelAsync();
-            await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

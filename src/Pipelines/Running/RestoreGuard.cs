@@ -1,11 +1,12 @@
 using Millrace.Connect;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
 
 /// <summary>
-/// Keeps the copy after a restore of the server from undoing what only the target remembers: a cutover, and columns
-/// that were hidden after the restore point.
+/// Keeps the copy after a restore of the server from undoing what only the target remembers: a cutover, and
+/// columns, tables and rules that were chosen after the restore point.
 /// </summary>
 internal static class RestoreGuard
 {
@@ -30,7 +31,11 @@ internal static class RestoreGuard
             throw new ConnectorException(
                 "the restored definition would show columns that a later one has hidden from the target",
                 $"run 'millrace pipeline alter {name} {lost[0]}'. To show them, resync the pipeline");
-        cursor.State = cursor.State with { Hidden = parts.Hidden is [] ? null : parts.Hidden };
+        if (requests is [.., { IsOfRestore: true }] && LostOptionsOf(cursor) is { Length: > 0 } options)
+            throw new ConnectorException(
+                "the target was last written with other tables or rules than the restored definition has",
+                $"run 'millrace pipeline alter {name} {options}'. To keep the restored ones, resync the pipeline");
+        cursor.State = cursor.State with { Hidden = parts.Hidden is [] ? null : parts.Hidden, Lists = parts.Lists };
     }
 
     /// <summary>A cutover that has nothing to activate starts no new session, so a running one looks for it.</summary>
@@ -40,4 +45,10 @@ internal static class RestoreGuard
         if (id != cursor.State.CutoverId)
             cursor.State = cursor.State with { CutoverId = id };
     }
+
+    /// <summary>Choices that the restored report knows of are older than the restored definition.</summary>
+    private static string? LostOptionsOf(TargetCursor cursor) =>
+        cursor.Parts is { Lists: { } lists } parts && RowChoices.Of(cursor.State) is { } written
+        && written.Digest() != cursor.Progress.Summary.Choices
+            ? written.OptionsAfter(new RowChoices(lists, parts.Rules, parts.Casts)) : null;
 }

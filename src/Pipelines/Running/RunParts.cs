@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
@@ -46,6 +47,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>The options that mask or exclude columns.</summary>
     public IReadOnlyList<string> Hidden { get; init; } = [];
 
+    /// <inheritdoc cref="TargetState.Lists"/>
+    public TableLists? Lists { get; init; }
+
     public ValueTask DisposeAsync()
     {
         Journal.Dispose();
@@ -60,6 +64,10 @@ internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairReque
 {
     public int Jobs { get; init; } = 1;
 
+    /// <summary>Returns the capture's present properties, which a command changes after those of its sink.</summary>
+    public Func<IReadOnlyDictionary<string, string>> Capture { get; init; } =
+        () => ImmutableDictionary<string, string>.Empty;
+
     public bool SetsAside { get; init; }
 
     public Brake? Brake { get; init; }
@@ -69,4 +77,8 @@ internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairReque
 
     /// <summary>Whether the target is a part of the capture, and so needs no consent of its own to a rewind.</summary>
     public bool IsOfCapture { get; init; }
+
+    /// <summary>How many rows a copy may read each second at present; 0 for no limit.</summary>
+    public long CopyRate() =>
+        long.TryParse(Capture().GetValueOrDefault(JournalProperties.CopyRate.Name), out var rate) ? rate : 0;
 }

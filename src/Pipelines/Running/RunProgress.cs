@@ -107,6 +107,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
             Findings = [.. report.Findings.Where(it => !isFoundEqual || it.Name != PipelineReports.Differs)],
             RepairId = state.RepairId,
             HasCopied = state.HasCopied,
+            Choices = RowChoices.Of(state)?.Digest(),
             Phase = report.Phase == RunPhase.Retrying || wasCopying == state.NeedsCopy ? report.Phase
                 : state.NeedsCopy ? RunPhase.Copying : RunPhase.Following,
         };

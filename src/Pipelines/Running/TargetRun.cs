@@ -21,12 +21,12 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
     private readonly Watchdog _watchdog = new(progress);
     private readonly TargetSessions _sessions = new(policy, progress);
 
-    /// <summary>Runs until it is cancelled. After a failure it waits for a request to repair.</summary>
+    /// <summary>Runs until it is cancelled. After a failure it waits for a request, or a changed capture.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         for (var failures = 0; ; cancellation.ThrowIfCancellationRequested())
         {
-            var requested = LastRequest();
+            var (requested, capture) = (LastRequest(), policy.Capture());
             try
             {
                 await _watchdog.RunAsync(RunSessionAsync, cancellation);
@@ -36,7 +36,7 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
             {
                 progress.Note("failure", e.Message, NoticeLevel.Error);
                 progress.Enter(RunPhase.Failed, e.Message);
-                while (LastRequest() <= Math.Max(requested, progress.Summary.RepairId))
+                while (LastRequest() <= Math.Max(requested, progress.Summary.RepairId) && !HasChanged(capture))
                     await Task.Delay(Tick, progress.Time, cancellation);
                 progress.Enter(RunPhase.Starting);
             }
@@ -54,6 +54,12 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
     private static bool IsBug(Exception error) => error is InvariantBrokenException or NullReferenceException
         or ArgumentException or InvalidCastException or KeyNotFoundException or IndexOutOfRangeException
         or InvalidOperationException;
+
+    private bool HasChanged(IReadOnlyDictionary<string, string> before)
+    {
+        var now = policy.Capture();
+        return now.Except(before).Concat(before.Except(now)).Any(it => it.Key != JournalProperties.Repairs.Name);
+    }
 
     private long LastRequest() => policy.Repairs() is [.., var last] ? last.Id : 0;
 

@@ -63,6 +63,9 @@ internal sealed record RunReport
     /// <summary>Whether the target's own state says that it has had a cutover.</summary>
     public bool IsCutoverStored { get; init; }
 
+    /// <summary>The <see cref="RowChoices.Digest"/> of the target's own state.</summary>
+    public string? Choices { get; init; }
+
     public long Written { get; init; }
 
     public long Retries { get; init; }

@@ -28,6 +28,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
     public int Jobs { get; init; } = 1;
 
+    /// <summary>The view's reads pass it by themselves. Whoever has a query read rows counts those here.</summary>
+    public CopyPace? Pace { get; init; }
+
     /// <summary>The journal's era at the view. A database of another era can use the same ids otherwise.</summary>
     public int Era { get; init; }
 

@@ -84,6 +84,10 @@ internal static class ManifestFormat
             Default = PipelineSettings.DefaultJobs,
             Range = (1, PipelineSettings.MaxJobs),
         },
+        new("max_copy_rate", FieldType.Number, "The rows that a copy may read each second; 0 for no limit.")
+        {
+            Default = 0,
+        },
     ];
 
     public static readonly Section Topics = new("topic", "Topics by name.", Partitions, ReplicationFactor, Config);

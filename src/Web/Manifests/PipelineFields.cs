@@ -119,6 +119,7 @@ internal sealed class PipelineFields(ManifestScope scope)
             NoTopics = Given(JournalProperties.WritesTopics.Name) == "false",
             SetReplicaIdentity = Given(SourceProperties.SetsIdentities) == "true",
             MaxSourceWalBytes = long.TryParse(Given(JournalProperties.MaxSourceLogBytes.Name), out var max) ? max : 0,
+            MaxCopyRate = long.TryParse(Given(JournalProperties.CopyRate.Name), out var rate) ? rate : 0,
             OnGap = Given(SnapshotProperties.GapPolicy.Name) is PipelineOptions.Resync ? PipelineOptions.Resync
                 : PipelineOptions.Stop,
         };

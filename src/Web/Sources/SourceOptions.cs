@@ -14,7 +14,7 @@ internal static partial class SourceOptions
     private static readonly string[] OfAll =
     [
         "password", "exclude", "mask", "exclude_columns", Filter, "rename", "ignore_cascades", "event_trigger",
-        "set_replica_identity", "jobs", "on_gap", "on_error", "max_source_wal",
+        "set_replica_identity", "jobs", "max_copy_rate", "on_gap", "on_error", "max_source_wal",
     ];
 
     private static readonly string[] OfChanges =
@@ -83,6 +83,7 @@ internal static partial class SourceOptions
             EventTrigger = options.Flag("event_trigger"),
             SetReplicaIdentity = options.Flag("set_replica_identity"),
             Jobs = (int?)options.Value("jobs", SqlType.Integer)?.Long,
+            MaxCopyRate = options.Value("max_copy_rate", SqlType.Integer)?.Long,
             OnGap = options.Choice("on_gap", PipelineOptions.Stop, PipelineOptions.Resync),
             OnError = options.Choice("on_error", PipelineOptions.Stop, PipelineOptions.SetAside),
             MaxSourceWalBytes = options.Text("max_source_wal") is not { } size ? null

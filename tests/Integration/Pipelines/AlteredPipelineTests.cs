@@ -84,6 +84,29 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
             status => Task.FromResult(!status.Contains("--repair", StringComparison.Ordinal)), () => "no finding");
     }
 
+    /// <summary>At the limit the copy would take longer than the test waits.</summary>
+    [Fact]
+    public async Task ACopyKeepsToItsRateUntilTheLimitIsLifted()
+    {
+        await using var pipeline = await PipelineAsync();
+        await pipeline.Source.RunAsync("CREATE TABLE large AS SELECT generate_series(1, 100000) id, repeat('x', 200) x;"
+            + "ALTER TABLE large ADD PRIMARY KEY (id)");
+        await pipeline.SendAsync(HttpMethod.Post, "pipelines",
+            new { source = pipeline.SourceUrl, target = pipeline.TargetUrl, no_topics = true, max_copy_rate = 100 });
+
+        var copied = 0L;
+        await pipeline.UntilAsync(status => Task.FromResult((copied = CopiedRows(status)) > 400), () => "some rows");
+
+        Assert.InRange(copied, 400, 20_000);
+        Assert.Contains("at least 100", await pipeline.CommandAsync(2, "alter", "--max-copy-rate", "99"));
+        await pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+        await pipeline.UntilStatusAsync("the initial copy is finished");
+        Assert.Equal(["100000"], await pipeline.Target.LinesAsync("SELECT count(*) FROM large"));
+
+        static long CopiedRows(string status) =>
+            JsonNode.Parse(status)!["tables"]!.AsArray().Sum(table => (long?)table!["copied_rows"] ?? 0);
+    }
+
     [Fact]
     public async Task ADatabaseIsKnownByItsIdentityAndReplacedOnlyWithConsent()
     {

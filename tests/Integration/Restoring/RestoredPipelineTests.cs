@@ -36,12 +36,18 @@ public sealed class RestoredPipelineTests
         await SummedAsync(old);
 
         await RunAsync(old, "backup", "now");
+        await old.Kill();
+
+        // A later restore point could have the changes that are to be lost.
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await old.StartAgain();
         await postgres.SqlAsync("shop",
             "UPDATE orders SET price = price * 2; DELETE FROM orders WHERE id = 1; INSERT INTO orders VALUES (100, 7)");
         await CopiedAsync(old);
         await SharedHasAsync(old, "100,900");
         await postgres.ConfirmedAsync("shop", () => old.Errors);
         await old.Kill();
+        await early.RestoreTo(bucket.PathOf("store"));
         await postgres.SqlAsync("shop", "UPDATE orders SET price = price + 9; DELETE FROM orders WHERE id IN (2, 100)");
 
         Assert.Matches(@"-changelog +1 +20(.|\n)*Source shop continues", await bucket.RestoreAsync("new"));
@@ -118,6 +124,93 @@ public sealed class RestoredPipelineTests
             async () => (await InProcess.Try("", "pipeline", "status", "shop", "--http", server.Http)) is var status
                 && status.Output.Contains(text) && !status.Output.Contains("retrying"),
             () => server.Errors);
+    }
+
+    [Fact]
+    public async Task ATableThatHasLeftAPipelineAfterItsBackupIsNotOverwritten()
+    {
+        const string Count = "SELECT count(*) FROM notes";
+        await using var postgres = await StartAsync();
+        await postgres.SqlAsync("shop", "CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)");
+        using var bucket = new Bucket();
+        await bucket.AddMasterKeyAsync();
+        await using var old = await bucket.StartAsync("old");
+        var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
+        await RunAsync(old, "replicate", $"{url}/shop", $"{url}/copy");
+        await RunAsync(old, "backup", "now");
+        await old.Kill();
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await old.StartAgain();
+        await RunAsync(old, "pipeline", "alter", "shop", "--exclude", "notes", "--where", "orders:id > 10");
+        await OrdersAreAsync(old, 10);
+        await postgres.SqlAsync("copy", "INSERT INTO notes VALUES (2)");
+        await old.Kill();
+        await early.RestoreTo(bucket.PathOf("store"));
+        await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (100, 7)");
+
+        await bucket.RestoreAsync("new");
+        await using var restored = await bucket.StartAsync("new");
+
+        var fix = Match.Empty;
+        await Poll.Until(async () =>
+        {
+            var status = await InProcess.Try("", "pipeline", "status", "shop", "--http", restored.Http);
+            return (fix = Regex.Match(status.Output, "run 'millrace (pipeline alter .*?)'")).Success;
+        }, () => restored.Errors);
+        await ChildProcess.Run(
+            "", "sh", "-c", $"\"$0\" {fix.Groups[1]} --http {restored.Http}", MillraceServer.Program);
+        await OrdersAreAsync(restored, 11);
+        Assert.Equal(2, await postgres.ScalarAsync<long>("copy", Count));
+
+        Task OrdersAreAsync(MillraceServer server, int count) => Poll.Until(
+            async () => await postgres.ScalarAsync<long>("copy", "SELECT count(*) FROM orders") == count
+                && await postgres.ScalarAsync<bool>(
+                    "copy", "SELECT bool_or(content ~ 'excluded.:..notes') FROM millrace_pipelines"),
+            () => server.Errors);
+    }
+
+    [Fact]
+    public async Task AMirrorStopsWhenItsRestoredSourceHasUsedTheLostOffsetsAgain()
+    {
+        using var bucket = new Bucket();
+        await using var source = await bucket.StartAsync("data", "log.remote.storage.enable=true");
+        await using var target = await MillraceServer.Start();
+        var cli = new CommandLine(source.Bootstrap);
+        await cli.Run("topic create orders");
+        await cli.Feed("kept\n", "produce orders");
+        await File.WriteAllLinesAsync(bucket.PathOf("mirror.properties"),
+        [
+            "name=mirror", "connector.class=org.apache.kafka.connect.mirror.MirrorSourceConnector", "topics=orders",
+            "source.cluster.alias=east", $"source.cluster.bootstrap.servers={source.Bootstrap}", "replication.factor=1",
+        ]);
+        await RunAsync(source, "backup", "now");
+        await source.Kill();
+        using var early = await DataBackup.Of(bucket.PathOf("store"));
+        await source.StartAgain();
+        await cli.Feed("lost\n", "produce orders");
+        await RunAsync(target, "connector", "create", bucket.PathOf("mirror.properties"));
+        await CopiedAsync("kept", "lost");
+        await RunAsync(target, "connector", "stop", "mirror");
+        await source.Kill();
+        await early.RestoreTo(bucket.PathOf("store"));
+        Directory.Delete(bucket.PathOf("data"), recursive: true);
+        await bucket.RestoreAsync("data");
+        await source.StartAgain();
+        await cli.Feed("first\nsecond\n", "produce orders");
+
+        await RunAsync(target, "connector", "resume", "mirror");
+
+        await Poll.Until(() => target.Errors.Contains("as after a restore"), () => target.Errors);
+        await RunAsync(target, "connector", "stop", "mirror");
+        await new CommandLine(target.Bootstrap).Run("topic delete east.orders");
+        await RunAsync(target, Regex.Match(target.Errors, "run 'millrace (.*?)'").Groups[1].Value.Split(' '));
+        await RunAsync(target, "connector", "resume", "mirror");
+        await CopiedAsync("kept", "first", "second");
+
+        Task CopiedAsync(params string[] values) => Poll.Until(
+            () => TopicReader.Read(target.Bootstrap, TopicReader.Topics(target.Bootstrap, it => it == "east.orders"))
+                .Select(record => record.Value).SequenceEqual(values),
+            () => target.Errors);
     }
 
     [Fact]

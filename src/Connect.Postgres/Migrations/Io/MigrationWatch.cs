@@ -22,6 +22,9 @@ internal sealed class MigrationWatch(
     /// <summary>The pause is at least this multiple of a check's duration.</summary>
     private const int BackoffFactor = 30;
 
+    /// <summary>The selection of tables can change without a transaction, so an idle database is checked too.</summary>
+    private const int MaxSkippedRounds = 9;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(10);
 
@@ -32,6 +35,7 @@ internal sealed class MigrationWatch(
         while (true)
         {
             var begun = Stopwatch.GetTimestamp();
+            var visible = await VisibleAsync(sql, cancellation);
             var (round, known) = (migrations.BeginRound(), migrations.Tables);
             var captured = await catalog.CapturedAsync(null, cancellation);
             var fingerprints = await catalog.FingerprintsAsync([.. captured.Select(it => it.Oid)], cancellation);
@@ -44,7 +48,18 @@ internal sealed class MigrationWatch(
             if (changed.Count + round.Gone.Count > 0 && await TryWriteAsync(catalog, changed, round, cancellation))
                 await round.Done.Task.WaitAsync(cancellation);
             await Task.Delay(TimeSpan.FromTicks(pause), cancellation);
+            var isSettled = changed.Count + round.Gone.Count == 0 && !known.Values.Any(table => table.IsLoose);
+            for (var skipped = 0; isSettled && skipped < MaxSkippedRounds && ReferenceEquals(known, migrations.Tables)
+                && await VisibleAsync(sql, cancellation) == visible; skipped++)
+                await Task.Delay(Interval, cancellation);
         }
+    }
+
+    /// <summary>The catalog stays as it is for as long as queries see the same transactions.</summary>
+    private static async Task<string?> VisibleAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand($"SELECT {TransactionSnapshot.Sql}", sql);
+        return (string?)await command.ExecuteScalarAsync(cancellation);
     }
 
     /// <summary>Returns false if a table is locked or has just changed, so that the next round has to try again.

@@ -67,6 +67,12 @@ internal sealed partial class DefinitionOptions
     private readonly Option<int?> _jobs =
         new("--jobs") { Description = "How many tables or ranges are copied at once; 4 by default.", HelpName = "N" };
 
+    private readonly Option<long?> _maxCopyRate = new("--max-copy-rate")
+    {
+        Description = "How many rows a copy may read from the source each second; 0, the default, for no limit.",
+        HelpName = "ROWS",
+    };
+
     private readonly Option<string?> _onGap = Text("--on-gap", "stop|resync",
         "When the source's log lacks changes: stop, which is the default, or copy the tables again.");
 
@@ -106,12 +112,9 @@ internal sealed partial class DefinitionOptions
     {
         Option[] all =
         [
-            _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _adopt, _onGap,
-            _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where, _rename,
-            _setIdentity,
-            _cast,
-            _timeDigits,
-            _eventTrigger,
+            _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _maxCopyRate,
+            _adopt, _onGap, _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where,
+            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -143,6 +146,7 @@ internal sealed partial class DefinitionOptions
             NoTopics = Given(_noTopics),
             SetReplicaIdentity = Given(_setIdentity),
             Jobs = result.GetValue(_jobs),
+            MaxCopyRate = result.GetValue(_maxCopyRate),
             TimeDigits = result.GetValue(_timeDigits),
             OnGap = result.GetValue(_onGap),
             OnError = result.GetValue(_onError),

@@ -84,8 +84,10 @@ internal static class KnownDifferences
     {
         switch (name)
         {
-            case "ddl": // A table that is renamed to a captured name is read again.
-                Assert.Equal(8, ours.RemoveAll(r => $"{r["topic"]}{RecordComparison.Kind(r)}" == "ddl.ddl.br"));
+            case "ddl": // A table that is renamed to a captured name is read again, before or after row 14 is inserted.
+                var reads = ours.FindAll(r => $"{r["topic"]}{RecordComparison.Kind(r)}" == "ddl.ddl.br");
+                Assert.Matches("^1,2,3,10,11,12,13(,14)?$", string.Join(',', reads.Select(r => r["key"]!["id"])));
+                ours.RemoveAll(reads.Contains);
                 break;
             case "dml-minimal-row-image": // The stop may abort the last changes; a restart reads them again.
                 Array.ForEach([theirs, ours], records => records.RemoveAll(r => RecordComparison.Kind(r) == "c"));

@@ -1,0 +1,46 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Connect.Copying;
+
+/// <summary>A view that changes how another's rows are read. It does not own the other.</summary>
+internal abstract class ViewWrapper(ICopyView inner) : IRawCopyView
+{
+    public LogPosition Position => inner.Position;
+
+    public IReadOnlyList<ViewTable> Tables => inner.Tables;
+
+    public IReadOnlyList<string> Unfollowed => inner.Unfollowed;
+
+    public bool RunsQueries => inner.RunsQueries;
+
+    public bool CanCopy(ViewTable table) => inner is IRawCopyView raw && raw.CanCopy(table);
+
+    public virtual IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, CancellationToken cancellation) =>
+        inner.ReadAsync(table, condition, cancellation);
+
+    public virtual IAsyncEnumerable<RowBatch> ReadRowsAsync(
+        ViewTable table, string? condition, CancellationToken cancellation) =>
+        ((IRawCopyView)inner).ReadRowsAsync(table, condition, cancellation);
+
+    public virtual IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
+        ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
+        ((IRawCopyView)inner).CopyAsync(table, columns, condition, cancellation);
+
+    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
+        inner.AgreesAsync(state, tables, cancellation);
+
+    public Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+        IReadOnlyList<ViewTable> tables, CancellationToken cancellation) => inner.DescribeAsync(tables, cancellation);
+
+    public Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation) =>
+        inner.SplitAsync(table, ranges, cancellation);
+
+    public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
+        inner.QueryAsync(settings, sql, cancellation);
+
+    public Task<LogPosition> EndAsync(CancellationToken cancellation) => inner.EndAsync(cancellation);
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+}

@@ -1,0 +1,73 @@
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// Reads a journal while its target works. A read returns with the first commit that arrives, so small reads are
+/// gathered: otherwise a transaction would wait for two commits of the target. Owned by one task.
+/// </summary>
+internal sealed class ReadAhead : IAsyncDisposable
+{
+    /// <summary>Further reads wait once this much is gathered, so a backlog takes no more memory than one read.
+    /// </summary>
+    private const int MaxGatheredBytes = 256 << 10;
+
+    private const int EntryBytes = 400;
+
+    private readonly IJournalReader _reader;
+    private readonly ITarget _target;
+    private readonly CancellationTokenSource _ended;
+    private Task<IReadOnlyList<JournalEntry>>? _reading;
+    private List<JournalEntry> _gathered = [];
+
+    public ReadAhead(IJournalReader reader, ITarget target, CancellationToken cancellation) =>
+        (_reader, _target, _ended) = (reader, target, CancellationTokenSource.CreateLinkedTokenSource(cancellation));
+
+    private Task<IReadOnlyList<JournalEntry>> Reading => _reading ??= ReadAsync();
+
+    /// <summary>Returns the next entries; none if the journal is silent for a while.</summary>
+    public async Task<IReadOnlyList<JournalEntry>> NextAsync()
+    {
+        if (_gathered.Count == 0)
+            return await TakeAsync();
+        (var gathered, _gathered) = (_gathered, []);
+        return gathered;
+    }
+
+    /// <summary>Reads until some work has ended. An error of a read is left to <see cref="NextAsync"/>.</summary>
+    public async Task DuringAsync(Task work)
+    {
+        for (var bytes = 0L; bytes < MaxGatheredBytes && !work.IsCompleted;)
+        {
+            await Task.WhenAny(work, Reading);
+            if (!Reading.IsCompletedSuccessfully)
+                return;
+            var entries = await TakeAsync();
+            _gathered.AddRange(entries);
+            bytes += entries.Sum(entry => (long)EntryBytes + ((entry as ChangeEntry)?.Record.OwnLength ?? 0));
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.CancelAsync();
+        await (_reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _ended.Dispose();
+        _reader.Dispose();
+    }
+
+    private async Task<IReadOnlyList<JournalEntry>> ReadAsync()
+    {
+        var entries = await _reader.ReadAsync(_ended.Token);
+        _target.Prepare(entries);
+        return entries;
+    }
+
+    private async Task<IReadOnlyList<JournalEntry>> TakeAsync()
+    {
+        var entries = await Reading;
+        _reading = null;
+        return entries;
+    }
+}
