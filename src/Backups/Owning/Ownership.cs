@@ -10,7 +10,7 @@ namespace Millrace.Backups.Owning;
 /// <summary>
 /// A broker's right to write under the prefix, by <see cref="WriterRules"/>. Thread-safe.
 /// 1. A confirmation is reused for at most <see cref="Validity"/>, which a new owner waits out.
-/// 2. A process that was removed from the list does not claim the prefix again.
+/// 2. A process that was removed from the list, or whose root has vanished, does not claim the prefix again.
 /// </summary>
 internal sealed class Ownership(
     BackupStore store, string clusterId, NodeMetadata metadata, string fingerprint, Action<Notice> log) : IDisposable
@@ -95,7 +95,7 @@ internal sealed class Ownership(
         var began = Time.GetTimestamp();
         while (true)
         {
-            var root = await store.ReadRootAsync() ?? new StoreRoot(clusterId);
+            var root = await store.ReadRootAsync() ?? (_wasListed ? throw Vanished() : new StoreRoot(clusterId));
             if (root.ClusterId != clusterId)
                 throw RefuseForeign(root);
             Foreign = null;
@@ -122,6 +122,11 @@ internal sealed class Ownership(
             await Task.Delay(AdmissionBackoff, Time);
         }
     }
+
+    /// <summary>Uploads to the directory below a lost mount would be hidden once that is back.</summary>
+    private RemoteStoreException Vanished() => new(new RemoteFailure(RemoteError.Unavailable,
+        $"{store.Objects.Url} no longer has this cluster's backup, so nothing is written there. Mount it again, or "
+        + "put its objects back. If they are gone for good, restart this node to begin a new backup"));
 
     private RemoteStoreException RefuseForeign(StoreRoot root) => new(Foreign = Refuse(
         $"belongs to cluster {root.ClusterId}, and this is cluster {clusterId}",

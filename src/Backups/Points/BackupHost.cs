@@ -15,6 +15,11 @@ internal interface IBrokerCalls
     Task<TResponse> CallAsync<TResponse>(int broker, Request<TResponse> request) where TResponse : IMessage, new();
 }
 
+/// <summary>A table that changes all the time, and also has choices of users. A new one is followed by a point.
+/// </summary>
+/// <param name="ChoicesIn">Returns them for one row.</param>
+internal sealed record ChoiceTable(string Topic, Func<TableRow, IEnumerable<string>> ChoicesIn);
+
 /// <summary>The broker in which a <see cref="ClusterBackup"/> runs.</summary>
 internal sealed record BackupHost(string ClusterId, NodeMetadata Metadata, TieredStorage Tiering, IBrokerCalls Brokers)
 {
@@ -31,6 +36,9 @@ internal sealed record BackupHost(string ClusterId, NodeMetadata Metadata, Tiere
 
     /// <summary>The tables that users change. A change is followed by a point at once.</summary>
     public string[] DefinitionTables { get; init; } = [];
+
+    /// <summary>Null if users change nothing through another table.</summary>
+    public ChoiceTable? Choices { get; init; }
 
     public ClusterReader Reader { get; } = new(Brokers, Metadata);
 

@@ -37,7 +37,8 @@ internal sealed class ClusterBackup : IDisposable
     private string? _pointKey;
     private string? _reportedLeftOut;
     private (long At, long Version, BrokersImage? Brokers) _beat;
-    private (long At, long DefinitionEnds)? _lastPeriodic;
+    private TableCopy? _choices;
+    private (long At, long DefinitionEnds, HashSet<string> Choices)? _lastPeriodic;
 
     /// <param name="store">Must not wait for the ownership, unlike the store of the tiered partitions.</param>
     public ClusterBackup(BackupHost host, BackupStore store)
@@ -129,12 +130,22 @@ internal sealed class ClusterBackup : IDisposable
         var began = Time.GetTimestamp();
         var tables = _host.DefinitionTables.SelectMany(topic => _host.Metadata.Image.Find(topic)?.PartitionIds ?? []);
         var ends = (await _host.Reader.OffsetsAsync(tables, OffsetSpec.Latest)).Values.Sum();
-        var isCurrent = _lastPeriodic is { } last && last.DefinitionEnds == ends
+        var choices = await ChoicesAsync();
+        var isCurrent = _lastPeriodic is { } last && last.DefinitionEnds == ends && last.Choices.SetEquals(choices)
             && Time.GetElapsedTime(last.At) < _interval && Ownership.LastRoot?.PartialPoint is null;
         if (isCurrent)
             return;
         await _points.SavePeriodicAsync();
-        _lastPeriodic = (began, ends);
+        _lastPeriodic = (began, ends, choices);
+    }
+
+    private async Task<HashSet<string>> ChoicesAsync()
+    {
+        if (_host.Choices is not { } table)
+            return [];
+        _choices ??= new TableCopy(_host.Reader, table.Topic, Time);
+        await _choices.CatchUpAsync(_host.Metadata.Image);
+        return [.. _choices.Rows().SelectMany(table.ChoicesIn)];
     }
 
     /// <summary>Writes a version of the root unless another has appeared since the last beat.</summary>

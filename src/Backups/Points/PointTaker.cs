@@ -56,8 +56,11 @@ internal sealed class PointTaker(ClusterReader cluster, BackupStore store, Backu
             throw new IOException($"{moved} has no leader");
 
         _taken = (Image.Topics, TablesVersion, ends.Values.Sum());
-        var partitions = ends.ToDictionary(
-            it => it.Key, it => new PointPartition(stable[it.Key], it.Value, IsUploaded: false));
+        var starts = await cluster.OffsetsAsync(ends.Keys, OffsetSpec.Earliest);
+        var partitions = ends.ToDictionary(it => it.Key, it => new PointPartition(stable[it.Key], it.Value, false)
+        {
+            Start = Math.Min(starts.GetValueOrDefault(it.Key), it.Value),
+        });
         var tables = _tables.Concat(_offsets.Copies).ToDictionary(table => table.Topic, table => table.Rows());
         return new PendingPoint(cluster, store.Time, Image, partitions, tables);
     }

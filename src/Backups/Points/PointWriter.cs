@@ -77,7 +77,7 @@ internal sealed class PointWriter(
 
     private async Task<StoreRoot> StoreAsync(StoreRoot before, RestorePoint point, DateTimeOffset time)
     {
-        var stored = await store.WriteAsync(BackupStore.Points, before.Point, point, time);
+        var stored = await store.WriteAsync(BackupStore.Points, before.Point, point with { Time = time }, time);
         return await CommitAsync(before, stored with { LeftOut = point.DescribeLeftOut() });
     }
 

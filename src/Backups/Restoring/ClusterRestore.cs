@@ -34,7 +34,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
     {
         if (!options.IsDryRun)
             target.RequireEmpty();
-        var backup = await ChoosePointAsync(await Backup.ReadAsync(store));
+        var backup = await ChoosePointAsync(await Backup.ReadAsync(store, options.AllowsMissing));
         if (backup.Root.IsSetAside)
             throw new RefusedException($"{store.Objects.Url} has only what a restore set aside. Copy it with --topic.");
         var layout = LayoutOf(backup.Root.Restore);
@@ -118,7 +118,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             try
             {
                 var cut = new PartitionCut(partition.Log, partition.Manifest, epoch, new Instant(plan.TimeMs));
-                partition.Restored = await cut.CommitAsync(partition.Cut);
+                partition.Restored = await cut.CommitAsync(partition.Start, partition.Cut);
             }
             catch (RemoteStoreException lost) when (lost.Error == RemoteError.AlreadyExists && attempt < MaxAttempts)
             {

@@ -29,8 +29,11 @@ internal sealed class PartitionCut(RemoteLog log, RemoteManifest before, int epo
             : throw new IOException("A producer snapshot in the store is of a later release. Restore with that one.");
     }
 
-    public async Task<RemoteManifest> CommitAsync(Offset cut)
+    /// <param name="start">The records before it were deleted.</param>
+    public async Task<RemoteManifest> CommitAsync(Offset start, Offset cut)
     {
+        if (start > _manifest.StartOffset)
+            _manifest = await log.TrimAsync(_manifest, start);
         if (cut < _manifest.EndOffset)
             await TruncateAsync(cut);
         await EndTransactionsAsync(await log.IndexBeforeAsync(_manifest, _manifest.EndOffset));

@@ -31,11 +31,14 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
 
     public RemoteManifest Manifest { get; private set; } = new();
 
+    /// <summary>The offset of the first record that is kept.</summary>
+    public Offset Start => Offset.Max(Manifest.StartOffset, new Offset(_point?.Start ?? 0));
+
     /// <summary>The offset after the last record that is kept.</summary>
     public Offset Cut { get; private set; }
 
     /// <summary>The cut, or the start of an earlier transaction that the cut aborts.</summary>
-    public Offset SetAsideFrom => Offset.Max(Manifest.StartOffset, Offset.Min(Cut, _firstOpen ?? Cut));
+    public Offset SetAsideFrom => Offset.Max(Start, Offset.Min(Cut, _firstOpen ?? Cut));
 
     /// <summary>Whether segments lie beyond the manifest's end, because a later one is lost or was never stored.
     /// </summary>
@@ -137,7 +140,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
         RemoteCipher.Open(Manifest.Keys, backup.Store.Keys, backup.Store.Random);
         if (_point is { IsUploaded: true } && Manifest.EndOffset.Value < _point.End)
             Note(new(Manifest.EndOffset, new Offset(_point.End), $"no manifest in {Log.Keys.Manifests} has them"));
-        (Cut, _firstOpen) = (Manifest.StartOffset, null);
+        (Cut, _firstOpen) = (Start, null);
         try
         {
             await FindCutAsync();
@@ -158,7 +161,7 @@ internal sealed class StoredPartition(Backup backup, TopicImage topic, int numbe
             .Any(name => RemoteKeys.ParseName(name)?.BaseOffset >= Manifest.EndOffset);
         var pointEnd = backup.Root.IsSetAside ? Manifest.EndOffset : new Offset(_point?.End ?? 0);
         var stable = new Offset(_point?.Stable ?? pointEnd.Value);
-        await foreach (var segment in Log.SegmentsAsync(Manifest, Manifest.StartOffset))
+        await foreach (var segment in Log.SegmentsAsync(Manifest, Start))
         {
             var lost = lengths.GetValueOrDefault(segment.Name) != segment.Bytes ? segment.Name
                 : !lengths.ContainsKey(segment.IndexName) ? segment.IndexName : null;

@@ -25,7 +25,7 @@ internal sealed class TopicRestore(BackupStore source, BackupStore target, Reque
 
     public async Task<RestoreReport> RunAsync(string original, string? name, CancellationToken cancellation)
     {
-        var stored = await StoredTopic.FindAsync(await Backup.ReadAsync(source), original);
+        var stored = await StoredTopic.FindAsync(await Backup.ReadAsync(source, options.AllowsMissing), original);
         var (backup, topic) = (stored.Backup, stored.Image);
         name ??= topic.Name;
         var clusterId = (await router.MetadataAsync([], cancellation)).ClusterId;
@@ -126,7 +126,7 @@ internal sealed class TopicRestore(BackupStore source, BackupStore target, Reque
             ForgetsProducers = true,
             KeepsCommits = backup.Root.IsSetAside,
         };
-        partition.Restored = await cut.CommitAsync(partition.Cut);
+        partition.Restored = await cut.CommitAsync(partition.Start, partition.Cut);
 
         async Task CopyObjectAsync(string name, RemoteSegment? toVerify = null)
         {

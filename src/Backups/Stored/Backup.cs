@@ -1,4 +1,5 @@
 using Millrace.Core.Controller;
+using Millrace.Core.Tiering;
 
 namespace Millrace.Backups.Stored;
 
@@ -15,7 +16,7 @@ internal sealed record Backup(BackupStore Store, StoreRoot Root, ClusterDefiniti
 
     /// <exception cref="RefusedException">There is no backup.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static async Task<Backup> ReadAsync(BackupStore store)
+    public static async Task<Backup> ReadAsync(BackupStore store, bool allowsEarlierPoint = false)
     {
         if (await store.ReadRootAsync() is not { Definitions: { } definitions } root)
         {
@@ -23,12 +24,45 @@ internal sealed record Backup(BackupStore Store, StoreRoot Root, ClusterDefiniti
                 + "cluster/. Give the remote.log.storage.url of the cluster to restore, with its whole prefix.");
         }
 
-        return new Backup(store, root, await store.ReadAsync<ClusterDefinitions>(definitions),
-            root.Point is { } point ? await store.ReadAsync<RestorePoint>(point) : RestorePoint.None);
+        var backup = new Backup(store, root, await store.ReadAsync<ClusterDefinitions>(definitions), RestorePoint.None);
+        try
+        {
+            return root.Point is { } point ? backup.At(point, await store.ReadAsync<RestorePoint>(point)) : backup;
+        }
+        catch (IOException unreadable) when (unreadable is not RemoteStoreException)
+        {
+            if (await backup.AtEarlierPointAsync() is not { Root.Point.Time: var time } earlier)
+                throw;
+            return allowsEarlierPoint ? earlier : throw new IOException(
+                $"{unreadable.Message} With --allow-missing, the restore returns to the point of {time:u}.");
+        }
     }
 
     /// <summary>Whether the restored topic continues its partitions in the store.</summary>
     public bool IsRemote(TopicImage topic) => topic.IsTiered && !Tables.ContainsKey(topic.Name);
 
     public List<TableRow> RowsOf(string table) => Tables.GetValueOrDefault(table, []);
+
+    private Backup At(BackupObject named, RestorePoint point) =>
+        new(Store, Root with { Point = named }, Definitions, point);
+
+    /// <summary>The store keeps the predecessor of the root's point. Returns null unless that is complete.</summary>
+    private async Task<Backup?> AtEarlierPointAsync()
+    {
+        await foreach (var named in Store.PredecessorsAsync(BackupStore.Points, Root.Point!))
+        {
+            try
+            {
+                if (await Store.ReadAsync<RestorePoint>(named) is { Time: { } time } point
+                    && point.DescribeLeftOut() is null)
+                    return At(named with { Time = time }, point);
+            }
+            catch (IOException unreadable) when (unreadable is not RemoteStoreException)
+            {
+                // Another broker may have stored a point of the same number.
+            }
+        }
+
+        return null;
+    }
 }

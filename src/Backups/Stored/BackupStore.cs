@@ -97,6 +97,12 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
         }
     }
 
+    /// <summary>The objects with the number before that of a named one. They get its time and its key's id.</summary>
+    public IAsyncEnumerable<BackupObject> PredecessorsAsync(string folder, BackupObject named) => objects
+        .ListAsync(folder)
+        .Where(found => found.Key.StartsWith(folder + Sortable(named.Number - 1), StringComparison.Ordinal))
+        .Select(found => named with { Key = found.Key, Number = named.Number - 1 });
+
     /// <exception cref="IOException">The object is missing or corrupt, or needs another master key.</exception>
     public async Task<T> ReadAsync<T>(BackupObject named)
         where T : class

@@ -14,6 +14,9 @@ internal sealed record RestorePoint(Dictionary<string, PointTopic> Topics, Dicti
 {
     public static readonly RestorePoint None = new([], []);
 
+    /// <summary>When it was taken, for a restore that no root tells. Null in a point of 0.3.0.</summary>
+    public DateTimeOffset? Time { get; init; }
+
     /// <summary>Null for a partition that was not tiered, or did not exist.</summary>
     public PointPartition? Find(Uuid topic, int partition) =>
         Topics.GetValueOrDefault($"{topic}")?.Partitions.ElementAtOrDefault(partition);
@@ -44,6 +47,9 @@ internal sealed record PointPartition(long Stable, long End, bool IsUploaded)
 {
     /// <summary>A partition whose end is unknown. A restore keeps all that the store has of it.</summary>
     public static readonly PointPartition Offline = new(long.MaxValue, long.MaxValue, false) { IsLeftOut = true };
+
+    /// <summary>The log's start offset. The store's manifest follows it only some time after a trim.</summary>
+    public long Start { get; init; }
 
     /// <summary>Whether the point was stored without the partition's last records.</summary>
     public bool IsLeftOut { get; init; }

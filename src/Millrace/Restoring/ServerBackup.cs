@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Backups.Owning;
 using Millrace.Backups.Points;
 using Millrace.Backups.Stored;
@@ -5,6 +6,7 @@ using Millrace.Broker.Hosting;
 using Millrace.Broker.Io.Disk;
 using Millrace.Client;
 using Millrace.Client.Routing;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Configs;
 using Millrace.Core.Tiering;
@@ -38,6 +40,8 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
             Tables = ServiceTables.Topics,
             OffsetTables = rowsOf => RestoredConnectors.OwnOffsetTopics(rowsOf(IConnectors.Topic)).Values,
             DefinitionTables = [IConnectors.Topic, CatalogTopic.Name],
+            Choices = new(ServiceTables.SourceOffsets, row => RestoredPosition.AddedTablesIn(row.Value)
+                .Select(table => $"{Encoding.UTF8.GetString(row.Key)} {table}")),
         };
         _backup = new ClusterBackup(_host, new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys));
         store.Use(_backup.Ownership);

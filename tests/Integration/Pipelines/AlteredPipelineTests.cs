@@ -90,7 +90,7 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
     {
         await using var pipeline = await PipelineAsync();
         await pipeline.Source.RunAsync("CREATE TABLE large AS SELECT generate_series(1, 100000) id, repeat('x', 200) x;"
-            + "ALTER TABLE large ADD PRIMARY KEY (id)");
+            + $"ALTER TABLE large ADD PRIMARY KEY (id), OWNER TO {_name}");
         await pipeline.SendAsync(HttpMethod.Post, "pipelines",
             new { source = pipeline.SourceUrl, target = pipeline.TargetUrl, no_topics = true, max_copy_rate = 100 });
 

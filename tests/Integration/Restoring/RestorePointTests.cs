@@ -53,6 +53,66 @@ public sealed class RestorePointTests : IDisposable
         Assert.Equal("after", consumer.Consume(Librdkafka.Timeout).Message.Value);
     }
 
+    [Fact]
+    public async Task RecordsThatWereDeletedBeforeThePointStayDeleted()
+    {
+        await using var old = await _bucket.StartAsync("old", "remote.log.manager.task.interval.ms=3600000");
+        var cli = new CommandLine(old.Bootstrap);
+        await cli.Run($"topic create partly wholly {Tiered}");
+        await cli.Feed("1\n2\n3\n", "produce partly");
+        await cli.Feed("1\n2\n3\n", "produce wholly");
+        await InProcess.Run("", "backup", "now", "--http", old.Http);
+        await cli.Feed("4\n", "produce wholly");
+        await cli.Run("topic trim partly --before 2 --execute");
+        await cli.Run("topic trim wholly --before 4 --execute");
+        await InProcess.Run("", "backup", "now", "--http", old.Http);
+        await old.Kill();
+
+        await _bucket.RestoreAsync("new");
+        await using var restored = await _bucket.StartAsync("new");
+
+        await new CommandLine(restored.Bootstrap).Feed("5\n", "produce wholly");
+        Assert.Equal(["3"], Values(restored.Bootstrap, "partly"));
+        Assert.Equal(["5"], Values(restored.Bootstrap, "wholly"));
+        using var consumer = Consumer(restored.Bootstrap, "reader");
+        Assert.Equal(5, consumer.QueryWatermarkOffsets(new("wholly", 0), Librdkafka.Timeout).High.Value);
+    }
+
+    [Fact]
+    public async Task NothingIsWrittenBelowALostMountAndADamagedPointGivesWayToTheOneBefore()
+    {
+        var (store, unmounted) = (_bucket.PathOf("store"), _bucket.PathOf("unmounted"));
+        await using var old = await _bucket.StartAsync("old");
+        var cli = new CommandLine(old.Bootstrap);
+
+        // After its first periodic point, the server is not writing when the store is moved.
+        string[] verify = ["backup", "verify", .. Set(_bucket.Settings)];
+        await Poll.Until(async () => (await InProcess.Try("", verify)).Code == 0, () => old.Errors);
+        await cli.Run($"topic create orders {Tiered}");
+        await cli.Feed("before\n", "produce orders");
+        await InProcess.Run("", "backup", "now", "--http", old.Http);
+
+        await old.Process.Freeze();
+        Directory.Move(store, unmounted);
+        Directory.CreateDirectory(store);
+        old.Process.Thaw();
+        await cli.Feed("meanwhile\n", "produce orders");
+        Assert.Contains("Mount it again", (await InProcess.Try("", "backup", "now", "--http", old.Http)).Errors);
+        Assert.DoesNotContain(_bucket.Objects(), file => Path.GetExtension(file) == ".log");
+        await old.Process.Freeze();
+        Directory.Delete(store, recursive: true);
+        Directory.Move(unmounted, store);
+        old.Process.Thaw();
+        await InProcess.Run("", "backup", "now", "--http", old.Http);
+        Assert.Equal(0, await old.Terminate());
+
+        await File.WriteAllTextAsync(_bucket.Objects("cluster/points")[^1], "");
+        Assert.Contains("With --allow-missing", await _bucket.RestoreAsync("new", code: 1));
+        await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
+        await using var restored = await _bucket.StartAsync("new");
+        Assert.Equal(["before", "meanwhile"], Values(restored.Bootstrap, "orders"));
+    }
+
     [Fact(Explicit = true)]
     public async Task AStuckPartitionFailsTheShutdownAndIsLeftOutOnlyOnRequest()
     {

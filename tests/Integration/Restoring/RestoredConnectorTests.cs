@@ -1,7 +1,11 @@
+using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Backups.Stored;
+using Millrace.Core.Tiering;
 using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
+using Millrace.Tiering;
 using static Millrace.Integration.Restoring.Librdkafka;
 
 namespace Millrace.Integration.Restoring;
@@ -75,6 +79,43 @@ public sealed class RestoredConnectorTests
             () => Values(server.Bootstrap, topic).Any(value => value.Contains(item)), () => server.Errors);
 
         Task<string> RunAsync(string command) => InProcess.Run("", [.. command.Split(' '), "--http", server.Http]);
+    }
+
+    [Fact]
+    public async Task ATableThatASignalHasAddedIsFollowedByAPoint()
+    {
+        PrivatePostgres.Require();
+        await using var postgres = await PrivatePostgres.StartAsync();
+        await postgres.SqlAsync("postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)");
+        using var bucket = new Bucket();
+        await using var server = await bucket.StartAsync("data", "log.remote.storage.enable=true");
+        await File.WriteAllLinesAsync(bucket.PathOf("source.properties"),
+        [
+            "name=shop", .. CdcOf(postgres.Port), "topic.prefix=shop", "slot.name=shop", "table.include.list=public.a",
+        ]);
+        await RunAsync("connector", "create", bucket.PathOf("source.properties"));
+        await postgres.ConfirmedAsync("shop", () => server.Errors);
+        await RunAsync("backup", "now");
+
+        await RunAsync("cdc", "add", "shop", "public.b");
+
+        // The upload interval is longer than the test waits.
+        using var remote = RemoteLocation.Parse(bucket.Url).Open();
+        var store = new BackupStore(new RemoteObjects(remote), keys: null);
+        await Poll.Until(async () => (await Backup.ReadAsync(store)).RowsOf("connect-offsets")
+            .Exists(row => Regex.IsMatch(Encoding.UTF8.GetString(row.Value), @"added[^\]]*public\.b")),
+            () => server.Errors);
+        await server.Kill();
+        Directory.Delete(bucket.PathOf("data"), recursive: true);
+        await bucket.RestoreAsync("data");
+        await server.StartAgain();
+        await postgres.SqlAsync("postgres", "INSERT INTO b VALUES (7)");
+        await Poll.Until(
+            () => TopicReader.Read(server.Bootstrap, TopicReader.Topics(server.Bootstrap, it => it == "shop.public.b"))
+                .Count > 0,
+            () => server.Errors);
+
+        Task<string> RunAsync(params string[] command) => InProcess.Run("", [.. command, "--http", server.Http]);
     }
 
     private static string[] PollingOf(int port) =>

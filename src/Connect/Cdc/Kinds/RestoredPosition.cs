@@ -15,6 +15,9 @@ public static class RestoredPosition
     public static byte[] Marked(byte[] position) =>
         IsMarked(position) || position is not [_, _, .., (byte)'}'] ? position : [.. position[..^1], .. Ending];
 
+    /// <summary>The tables that signals have added to a source. Only its position records them.</summary>
+    public static IEnumerable<string> AddedTablesIn(byte[] position) => CaptureOffset.AddedTablesIn(position);
+
     internal static bool IsMarked(byte[]? position) => position.AsSpan().EndsWith(Ending);
 
     /// <summary>Whether a start passes gaps. The user's own choice, and a source from the past, still stop it.

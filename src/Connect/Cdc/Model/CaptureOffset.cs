@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
@@ -33,6 +34,20 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
         return new(parse(json), SnapshotQueue.FromJson(json[QueueMember]?.AsObject()), new CaptureState(
             stored?["source"] is { } source ? new StoredJson(source) : null,
             stored?["lists"].Deserialize<Dictionary<string, string>>()));
+    }
+
+    /// <summary>The tables that signals have added to a source; none for a value that is no position.</summary>
+    public static IEnumerable<string> AddedTablesIn(byte[] position)
+    {
+        try
+        {
+            return position.AsSpan().IndexOf(Encoding.UTF8.GetBytes(QueueMember)) < 0 ? []
+                : SnapshotQueue.FromJson(JsonNode.Parse(position)?[QueueMember]?.AsObject()).AddedTables;
+        }
+        catch (Exception e) when (IsMalformed(e))
+        {
+            return [];
+        }
     }
 
     /// <summary>The failure for a stored value that is no position of its source.</summary>
