@@ -86,9 +86,13 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             + (type is null ? column.Declared + string.Join(" NULL", rest.Split(" NOT NULL", 2)) : type + rest);
     }
 
-    /// <summary>ON DUPLICATE KEY would update the row that collides in any other unique index.</summary>
-    public override bool CanUpsert(Table table, IReadOnlyList<string> keys) =>
-        table.UniqueKeys.Count == 1 && table.IsUniqueKey(keys);
+    /// <summary>
+    /// ON DUPLICATE KEY would update the row that collides in any other unique index. A pipeline tries it all the same,
+    /// and undoes a collision. It would use up the values of an AUTO_INCREMENT column outside the key.
+    /// </summary>
+    public override bool CanUpsert(Table table, IReadOnlyList<string> keys) => table.UniqueKeys.Count == 1
+        ? table.IsUniqueKey(keys)
+        : Settings.IsPipeline && CanUndoWrites(table) && table.PrimaryKey.ToHashSet().SetEquals(keys);
 
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SELECT @@read_only", cancellation) is [["1" or "ON"]] ? [ReadOnly()] : [];
@@ -169,8 +173,10 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             var isOwner = await ExecuteAsync(begin + (offsets?.Sql ?? "DO 0"), cancellation) == (offsets?.Rows ?? 0);
             foreach (var step in isOwner ? steps : [])
             {
-                if (!await TryInsertAsync(step, cancellation))
-                    await ExecuteAsync(step, cancellation);
+                if (await TryInsertAsync(step, cancellation))
+                    continue;
+                await (step is { Operation: Operation.Upsert, Table.UniqueKeys.Count: > 1 }
+                    ? UpsertByPrimaryKeyAsync(step, cancellation) : ExecuteAsync(step, cancellation));
             }
             if (isOwner)
                 await RequireSameColumnsAsync(steps, cancellation); // the writes have locked the tables' definitions
@@ -213,6 +219,9 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         ViolatesForeignKey = e.Number is 1216 or 1217 or 1451 or 1452,
         ViolatesUniqueKey = e.Number is 1062 or MySqlDialect.OtherKey,
     };
+
+    /// <summary>A rollback does not undo what a trigger has written to a table without transactions.</summary>
+    private static bool CanUndoWrites(Table table) => table.Reactions.All(reaction => reaction.IsForeignKey);
 
     /// <summary>Connects to the first server that is not read-only, or else to the last.</summary>
     private async Task OpenPrimaryAsync(CancellationToken cancellation)
@@ -257,19 +266,38 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     /// </summary>
     private async Task<bool> TryInsertAsync(Step step, CancellationToken cancellation)
     {
-        // A rollback does not undo what a trigger has written to a table without transactions.
-        if (step.Table.Reactions.Any(reaction => !reaction.IsForeignKey) || !_newRows.ShouldTry(step))
+        if (!CanUndoWrites(step.Table) || !_newRows.ShouldTry(step))
             return false;
-        await ExecuteAsync("SAVEPOINT new_rows", cancellation);
+        if (await TryAsync(step with { Operation = Operation.Insert }, IsDuplicate, cancellation))
+            return true;
+        _newRows.MetExistingKey();
+        return false;
+
+        static bool IsDuplicate(MySqlException error) => error.ErrorCode == MySqlErrorCode.DuplicateKeyEntry;
+    }
+
+    /// <summary>After a collision the rows are written one by one, which succeeds or names the true cause.</summary>
+    private async Task UpsertByPrimaryKeyAsync(Step step, CancellationToken cancellation)
+    {
+        if (await TryAsync(step, error => Classify(error)?.Kind == FailureKind.Poison, cancellation))
+            return;
+        if (step.Assigned.Any())
+            await ExecuteAsync(step with { Operation = Operation.Update }, cancellation);
+        await ExecuteAsync(step with { Operation = Operation.InsertMissing }, cancellation);
+    }
+
+    /// <summary>Returns false after an expected error, and then has written nothing.</summary>
+    private async Task<bool> TryAsync(Step step, Predicate<MySqlException> isExpected, CancellationToken cancellation)
+    {
+        await ExecuteAsync("SAVEPOINT attempt", cancellation);
         try
         {
-            await ExecuteAsync(step with { Operation = Operation.Insert }, cancellation);
+            await ExecuteAsync(step, cancellation);
             return true;
         }
-        catch (MySqlException e) when (e.ErrorCode == MySqlErrorCode.DuplicateKeyEntry)
+        catch (MySqlException e) when (isExpected(e))
         {
-            await ExecuteAsync("ROLLBACK TO SAVEPOINT new_rows", cancellation);
-            _newRows.MetExistingKey();
+            await ExecuteAsync("ROLLBACK TO SAVEPOINT attempt", cancellation);
             return false;
         }
     }

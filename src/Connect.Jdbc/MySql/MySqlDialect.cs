@@ -113,7 +113,8 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         {
             Operation.Insert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ")"),
             Operation.Upsert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ") ON DUPLICATE KEY UPDATE "
-                + string.Join(", ", step.Keys.Where(i => step.Columns[i].ComparesLoosely).Select(i => KeyCheck(Name(i)))
+                + string.Join(", ", step.Keys.Select(i => step.Columns[i])
+                    .Where(key => key.ComparesLoosely || step.Table.UniqueKeys.Count > 1).Select(KeyCheck)
                     .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})")))),
             Operation.InsertMissing =>
                 Joined(step.Rows, "", (sql, row) => Values(sql.Append(insert).Append("SELECT "), row)
@@ -188,11 +189,6 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     private static string SameText(string one, string other) =>
         $"CAST(CONVERT({one} USING utf8mb4) AS BINARY) = CAST(CONVERT({other} USING utf8mb4) AS BINARY)";
 
-    /// <summary>An assignment that fails with <see cref="OtherKey"/> if the row has a key that only compares as equal.
-    /// </summary>
-    private static string KeyCheck(string key) =>
-        $"{key} = IF({SameText(key, $"VALUES({key})")}, {key}, (SELECT NULL UNION ALL SELECT NULL))";
-
     /// <summary>The largest unsigned numbers do not fit 64 bits with a sign, so they count as decimals.</summary>
     private static DataType Integer(string name, int bits) =>
         !name.Contains("unsigned", StringComparison.Ordinal) ? new(LogicalKind.Integer) { Bits = bits }
@@ -212,6 +208,17 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         }
         if (sql.Length > 0)
             yield return sql.Append(end).ToString();
+    }
+
+    /// <summary>
+    /// An assignment that fails with <see cref="OtherKey"/> if the row has a key that only compares as equal, or was
+    /// found through another unique index.
+    /// </summary>
+    private string KeyCheck(Column column)
+    {
+        var key = Quote(column.Name);
+        var isSame = column.ComparesLoosely ? SameText(key, $"VALUES({key})") : $"{key} = VALUES({key})";
+        return $"{key} = IF({isSame}, {key}, (SELECT NULL UNION ALL SELECT NULL))";
     }
 
     private StringBuilder Values(StringBuilder sql, Row row)

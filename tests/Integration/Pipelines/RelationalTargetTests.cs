@@ -50,6 +50,27 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         await pipeline.UntilEqualAsync();
     }
 
+    [Theory]
+    [InlineData("mysql")]
+    [InlineData("mariadb")]
+    public async Task AnUpsertNeverChangesTheRowThatItMeetsInAnotherUniqueIndex(string product)
+    {
+        await using var pipeline = await NewAsync(Postgres, product, Shop);
+        await pipeline.ReplicateAsync();
+        await pipeline.Source.RunAsync("INSERT INTO accounts VALUES (5, 'new'); UPDATE accounts SET email = 'e' "
+            + "WHERE id = 4; UPDATE accounts SET email = 'd' WHERE id = 5");
+        await pipeline.UntilEqualAsync(withDdl: false);
+
+        await pipeline.Target.RunAsync("INSERT INTO accounts VALUES (7, 'taken')");
+        await pipeline.Source.RunAsync("INSERT INTO accounts VALUES (8, 'taken')");
+        await pipeline.UntilStatusAsync("\"failed\"");
+
+        var status = await pipeline.CommandAsync(1, "status");
+        Assert.Contains("Duplicate entry 'taken'", status);
+        await RunFixAsync(status);
+        await pipeline.UntilEqualAsync(withDdl: false);
+    }
+
     /// <summary>A trigger gives the answer of Aurora while it is patched.</summary>
     [Fact]
     public async Task ATransactionThatMaintenanceAbortsIsRetried()
