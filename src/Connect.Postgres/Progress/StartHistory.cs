@@ -1,3 +1,4 @@
+using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
 
 namespace Millrace.Connect.Postgres.Progress;
@@ -23,6 +24,9 @@ internal sealed class StartHistory
 
     /// <summary>Disables streaming of in-progress transactions: the server sends each at its commit.</summary>
     public bool NeedsWholeTransactions { get; set; }
+
+    /// <summary>The positions that await a restore point. Frequent reconnects would otherwise confirm none.</summary>
+    public DelayedPositions? Unconfirmed { get; set; }
 
     /// <summary>The one server that all sessions of the attempt use; null until it has been found.</summary>
     public PostgresEndpoint? Server { get; set; }

@@ -344,8 +344,12 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     {
         StatusInterval = TimeSpan.FromMilliseconds(_config[PostgresProperties.StatusUpdateIntervalMs]),
         Confirms = _config[PostgresProperties.LsnFlushMode] != "manual",
-        ConfirmDelay = context.Journal is null ? TimeSpan.Zero : JournalConfirmDelay,
+        ConfirmDelay = context.Journal is null ? UntilBackedUp() : new(() => JournalConfirmDelay),
         NeedsWholeTransactions = history.NeedsWholeTransactions,
         Options = StreamRequest.OptionsOf(_config),
     };
+
+    /// <summary>The slot keeps what a restore would lose, so that the source then continues without a gap.</summary>
+    private DelayedPositions? UntilBackedUp() =>
+        history.Unconfirmed ??= _config.Context.LogHoldTime is { } hold ? new(hold) : null;
 }

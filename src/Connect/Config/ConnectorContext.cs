@@ -20,6 +20,12 @@ public sealed record ConnectorContext
     /// <summary>Whether the server has a store from which it may be restored.</summary>
     public bool IsBackedUp { get; init; }
 
+    /// <summary>
+    /// Returns for how long a source's database is to keep the changes that were read, because the backup lacks them.
+    /// Null unless the backup has every new topic.
+    /// </summary>
+    public Func<TimeSpan>? LogHoldTime { get; init; }
+
     /// <summary>Whether a capture or a view is known to have written all rows of a topic.</summary>
     public Func<string, CancellationToken, Task<bool>> IsRefilled { get; init; } = (_, _) => Task.FromResult(false);
 

@@ -53,6 +53,14 @@ internal sealed class RestoredConnectors
                 + $"'millrace connector resume {name}'.");
         }
 
+        var streams = backup.RowsOf(CatalogTopic.Name).Select(EntryOf).Where(IsStreamOfChanges).ToList();
+        if (streams.Count > 0 && plain.Any(keys => keys.First().CdcPrefix is not null))
+        {
+            Notes.Add($"These streams read change events: {string.Join(", ", streams.Select(it => it?.Name))}. If a "
+                + "source reads its tables again, their views count each row once more. Views of a table that is "
+                + "declared on the same topic stay right.");
+        }
+
         if (plan.StopsConnectors && stored.Count > 0)
         {
             Rows.AddRange(stored.Select(connector => Stopped(connector.Key, connector.First())));
@@ -142,7 +150,8 @@ internal sealed class RestoredConnectors
         else if (first.CdcPrefix is not null)
         {
             Notes.Add($"Source {name} continues from the restore point. If its database no longer has the later "
-                + "changes, it reads the tables again, unless its gap.policy or snapshot.mode forbids that.");
+                + "changes, it reads the tables again, unless its gap.policy or snapshot.mode forbids that. Rows that "
+                + "came and went since the point, as in an outbox, are then missing.");
         }
     }
 
@@ -177,12 +186,18 @@ internal sealed class RestoredConnectors
 
     /// <summary>The topic of an entry in SQL's catalog, if that is a source's view or the sink of one.</summary>
     private static string? TopicOfSource(TableRow entry, Dictionary<string, Dictionary<string, string>> connectors) =>
-        JsonSerializer.Deserialize<CatalogEntry>(entry.Value, JsonSerializerOptions.Web) switch
+        EntryOf(entry) switch
         {
             { SinkInput: not null } sink => connectors.GetValueOrDefault(sink.Name)?.GetValueOrDefault("topics"),
             { Source: not null, Kind: ObjectKind.MaterializedView } view => view.FirstName ?? view.Name,
             _ => null,
         };
+
+    private static CatalogEntry? EntryOf(TableRow row) =>
+        JsonSerializer.Deserialize<CatalogEntry>(row.Value, JsonSerializerOptions.Web);
+
+    private static bool IsStreamOfChanges(CatalogEntry? entry) =>
+        entry is { Kind: ObjectKind.Stream } && entry.Sql.Contains("'debezium-", StringComparison.OrdinalIgnoreCase);
 
     private static string KeyOf(TableRow row) => Encoding.UTF8.GetString(row.Key);
 

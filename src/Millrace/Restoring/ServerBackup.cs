@@ -21,6 +21,9 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
 {
     private static readonly TimeSpan MaxUploadWait = TimeSpan.FromHours(1);
 
+    /// <summary>A store that is down must not fill the disks of the sources' databases.</summary>
+    private static readonly TimeSpan MaxLogHold = TimeSpan.FromMinutes(30);
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly RequestRouter _router;
     private readonly BackupHost _host;
@@ -63,6 +66,10 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
         _stopping.Cancel();
         return _shutdown;
     }
+
+    /// <summary>The age of the last restore point, up to a limit.</summary>
+    public TimeSpan LogHoldTime() =>
+        _host.Tiering.RestorePointAge?.Invoke() is { } age && age < MaxLogHold ? age : MaxLogHold;
 
     public async Task<object> StatusAsync() => await _backup.StatusAsync();
 

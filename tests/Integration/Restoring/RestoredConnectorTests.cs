@@ -86,7 +86,8 @@ public sealed class RestoredConnectorTests
     {
         PrivatePostgres.Require();
         await using var postgres = await PrivatePostgres.StartAsync();
-        await postgres.SqlAsync("postgres", "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)");
+        await postgres.SqlAsync("postgres", "CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); "
+            + "CREATE TABLE b (id int PRIMARY KEY)");
         using var bucket = new Bucket();
         await using var server = await bucket.StartAsync("data", "log.remote.storage.enable=true");
         await File.WriteAllLinesAsync(bucket.PathOf("source.properties"),
@@ -94,7 +95,8 @@ public sealed class RestoredConnectorTests
             "name=shop", .. CdcOf(postgres.Port), "topic.prefix=shop", "slot.name=shop", "table.include.list=public.a",
         ]);
         await RunAsync("connector", "create", bucket.PathOf("source.properties"));
-        await postgres.ConfirmedAsync("shop", () => server.Errors);
+        await Poll.Until(
+            () => TopicReader.Topics(server.Bootstrap, it => it == "shop.public.a").Count > 0, () => server.Errors);
         await RunAsync("backup", "now");
 
         await RunAsync("cdc", "add", "shop", "public.b");
@@ -113,6 +115,63 @@ public sealed class RestoredConnectorTests
         await Poll.Until(
             () => TopicReader.Read(server.Bootstrap, TopicReader.Topics(server.Bootstrap, it => it == "shop.public.b"))
                 .Count > 0,
+            () => server.Errors);
+
+        Task<string> RunAsync(params string[] command) => InProcess.Run("", [.. command, "--http", server.Http]);
+    }
+
+    [Fact]
+    public async Task TheSlotKeepsWhatTheLastPointLacksSoThatEachEventArrivesOnce()
+    {
+        PrivatePostgres.Require();
+        await using var postgres = await PrivatePostgres.StartAsync();
+        await postgres.SqlAsync("postgres", "CREATE TABLE outbox (id int PRIMARY KEY, message text); "
+            + "INSERT INTO outbox VALUES (0, 'first')");
+        using var bucket = new Bucket();
+        var sql = $"127.0.0.1:{FreePort.Next()}";
+        await using var server =
+            await bucket.StartAsync("data", "log.remote.storage.enable=true", $"sql.listeners={sql}");
+        await File.WriteAllLinesAsync(bucket.PathOf("source.properties"),
+        [
+            "name=shop", .. CdcOf(postgres.Port), "topic.prefix=shop", "slot.name=shop",
+            "status.update.interval.ms=100",
+        ]);
+        await RunAsync("connector", "create", bucket.PathOf("source.properties"));
+        await ArrivedAsync("first");
+        await InProcess.Run("", "sql", "--sql", sql,
+            "CREATE STREAM messages (message text) WITH (topic = 'shop.public.outbox', format = 'debezium-json')");
+        await SendAsync("early");
+        var early = await postgres.EndAsync();
+        await Poll.Until(async () =>
+        {
+            await RunAsync("backup", "now");
+            return await HoldsAsync($"confirmed_flush_lsn >= '{early}' FROM pg_replication_slots");
+        }, () => server.Errors);
+
+        await SendAsync("late");
+        await ArrivedAsync("first", "early", "late");
+        var arrivedAt = await postgres.ScalarAsync<string>("postgres", "SELECT now()::text");
+        await Poll.Until(
+            () => HoldsAsync($"reply_time > '{arrivedAt}'::timestamptz + '1 s' FROM pg_stat_replication"),
+            () => "the source sends no status");
+        await server.Kill();
+        await SendAsync("outage");
+        Directory.Delete(bucket.PathOf("data"), recursive: true);
+        Assert.Contains("These streams read change events: messages.", await bucket.RestoreAsync("data"));
+        await server.StartAgain();
+
+        await ArrivedAsync("first", "early", "late", "outage");
+
+        Task SendAsync(string message) => postgres.SqlAsync(
+            "postgres", $"INSERT INTO outbox VALUES (1, '{message}'); DELETE FROM outbox WHERE id = 1");
+
+        Task<bool> HoldsAsync(string condition) =>
+            postgres.ScalarAsync<bool>("postgres", $"SELECT coalesce((SELECT {condition}), false)");
+
+        Task ArrivedAsync(params string[] messages) => Poll.Until(
+            () => TopicReader.Read(server.Bootstrap, TopicReader.Topics(server.Bootstrap, it => it.EndsWith(".outbox")))
+                .SelectMany(record => Regex.Matches(record.Value ?? "", "\"(first|early|late|outage)\""))
+                .Select(match => match.Groups[1].Value).SequenceEqual(messages),
             () => server.Errors);
 
         Task<string> RunAsync(params string[] command) => InProcess.Run("", [.. command, "--http", server.Http]);

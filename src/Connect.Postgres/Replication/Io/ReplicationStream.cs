@@ -47,7 +47,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _interval = timeout > TimeSpan.Zero && timeout / 4 < request.StatusInterval
             ? timeout / 4 + TimeSpan.FromMilliseconds(1) : request.StatusInterval;
         _confirms = request.Confirms;
-        _delayed = request.ConfirmDelay > TimeSpan.Zero ? new DelayedPositions(request.ConfirmDelay) : null;
+        _delayed = request.ConfirmDelay;
         _stored = request.Confirms ? (long)request.Start.Value : 0;
         _received = (long)request.Start.Value;
     }
@@ -69,8 +69,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
         var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
             : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
-        if (request.ConfirmDelay > TimeSpan.Zero && await MayDelayCommitsAsync(connection, cancellation))
-            request = request with { ConfirmDelay = TimeSpan.Zero };
+        if (request.ConfirmDelay is not null && await MayDelayCommitsAsync(connection, cancellation))
+            request = request with { ConfirmDelay = null };
         var timeout = await SilenceWatch.NegotiateTimeoutAsync(connection, cancellation);
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
@@ -250,8 +250,8 @@ internal sealed record StreamRequest(string Slot, string Publication, Lsn Start,
     /// <summary>Whether the connector confirms positions. If false, only another client advances the slot.</summary>
     public bool Confirms { get; init; } = true;
 
-    /// <summary>How long a position has been stored before it is confirmed.</summary>
-    public TimeSpan ConfirmDelay { get; init; }
+    /// <summary>Decides when a stored position is confirmed; null for at once.</summary>
+    public DelayedPositions? ConfirmDelay { get; init; }
 
     /// <summary>Whether to disable streaming of in-progress transactions.</summary>
     public bool NeedsWholeTransactions { get; init; }

@@ -13,7 +13,6 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
 {
     public const string FindingName = "target_ahead";
-    public const string LacksRecords = "the topic does not have all of its records";
     public const int UnknownCount = int.MaxValue;
     private const string Prefix = "/ahead/", Restored = "*", AnyId = "*";
     private const string NotCompared = "the sink has yet to compare them";
@@ -120,11 +119,11 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     private Finding FindingOf(string topics, string obstacle)
     {
         var property = SinkProperties.RestoreRepair.Name;
-        var mayForce = HasKeys && config[SinkProperties.RestoreRepair] != "all"
-            && !obstacle.EndsWith(LacksRecords, StringComparison.Ordinal);
+        var mayForce = HasKeys && config[SinkProperties.RestoreRepair] != "all" && !LastingObstacles.Include(obstacle);
+        var search = HasKeys ? $" ('millrace connector verify {config.Name} --source' names the rows)" : "";
         var cure = obstacle == NotCompared ? "none is needed while the sink and its source run"
             : (mayForce ? $"set {property}=all if the target is to have only the topic's rows. Otherwise " : "")
-                + $"correct the target yourself, and set {SinkProperties.RestoreAccepted.Name}={Number}";
+                + $"correct the target yourself{search}, and set {SinkProperties.RestoreAccepted.Name}={Number}";
         var problem = $"the target may have changes that a restore has lost in {topics}: {obstacle}";
         return new Finding(FindingName, problem, cure) { Severity = Severity.Hint };
     }

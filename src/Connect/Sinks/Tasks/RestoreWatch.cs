@@ -51,7 +51,7 @@ internal sealed class RestoreWatch(ISink sink, SinkContext context, RequestRoute
             if (notes.IsAccepted || topic == context.Config.TransactionTopic)
                 await notes.JudgeAsync(topic, obstacle: null, cancellation);
             else if (!notes.HasKeys)
-                await notes.JudgeAsync(topic, "it keeps every record, and may get some again", cancellation);
+                await notes.JudgeAsync(topic, "it may get records twice, and misses lost ones", cancellation);
             else
                 _due.TryAdd(topic, default);
         }

@@ -71,9 +71,9 @@ internal sealed class TopicRepair(
             positions, rows => mayWrite ? WriteAsync(task, reader, rows, cancellation) : Task.CompletedTask,
             cancellation);
         await task.FlushAsync(isFinal: true, cancellation);
-        var obstacle = tables.Count == 0 ? "the topic has no record that names its table"
-            : tables.Sum(table => table.Different) is > 0 and var count
-                ? $"{count} rows differ, and {Restraint ?? "the sink cannot write them"}"
+        var whyDifferent = mayWrite ? LastingObstacles.CannotWrite : Restraint ?? "old records could undo migrations";
+        var obstacle = tables.Count == 0 ? LastingObstacles.NamesNoTable
+            : tables.Sum(table => table.Different) is > 0 and var count ? $"{count} rows differ, and {whyDifferent}"
             : null;
 
         // A row that cannot be looked up seems to be both missing and extra.
@@ -84,8 +84,8 @@ internal sealed class TopicRepair(
             var reason = Restraint ?? await WhyKeptAsync(task, table, comparison.HasAllKeys, cancellation);
             if (reason is null && reader is IRowRemover remover)
                 await RemoveAsync(remover, table, cancellation);
-            obstacle = table.Extra == 0 ? "its rows cannot be listed"
-                : $"it has {table.Extra} rows that the topic lacks, and {reason ?? "the sink cannot remove them"}";
+            obstacle = table.Extra == 0 ? LastingObstacles.CannotList
+                : $"it has {table.Extra} rows that the topic lacks, and {reason ?? LastingObstacles.CannotRemove}";
         }
 
         return obstacle;
@@ -97,9 +97,9 @@ internal sealed class TopicRepair(
     {
         if (task.TargetOf(table.Name, table.Source) is not { IsRouted: false } name
             || await IsSharedAsync(name, cancellation))
-            return "other topics are written there too";
+            return LastingObstacles.IsShared;
         if (!hasAllKeys || IsEmptied)
-            return RestoreNotes.LacksRecords;
+            return LastingObstacles.LacksRecords;
         if (_isForced)
             return null;
         return sink.KeyOf(context.Config).SettingForDeletions is not null ? "the sink applies no deletions"

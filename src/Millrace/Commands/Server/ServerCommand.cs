@@ -194,7 +194,7 @@ internal static class ServerCommand
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
         var refills = new Refills();
-        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry, refills));
+        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry, refills, backup));
         var login = node.ClientPropertiesOf(null);
         var pipelines = Plugins.PipelinesOf(node);
         var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine)
@@ -253,13 +253,14 @@ internal static class ServerCommand
     }
 
     private static ConnectorContext ContextOf(
-        Node node, BrokerSettings settings, RegistryHost registry, Refills refills) => new()
+        Node node, BrokerSettings settings, RegistryHost registry, Refills refills, ServerBackup? backup) => new()
         {
             Node = node.ClusterId is { } cluster ? $"{cluster}/{settings[BrokerConfigs.NodeId]}" : null,
             Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
             Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
             IsRefilled = refills.IsCompleteAsync,
             IsBackedUp = settings[TieringConfigs.SystemEnable],
+            LogHoldTime = backup is not null && settings[TieringConfigs.TiersNewTopics] ? backup.LogHoldTime : null,
             MasterKeys = settings.MasterKeys,
             OwnRegistry = registry.Open,
         };
