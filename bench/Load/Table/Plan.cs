@@ -35,8 +35,6 @@ internal static class Plan
     public static bool HasPeer { get; } =
         Number("BENCH_ALONE", 0) == 0 && Peers.Find("bin", "kafka-broker") is not null;
 
-    public static string[] PipelineOptions => Number("BENCH_NO_TOPICS", 0) == 0 ? [] : ["--no-topics"];
-
     public static bool Has(string part) => Parts.Length == 0 || Parts.Contains(part);
 
     private static double Number(string name, double otherwise) =>

@@ -37,7 +37,7 @@ internal sealed class PostgresLoad : SinkLoad
 }
 
 /// <summary>Upserts against one LOAD DATA LOCAL of prepared text into a table with the same primary key.</summary>
-internal sealed class MySqlLoad(string product) : SinkLoad
+internal class MySqlLoad(string product) : SinkLoad
 {
     public override string Title => $"{(product == "mysql" ? "MySQL" : "MariaDB")} beside LOAD DATA";
 
@@ -57,6 +57,30 @@ internal sealed class MySqlLoad(string product) : SinkLoad
         var start = Stopwatch.GetTimestamp();
         var loader = new MySqlBulkLoader(connection) { TableName = "bulk_load", SourceStream = text, Local = true };
         Assert.Equal(rows.Count, await loader.LoadAsync());
+        return Stopwatch.GetElapsedTime(start);
+    }
+}
+
+/// <summary>Upserts against INSERTs of prepared text, with a thousand rows each, in one transaction.</summary>
+internal sealed class MySqlInserts() : MySqlLoad("mysql")
+{
+    public override string Title => "MySQL beside bare INSERTs";
+
+    public override async Task<TimeSpan> BulkLoadAsync(
+        SinkTarget target, string topic, IReadOnlyList<ContractRow> rows)
+    {
+        var mysql = (SqlTarget)target;
+        var statements = rows.Select(row => $"('{row.Id}', {row.Seq}, '{row.Name}', '{row.Body}', '{row.Odd}')")
+            .Chunk(1000).Select(values => $"INSERT INTO bulk_load VALUES {string.Join(',', values)}").ToList();
+        await mysql.QueryAsync($"CREATE TABLE IF NOT EXISTS bulk_load LIKE {SqlTarget.TableOf(topic)}");
+        await using var connection = (MySqlConnection)mysql.Connection();
+        await connection.OpenAsync();
+        var start = Stopwatch.GetTimestamp();
+        foreach (var statement in statements.Prepend("BEGIN").Append("COMMIT"))
+        {
+            await using var command = new MySqlCommand(statement, connection);
+            await command.ExecuteNonQueryAsync();
+        }
         return Stopwatch.GetElapsedTime(start);
     }
 }

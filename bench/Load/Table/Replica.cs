@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Confluent.Kafka;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
 using Npgsql;
@@ -11,6 +12,9 @@ internal abstract class Replica(PrivatePostgres source, PrivatePostgres target)
     protected PrivatePostgres Source => source;
 
     protected PrivatePostgres Target => target;
+
+    public static string UrlOf(int port, string database, string user = "postgres") =>
+        $"postgresql://{user}@127.0.0.1:{port}/{database}";
 
     public static async Task RunAsync(PrivatePostgres server, string database, string sql)
     {
@@ -40,33 +44,67 @@ internal abstract class Replica(PrivatePostgres source, PrivatePostgres target)
     /// <summary>Stops or resumes the reading of the source's log.</summary>
     public abstract Task SetEnabledAsync(string database, bool isEnabled);
 
+    /// <summary>Returns when all that it writes beside the target has the source's commits so far.</summary>
+    public virtual Task AwaitOthersAsync(string database) => Task.CompletedTask;
+
     public abstract Task DeleteAsync(string database);
 }
 
 internal sealed class Pipeline(PrivatePostgres source, PrivatePostgres target, MillraceServer server)
     : Replica(source, target)
 {
+    public const string NoTopics = "--no-topics";
+
     public string[] Options { get; init; } = [];
 
     public string TargetUser { get; init; } = "postgres";
 
-    public override Task CopyAsync(string database, string tables) => CommandAsync(server,
-    [
-        "replicate", $"postgresql://postgres@127.0.0.1:{Source.Port}/{database}",
-        $"postgresql://{TargetUser}@127.0.0.1:{Target.Port}/{database}", .. Options,
-    ]);
+    /// <summary>Where it connects to the source and the target.</summary>
+    public (int Source, int Target) Ports { get; init; } = (source.Port, target.Port);
 
-    public override async Task SetEnabledAsync(string database, bool isEnabled)
+    public override async Task CopyAsync(string database, string tables)
     {
-        using var http = new HttpClient();
-        using var response = await http.PutAsync(
-            $"http://{server.Http}/connectors/{database}-source/{(isEnabled ? "resume" : "stop")}", null);
-        response.EnsureSuccessStatusCode();
+        await CommandAsync(server,
+            ["replicate", UrlOf(Ports.Source, database), UrlOf(Ports.Target, database, TargetUser), .. Options]);
+        await AwaitOthersAsync(database);
+    }
+
+    public override Task SetEnabledAsync(string database, bool isEnabled) =>
+        SetEnabledAsync(server, $"{database}-source", isEnabled);
+
+    public Task SetTargetEnabledAsync(string database, bool isEnabled) => SetEnabledAsync(server, database, isEnabled);
+
+    /// <summary>A new tick is in its topic only after all earlier changes are in theirs.</summary>
+    public override async Task AwaitOthersAsync(string database)
+    {
+        if (Options.Contains(NoTopics))
+            return;
+        var tick = await Source.ScalarAsync<long>(database, "INSERT INTO ticks DEFAULT VALUES RETURNING id");
+        using var consumer = new ConsumerBuilder<string, Ignore>(new ConsumerConfig
+        {
+            BootstrapServers = server.Bootstrap,
+            GroupId = "ticks",
+            EnableAutoCommit = false,
+            FetchWaitMaxMs = 10,
+            TopicMetadataRefreshIntervalMs = 50,
+        }).Build();
+        consumer.Assign(new TopicPartitionOffset($"{database}.public.ticks", 0, Offset.Beginning));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(20));
+        while (!consumer.Consume(deadline.Token).Message.Key.Contains($"\"id\":{tick}}}", StringComparison.Ordinal))
+            continue;
     }
 
     public override Task DeleteAsync(string database) => CommandAsync(server, "pipeline", "delete", database);
 
-    public override string ToString() => "millrace replicate";
+    public override string ToString() => string.Join(' ', ["replicate", .. Options]);
+
+    public static async Task SetEnabledAsync(MillraceServer server, string connector, bool isEnabled)
+    {
+        using var http = new HttpClient();
+        using var response =
+            await http.PutAsync($"http://{server.Http}/connectors/{connector}/{(isEnabled ? "resume" : "stop")}", null);
+        response.EnsureSuccessStatusCode();
+    }
 
     public static async Task CommandAsync(MillraceServer server, params string[] arguments)
     {
@@ -90,7 +128,11 @@ internal sealed class Subscription(PrivatePostgres source, PrivatePostgres targe
     public override Task SetEnabledAsync(string database, bool isEnabled) =>
         RunAsync(Target, database, $"ALTER SUBSCRIPTION {database} {(isEnabled ? "ENABLE" : "DISABLE")}");
 
-    public override Task DeleteAsync(string database) => RunAsync(Target, database, $"DROP SUBSCRIPTION {database}");
+    public override async Task DeleteAsync(string database)
+    {
+        await RunAsync(Target, database, $"DROP SUBSCRIPTION {database}");
+        await RunAsync(Source, database, "DROP PUBLICATION everything");
+    }
 
     public override string ToString() => "CREATE SUBSCRIPTION";
 }

@@ -19,6 +19,9 @@ internal sealed class Report
     private readonly long _began = Stopwatch.GetTimestamp();
     private int _disturbed;
 
+    /// <summary>Runs a measurement from code that must block, on a thread without the test's context.</summary>
+    public static Figure[] Wait(Func<Task<Figure[]>> measure) => Task.Run(measure).GetAwaiter().GetResult();
+
     public void Add(Row row)
     {
         _rows.Add(row);

@@ -23,6 +23,7 @@ internal sealed class SinksPart(SinkLoad load, SinkScene scene, ChangeTopic topi
     {
         ["postgresql"] = new PostgresLoad(),
         ["mysql"] = new MySqlLoad("mysql"),
+        ["mysql-inserts"] = new MySqlInserts(),
         ["mariadb"] = new MySqlLoad("mariadb"),
         ["mongodb"] = new MongoLoad(),
         ["s3"] = new S3Load(),

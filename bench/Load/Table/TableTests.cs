@@ -23,8 +23,12 @@ public sealed class TableTests
             Note("tiering-start", await Record.ExceptionAsync(() => TieredStartPart.RunAsync(report)));
         if (Plan.Has("cdc"))
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
-        if (Plan.Has("replicate"))
+        if (Plan.Has("replicate") || Plan.Has("replicate-application"))
             Note("replicate", await Record.ExceptionAsync(() => ReplicatePart.RunAsync(report)));
+        if (Plan.Has("replicate-backlogs") || Plan.Has("replicate-growth"))
+            Note("scaling", await Record.ExceptionAsync(() => ScalingPart.RunAsync(report)));
+        if (Plan.Has("replicate-mysql"))
+            Note("replicate-mysql", await Record.ExceptionAsync(() => MySqlPart.RunAsync(report)));
         if (Plan.Has("cutover"))
             Note("cutover", await Record.ExceptionAsync(() => CutoverPart.RunAsync(report)));
         if (Plan.Has("journal"))

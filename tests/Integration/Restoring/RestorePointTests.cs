@@ -106,7 +106,7 @@ public sealed class RestorePointTests : IDisposable
         await InProcess.Run("", "backup", "now", "--http", old.Http);
         Assert.Equal(0, await old.Terminate());
 
-        await File.WriteAllTextAsync(_bucket.Objects("cluster/points")[^1], "");
+        await File.WriteAllTextAsync(_bucket.Objects("cluster/points")[^1], "", TestContext.Current.CancellationToken);
         Assert.Contains("With --allow-missing", await _bucket.RestoreAsync("new", code: 1));
         await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
         await using var restored = await _bucket.StartAsync("new");

@@ -93,7 +93,7 @@ public sealed class RestoredConnectorTests
         await File.WriteAllLinesAsync(bucket.PathOf("source.properties"),
         [
             "name=shop", .. CdcOf(postgres.Port), "topic.prefix=shop", "slot.name=shop", "table.include.list=public.a",
-        ]);
+        ], TestContext.Current.CancellationToken);
         await RunAsync("connector", "create", bucket.PathOf("source.properties"));
         await Poll.Until(
             () => TopicReader.Topics(server.Bootstrap, it => it == "shop.public.a").Count > 0, () => server.Errors);
@@ -135,7 +135,7 @@ public sealed class RestoredConnectorTests
         [
             "name=shop", .. CdcOf(postgres.Port), "topic.prefix=shop", "slot.name=shop",
             "status.update.interval.ms=100",
-        ]);
+        ], TestContext.Current.CancellationToken);
         await RunAsync("connector", "create", bucket.PathOf("source.properties"));
         await ArrivedAsync("first");
         await InProcess.Run("", "sql", "--sql", sql,

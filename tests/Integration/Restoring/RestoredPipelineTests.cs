@@ -33,7 +33,7 @@ public sealed class RestoredPipelineTests
             CREATE TABLE orders WITH (topic = 'shop.public.orders', format = 'debezium-json');
             CREATE MATERIALIZED VIEW total AS SELECT 'sum=' || sum(price) || ';' AS text FROM orders
             """);
-        await SummedAsync(old);
+        await SummedAsync(postgres, old);
 
         await RunAsync(old, "backup", "now");
         await old.Kill();
@@ -53,7 +53,7 @@ public sealed class RestoredPipelineTests
         Assert.Matches(@"-changelog +1 +20(.|\n)*Source shop continues", await bucket.RestoreAsync("new"));
         await using var restored = await bucket.StartAsync("new");
         await CopiedAsync(restored);
-        await SummedAsync(restored);
+        await SummedAsync(postgres, restored);
         Assert.Matches("(?i)local .*stopped", await RunAsync(restored, "connector", "list"));
 
         // The sink cannot tell its lost row from the one that was there before it.
@@ -74,13 +74,6 @@ public sealed class RestoredPipelineTests
         {
             var rows = await postgres.ScalarAsync<string>("shop", Rows);
             await Poll.Until(async () => await postgres.ScalarAsync<string>("copy", Rows) == rows, () => server.Errors);
-        }
-
-        async Task SummedAsync(MillraceServer server)
-        {
-            var sum = await postgres.ScalarAsync<string>("shop", "SELECT 'sum=' || sum(price) || ';' FROM orders");
-            await Poll.Until(
-                async () => (await SqlAsync(server, "SELECT * FROM total")).Contains(sum), () => server.Errors);
         }
     }
 
@@ -182,7 +175,7 @@ public sealed class RestoredPipelineTests
         [
             "name=mirror", "connector.class=org.apache.kafka.connect.mirror.MirrorSourceConnector", "topics=orders",
             "source.cluster.alias=east", $"source.cluster.bootstrap.servers={source.Bootstrap}", "replication.factor=1",
-        ]);
+        ], TestContext.Current.CancellationToken);
         await RunAsync(source, "backup", "now");
         await source.Kill();
         using var early = await DataBackup.Of(bucket.PathOf("store"));
@@ -234,6 +227,13 @@ public sealed class RestoredPipelineTests
             return states.Split('\n').Count(line => line.Contains("STOPPED")) == 2;
         }, () => states + restored.Errors);
         Assert.False(await postgres.ScalarAsync<bool>("shop", "SELECT bool_or(active) FROM pg_replication_slots"));
+    }
+
+    private static async Task SummedAsync(PrivatePostgres postgres, MillraceServer server)
+    {
+        var sum = await postgres.ScalarAsync<string>("shop", "SELECT 'sum=' || sum(price) || ';' FROM orders");
+        await Poll.Until(
+            async () => (await SqlAsync(server, "SELECT * FROM total")).Contains(sum), () => server.Errors);
     }
 
     private static async Task<PrivatePostgres> StartAsync()

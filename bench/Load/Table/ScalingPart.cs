@@ -1,0 +1,137 @@
+using Millrace.Bench.Compare;
+using Millrace.Integration.Connect;
+using Millrace.Load.Nexmark;
+using Millrace.Shared;
+
+namespace Millrace.Load.Table;
+
+/// <summary>
+/// Measures <c>replicate --no-topics</c> beside itself: over a distance, with a second target and at ten times the
+/// size. It also measures the CPU time of each stage of a backlog.
+/// </summary>
+internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target, Report report)
+{
+    private const string Title = "replicate --no-topics";
+    private const string Rate = "transactions/s", Seconds = "s", Memory = "peak MB";
+
+    public static async Task RunAsync(Report report)
+    {
+        await using var source = await PrivatePostgres.StartAsync(SourceDatabase.Settings);
+        await using var target = await PrivatePostgres.StartAsync(SourceDatabase.Settings);
+        var part = new ScalingPart(source, target, report);
+        if (Plan.Has("replicate-backlogs"))
+            await part.MeasureBacklogsAsync();
+        if (!Plan.Has("replicate-growth"))
+            return;
+        var tables = Math.Max(10, Plan.Rows / 2000);
+        part.AddGrowth($"{tables} tables", [(tables, 100), (tables / 10, 100)]);
+        part.AddGrowth($"{10 * Plan.Rows} rows", [(1, 10 * Plan.Rows), (1, Plan.Rows)]);
+    }
+
+    /// <summary>The CPU seconds of the busiest of some processes of a server, since it began.</summary>
+    private static async Task<double> CpuOfAsync(PrivatePostgres server, string database, string kind) =>
+        (await server.ScalarAsync<int[]>("postgres",
+            $"SELECT array_agg(pid) FROM pg_stat_activity WHERE datname = '{database}' AND backend_type = '{kind}'"))
+        .Where(pid => Directory.Exists($"/proc/{pid}")).Max(pid => new ProcessMeter(pid).CpuSeconds);
+
+    private async Task MeasureBacklogsAsync()
+    {
+        await using var server = await MillraceServer.Start();
+        var workload = Workload.OfApplication(Plan.Rows / 5);
+        await using var database = await SourceDatabase.CreateAsync(source, target, workload);
+        var pipeline = new Pipeline(source, target, server) { Options = [Pipeline.NoTopics] };
+        await database.CopyAsync(pipeline);
+        await database.CatchUpAsync(pipeline); // Lets the server compile the path.
+        await MeasureStagesAsync(database, pipeline, server);
+        await MeasureSecondTargetAsync(database, pipeline, server);
+        await database.EndAsync(pipeline);
+
+        int[] roundTripsMs = [20, 0];
+        var results = report.Alternate(roundTripsMs, ms => Report.Wait(async () =>
+        {
+            using var toSource = new DelayedPort(source.Port, TimeSpan.FromMilliseconds(ms));
+            using var toTarget = new DelayedPort(target.Port, TimeSpan.FromMilliseconds(ms));
+            var distant = new Pipeline(source, target, server)
+            {
+                Options = [Pipeline.NoTopics],
+                Ports = (toSource.Port, toTarget.Port),
+            };
+            await database.CopyAsync(distant);
+            var seconds = await database.CatchUpAsync(distant);
+            await database.EndAsync(distant);
+            return [new(Rate, SourceDatabase.Transactions / seconds)];
+        }));
+        report.Add(Row.Of($"{Title}, backlog with round trips of 20 ms beside none, {Rate}", results, Rate) with
+        {
+            AtLeast = 0.7,
+        });
+    }
+
+    /// <summary>The capture takes the backlog while the target is stopped, and then the target takes it alone.
+    /// </summary>
+    private async Task MeasureStagesAsync(SourceDatabase database, Pipeline pipeline, MillraceServer server)
+    {
+        var (name, meter) = (database.Name, new ProcessMeter(server.Process.Id));
+        var end = await database.WriteBacklogAsync(pipeline);
+        await pipeline.SetTargetEnabledAsync(name, false);
+        var before = meter.CpuSeconds;
+        await pipeline.SetEnabledAsync(name, true);
+        await source.ConfirmedAsync(
+            await source.ScalarAsync<string>(name, "SELECT slot_name::text FROM pg_replication_slots"),
+            () => server.Errors);
+        Add("the source's WAL sender", await CpuOfAsync(source, name, "walsender"));
+        Add("capture and journal", meter.CpuSeconds - before);
+        before = meter.CpuSeconds;
+        await pipeline.SetTargetEnabledAsync(name, true);
+        await database.UntilAsync(end);
+        Add("journal to statements", meter.CpuSeconds - before);
+        Add("the target's session", await CpuOfAsync(target, name, "client backend"));
+
+        void Add(string stage, double seconds) => report.Add(new Row($"{Title}, {stage}, CPU µs per transaction",
+            Spread.Of([1e6 * seconds / SourceDatabase.Transactions]), null));
+    }
+
+    /// <summary>The second target waits for a lock, so it takes no CPU time and falls behind.</summary>
+    private async Task MeasureSecondTargetAsync(SourceDatabase database, Pipeline pipeline, MillraceServer server)
+    {
+        const string Second = "second";
+        var alone = await database.CatchUpAsync(pipeline);
+        await Replica.RunAsync(target, "postgres", $"CREATE DATABASE {Second}");
+        await Pipeline.CommandAsync(server, "replicate", Replica.UrlOf(source.Port, database.Name),
+            Replica.UrlOf(target.Port, Second), "--name", Second, Pipeline.NoTopics);
+        Assert.Equal(1, await source.ScalarAsync<long>("postgres", "SELECT count(*) FROM pg_replication_slots"));
+        await using (await target.HoldAsync(Second, "BEGIN; LOCK TABLE orders"))
+        {
+            var beside = await database.CatchUpAsync(pipeline);
+            report.Add(new Row($"{Title}, backlog with a second target that stands still beside none, {Rate}",
+                Spread.Of([SourceDatabase.Transactions / beside]), Spread.Of([SourceDatabase.Transactions / alone])));
+        }
+
+        await Pipeline.CommandAsync(server, "pipeline", "delete", Second);
+    }
+
+    private void AddGrowth(string size, (int Tables, int Rows)[] sizes)
+    {
+        var results = report.Alternate(sizes, it => Report.Wait(() => CopyAsync(it.Tables, it.Rows)), maxRounds: 1);
+        report.Add(Row.Of($"{Title}, first copy of {size} beside a tenth, s", results, Seconds) with { AtMost = 12 });
+        report.Add(Row.Of($"{Title}, first copy of {size} beside a tenth, {Memory}", results, Memory));
+    }
+
+    private async Task<Figure[]> CopyAsync(int tables, int rows)
+    {
+        var names = Enumerable.Range(0, tables).Select(number => $"t{number}").ToList();
+        var workload = new Workload(
+            "growth",
+            string.Concat(names.Select(name => $"CREATE TABLE {name} (id int PRIMARY KEY, c text);")),
+            string.Concat(names.Select(
+                name => $"INSERT INTO {name} SELECT n, repeat('x', 90) FROM generate_series(1, {rows}) n;")),
+            Transaction: "", names);
+        await using var server = await MillraceServer.Start();
+        await using var database = await SourceDatabase.CreateAsync(source, target, workload);
+        var pipeline = new Pipeline(source, target, server) { Options = [Pipeline.NoTopics] };
+        var seconds = await database.CopyAsync(pipeline);
+        var peak = new ProcessMeter(server.Process.Id).PeakMegabytes;
+        await database.EndAsync(pipeline);
+        return [new(Seconds, seconds), new(Memory, peak)];
+    }
+}
