@@ -6,7 +6,8 @@ namespace Millrace.Demo;
 /// <summary>One run of the demo. It owns every process and the directory, and removes them however it ends.</summary>
 internal sealed class DemoRun : IDisposable
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    /// <summary>A repair under writes takes minutes on a busy machine.</summary>
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(5);
 

@@ -36,6 +36,9 @@ public sealed class PipelinePagesTests(Chromium chromium)
 
         await LinkAsync(page, "Audit log");
         await Expect(page.GetByText("POST /pipelines/shop/cutover")).ToBeVisibleAsync();
+
+        // A page whose session ends can reload itself first, and the next login then returns to that page.
+        await page.GotoAsync($"http://{server.Http}/ui");
         await page.ButtonAsync("Log out");
         await OnlyLookAsync(page, server);
     }

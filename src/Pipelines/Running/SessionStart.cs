@@ -98,6 +98,8 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
 
         cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position");
         var place = cursor.MayRewind ? end : await FindAgainAsync(own, end, cancellation);
+        if (place.Era != end.Era)
+            throw cursor.Rewound("its capture has just continued with the consent of another pipeline");
         await cursor.MoveAsync(place, hasNewState: true, cancellation);
     }
 

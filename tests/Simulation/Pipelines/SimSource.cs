@@ -84,6 +84,9 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
     private ChangeEntry ChangeOf(string table) =>
         new(NamesOf(table), table, new ReadRecord(0, Log.Count, default, null, null, []));
 
+    public ImmutableSortedDictionary<string, long> TablesAt(LogPosition position) =>
+        Log[((Place)position).Index].Tables;
+
     internal sealed class View(SimSource source, int index) : ICopyView
     {
         public ImmutableSortedDictionary<string, long> Rows => source.Log[index].Tables;

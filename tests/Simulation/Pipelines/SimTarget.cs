@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -40,7 +41,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
         _open = _open.RemoveRange(renamed.Except(order.Current).Concat(order.Dropped.Select(it => it.FullName)))
             .SetItems(names.Except(_open.Keys).Select(name => KeyValuePair.Create(name, -1L)));
         await StoreAsync(_claimed with { Tables = _open });
-        return new Copy(this, world, names, (SimSource.View)order.View);
+        return new Copy(this, world, names, order.View.Position);
     }
 
     public ValueTask DisposeAsync() => default;
@@ -67,8 +68,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
             : tables.Remove(before ?? "").SetItem(name, rows);
     }
 
-    private sealed class Copy(SimTarget target, PipelineWorld world, List<string> names, SimSource.View view)
-        : ITableCopy
+    private sealed class Copy(SimTarget target, PipelineWorld world, List<string> names, LogPosition view) : ITableCopy
     {
         public bool RunsBesideWrites => true;
 
@@ -78,7 +78,8 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
         public Task SwitchAsync(CancellationToken cancellation)
         {
-            var rows = world.Bug == PipelineBug.CopyReadsOutsideItsView ? world.Source.Tables : view.Rows;
+            var rows = world.Bug == PipelineBug.CopyReadsOutsideItsView ? world.Source.Tables
+                : world.Source.TablesAt(view);
             return world.Call(() => target._open = target._open.SetItems(rows.Where(it => names.Contains(it.Key))));
         }
 
