@@ -51,6 +51,9 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
     {
         var builder = BuilderOf(Settings.Driver);
 
+        // Only the failed statement tells a lost fence from a refused row.
+        builder.ConnectionStringBuilder.IncludeFailedBatchedCommand = true;
+
         // Npgsql would take a missing password or certificate from the server's own variables and home directory.
         // The pipeline of an earlier release may rely on that.
         var isIsolated = Settings is { IsPipeline: true, IsReleased: false };
