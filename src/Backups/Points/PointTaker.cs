@@ -39,7 +39,7 @@ internal sealed class PointTaker(ClusterReader cluster, BackupStore store, Backu
     /// <param name="onlyIfChanged">Whether to return null if nothing has changed since the last call.</param>
     public async Task<PendingPoint?> TakeAsync(bool onlyIfChanged, CancellationToken cancellation)
     {
-        // Only what is written after this first read has to be read during the pause.
+        // This first read shortens the pause of commits, which then reads only the newer records.
         var ends = await AwaitLeadersAsync(cancellation);
         var offline = Tiered.Except(ends.Keys).ToHashSet();
         if (onlyIfChanged && offline.Count == 0 && _taken == (Image.Topics, TablesVersion, ends.Values.Sum()))

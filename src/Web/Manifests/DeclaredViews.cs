@@ -71,7 +71,7 @@ internal sealed partial class DeclaredViews(ManifestScope scope) : ISectionContr
     private static Declaration Describe(ScriptObject named) =>
         new(ManifestFormat.Views, named.Name, new() { [ManifestFormat.Sql.Name] = named.Text }) { Kind = named.Kind };
 
-    /// <summary>The continuous INSERTs into one target are told apart by their order.</summary>
+    /// <summary>Their order identifies the continuous INSERTs into one target.</summary>
     private static ScriptObject Numbered(ScriptObject found, ICollection<(string, string)> taken)
     {
         var name = found.Name;
