@@ -49,13 +49,18 @@ internal sealed record CopyPlan(TargetState Start)
     }
 
     /// <summary>The state to store at the target's position before the copy changes its tables.</summary>
-    public TargetState Ordered => Names.Union(Migrated)
+    public TargetState Ordered => Names.Union(Migrated).Union(Retired)
         .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
         .Aggregate(Start, (state, same) => state.Order(same, same.Key));
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
     public TargetState Begun => Tables.Aggregate(
         Ordered, (state, table) => state.Change([table.Names.FullName], it => Owned(it, table)));
+
+    /// <summary>The tables that are followed at the target's position, and that the copy may drop or rename.</summary>
+    private IEnumerable<string> Retired => Missed.Where(it => it.RenamesTable).Select(it => it.Before?.FullName)
+        .Concat(Dropped.Select(it => it.FullName)).OfType<string>()
+        .Where(name => Start.Follows(name) && !AtView.Follows(name));
 
     public CopyPlan After(JournalEntry entry) => entry switch
     {

@@ -79,6 +79,8 @@ internal sealed record TargetState
     /// <summary>A table that is not known is new, and the journal has it from its first row.</summary>
     public bool TakesChangesOf(string table) => Tables.GetValueOrDefault(table)?.TakesChanges != false;
 
+    public bool Follows(string table) => Tables.GetValueOrDefault(table)?.Phase == TablePhase.Following;
+
     public TargetState With(string table, TableProgress progress) =>
         this with { Tables = Tables.SetItem(table, progress) };
 

@@ -20,6 +20,11 @@ public sealed class PipelineTests
         Assert.True(violation is null, violation);
     }
 
+    /// <summary>In this seed a copy makes up for a rename, and a deselected table has the old name.</summary>
+    [Fact]
+    public async Task ATableThatACopyRetiresIsNotStoredAsFollowed() =>
+        Assert.Null(await Task.Run(() => Run(800, PipelineBug.None), TestContext.Current.CancellationToken));
+
     [Theory]
     [InlineData("PositionCommitsLater", "differs")]
     [InlineData("CopyReadsOutsideItsView", "differs")]
