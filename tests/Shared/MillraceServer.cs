@@ -45,10 +45,12 @@ internal sealed class MillraceServer : IAsyncDisposable
     /// <summary>The same with what those before it said.</summary>
     public string AllErrors => _former + Errors;
 
-    /// <summary>What MILLRACE_PROGRAM names, else the program as it was built with the tests.</summary>
-    public static string Program { get; } = System.Environment.GetEnvironmentVariable("MILLRACE_PROGRAM")
-        ?? Checkout.File("src", "Millrace", "bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, "net10.0",
-            "millrace");
+    /// <summary>The program as it was built with the tests.</summary>
+    public static string Built { get; } = Checkout.File(
+        "src", "Millrace", "bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, "net10.0", "millrace");
+
+    /// <summary>What MILLRACE_PROGRAM names, else <see cref="Built"/>.</summary>
+    public static string Program { get; } = System.Environment.GetEnvironmentVariable("MILLRACE_PROGRAM") ?? Built;
 
     /// <summary>The program of release 0.2.0, which <c>./dev upgrade</c> builds. Skips the test without it.</summary>
     public static string RequireRelease()

@@ -48,10 +48,12 @@ public sealed class RestInputTests
         Assert.DoesNotContain("hunter2", validated.Text, Exact);
     }
 
+    /// <summary>The tests' composite image loads Npgsql at once. The published program keeps that outside its image.
+    /// </summary>
     [Fact]
     public async Task PluginIsLoadedOnFirstUseAndDescribesItsProperties()
     {
-        await using var server = await MillraceServer.Start();
+        await using var server = await MillraceServer.StartProgram(MillraceServer.Built);
         Assert.Contains("PostgresConnector", (await SendAsync(server, HttpMethod.Get, "connector-plugins", [])).Text);
         Assert.Equal("[]", (await SendAsync(server, HttpMethod.Get, "connectors", [])).Text);
         Assert.Empty(await OptionalAssembliesAsync());
