@@ -8,8 +8,8 @@ using MySqlConnector;
 namespace Millrace.Load.Table;
 
 /// <summary>
-/// Measures <c>replicate --no-topics</c> from MySQL, beside mysqldump and a replica, and to PostgreSQL beside pgloader.
-/// The tables are like those of <see cref="Workload.OfApplication"/>. Each measurement ends with a comparison.
+/// Measures <c>replicate --no-topics</c> from MySQL, beside mysqldump and a replica, and from MariaDB to PostgreSQL
+/// beside pgloader. The tables are like those of <see cref="Workload.OfApplication"/>. Each run ends with a comparison.
 /// </summary>
 internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
 {
@@ -18,11 +18,10 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
     private const string Counts = "SELECT (SELECT count(*) FROM customers) + (SELECT count(*) FROM carts) "
         + "+ (SELECT count(*) FROM orders)";
 
-    private static readonly string[] Settings =
-    [
-        "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=1G",
-        "--innodb-redo-log-capacity=1G",
-    ];
+    private static readonly string[] Durable =
+        ["--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=1G"];
+
+    private static readonly string[] Settings = [.. Durable, "--innodb-redo-log-capacity=1G"];
 
     private static int Orders => Plan.Rows / 4;
 
@@ -37,7 +36,6 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
             KEY (customer), KEY (status, created_at));
         CREATE TABLE carts (id bigint AUTO_INCREMENT PRIMARY KEY, customer bigint, contents json);
         CREATE TABLE ticks (id bigint AUTO_INCREMENT PRIMARY KEY);
-        SET cte_max_recursion_depth = {Orders};
         INSERT INTO customers (email, name, orders, last_seen) {Numbers(Orders / 5)}
             SELECT concat('customer', n, '@example.com'), concat('Customer ', n), 0, now(6) FROM numbers;
         {NewOrders} {Numbers(Orders)} {OrderValues} FROM numbers;
@@ -93,7 +91,7 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
         await target.KillAsync();
         File.Delete(Path.Combine(target.Data, "auto.cnf"));
         await target.BootAsync();
-        await source.ScriptAsync(Schema + Procedure);
+        await source.ScriptAsync($"SET cte_max_recursion_depth = {Orders}; {Schema}{Procedure}");
         var part = new MySqlPart(source, server);
         await part.FollowAsync(Ours, target); // Lets the server compile the path.
         var results =
@@ -108,18 +106,18 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
         });
     }
 
-    /// <summary>pgloader's driver knows only a method of authentication that MySQL 8.4 no longer offers first.
+    /// <summary>The source is MariaDB, because pgloader's driver does not know the collation of MySQL 8's catalog.
     /// </summary>
     private static async Task MeasureMoveAsync(Report report, MillraceServer server)
     {
-        await using var source = await PrivateMySql.StartWithBinlogAsync(
-            "mysql-8.0", [.. Settings, "--default-authentication-plugin=mysql_native_password"]);
+        await using var source = await PrivateMySql.StartWithBinlogAsync("mariadb", Durable);
         await using var postgres = await PrivatePostgres.StartAsync(SourceDatabase.Settings);
-        await source.ScriptAsync(Schema + "CREATE USER copier IDENTIFIED BY 'p'; GRANT ALL ON *.* TO copier");
+        await source.ScriptAsync($"SET max_recursive_iterations = {Orders}; {Schema}"
+            + "CREATE USER copier IDENTIFIED BY 'p'; GRANT ALL ON *.* TO copier");
         var part = new MySqlPart(source, server);
         await part.MoveAsync(Ours, postgres); // Lets the server compile the path.
         var results = report.Alternate([Ours, "pgloader"], side => Report.Wait(() => part.MoveAsync(side, postgres)));
-        report.Add(Row.Of($"{Ours}, MySQL to PostgreSQL, first copy beside pgloader, {Copied}", results, Copied) with
+        report.Add(Row.Of($"{Ours}, MariaDB to PostgreSQL, first copy beside pgloader, {Copied}", results, Copied) with
         {
             AtLeast = 1.5,
         });
