@@ -17,8 +17,7 @@ internal sealed class PrivateMySql : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mysql-");
     private ChildProcess? _process;
 
-    /// <param name="server">A product, or one with a version, such as mysql-8.0.</param>
-    private PrivateMySql(string server) => (Product, _home) = (server.Split('-')[0], TestServers.Require(server));
+    private PrivateMySql(string product, string home) => (Product, _home) = (product, home);
 
     /// <summary>mysql or mariadb.</summary>
     public string Product { get; }
@@ -53,14 +52,14 @@ internal sealed class PrivateMySql : IAsyncDisposable
         product,
         [
             "--log-bin=binlog", "--server-id=1", "--sync-binlog=0", "--default-time-zone=+00:00",
-            .. product != "mariadb" ? ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"]
+            .. product == "mysql" ? ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"]
                 : (string[])["--binlog-format=ROW", "--character-set-server=utf8mb4"],
             .. settings,
         ]);
 
     public static async Task<PrivateMySql> StartAsync(string product, params string[] settings)
     {
-        var server = new PrivateMySql(product) { Settings = settings };
+        var server = new PrivateMySql(product, TestServers.Require(product)) { Settings = settings };
         var template = await Templates.GetOrAdd(product, _ => new(server.InitializeAsync)).Value;
         await ChildProcess.Run("", "cp", "-a", template, server.Data);
         await server.BootAsync();
