@@ -73,6 +73,9 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
 
     public bool KeepsRecords(ConnectorConfig config) => false;
 
+    public IReadOnlyList<string> SourceFields(ConnectorConfig config) =>
+        [.. SourceTable.NameFields.Append("connector").Union(new JdbcSettings(config, flavor).Names.SourceFields)];
+
     public bool HoldsTransactions(ConnectorConfig config) => config[JdbcProperties.OffsetsTable].Length > 0;
 
     public bool FollowsMigrations(ConnectorConfig config) => config[JdbcProperties.MigrationsEnabled];

@@ -21,6 +21,9 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     private MySqlDialect _dialect = new(isMariaDb: false);
     private long _maxPacketBytes;
 
+    /// <summary>A batch, unlike a command, does not take it from its connection.</summary>
+    private int _timeoutSeconds;
+
     public override SqlDialect Dialect => _dialect;
 
     public override string ReactionsRemedy =>
@@ -230,6 +233,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         {
             Password = await Settings.Login.PasswordAsync(cancellation),
         };
+        _timeoutSeconds = (int)options.DefaultCommandTimeout;
         foreach (var (index, (host, port)) in Settings.Url.Servers.Index())
         {
             var isLast = index == Settings.Url.Servers.Count - 1;
@@ -306,17 +310,18 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     {
         foreach (var (part, empty) in (Settings.IsPipeline ? EmptyEnums.Split(step) : null) ?? [(step, [])])
         {
-            await SendAsync(part, sql => empty.Length == 0 || step.Operation == Operation.DeleteOnce
-                ? ExecuteAsync(sql, cancellation) : WriteEmptyEnumsAsync(sql, empty, cancellation));
+            await SendAsync(part, request => empty.Length == 0 || step.Operation == Operation.DeleteOnce
+                ? ExecuteAsync(request, cancellation) : WriteEmptyEnumsAsync(request, empty, cancellation));
         }
     }
 
-    private async Task<int> WriteEmptyEnumsAsync(string sql, string[] columns, CancellationToken cancellation)
+    private async Task<int> WriteEmptyEnumsAsync(List<string> request, string[] columns, CancellationToken cancellation)
     {
         try
         {
-            EmptyEnums.RequireOnly(
-                columns, await RunAsync($"SET sql_mode = '{EmptyEnums.Mode}'; {sql}; SHOW WARNINGS", cancellation));
+            foreach (var sql in request)
+                EmptyEnums.RequireOnly(
+                    columns, await RunAsync($"SET sql_mode = '{EmptyEnums.Mode}'; {sql}; SHOW WARNINGS", cancellation));
             return 0;
         }
         finally
@@ -326,18 +331,18 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         }
     }
 
-    /// <summary>The next statement is written while the server runs the one before.</summary>
-    private async Task SendAsync(Step step, Func<string, Task<int>> run)
+    /// <summary>The next request is written while the server runs the one before.</summary>
+    private async Task SendAsync(Step step, Func<List<string>, Task<int>> run)
     {
         var (running, changed) = (Task.FromResult(0), 0);
         try
         {
-            foreach (var sql in _dialect.Statements(step))
+            foreach (var request in _dialect.Requests(step))
             {
                 changed += await running;
-                if (sql.Length * 3L > _maxPacketBytes && Encoding.UTF8.GetByteCount(sql) + 2 > _maxPacketBytes)
+                if (request.Sum(sql => Encoding.UTF8.GetByteCount(sql) + 2L) > _maxPacketBytes)
                     throw new SinkRecordException($"the row exceeds max_allowed_packet, {_maxPacketBytes} bytes");
-                running = run(sql);
+                running = run(request);
             }
             step.RequireFound(changed + await running);
         }
@@ -345,6 +350,16 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         {
             await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private async Task<int> ExecuteAsync(List<string> request, CancellationToken cancellation)
+    {
+        if (request is [var only])
+            return await ExecuteAsync(only, cancellation);
+        await using var batch = new MySqlBatch(_connection) { Timeout = _timeoutSeconds };
+        foreach (var sql in request)
+            batch.BatchCommands.Add(new MySqlBatchCommand(sql));
+        return await batch.ExecuteNonQueryAsync(cancellation);
     }
 
     private async Task<int> ExecuteAsync(string sql, CancellationToken cancellation)

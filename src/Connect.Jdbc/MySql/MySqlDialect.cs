@@ -20,10 +20,14 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     public const int OtherKey = 1242;
 
     /// <summary>
-    /// Far below the least default of max_allowed_packet, 4 MiB. A batch has several such statements, so that the
-    /// server runs one while the next is written.
+    /// Far below the least default of max_allowed_packet, 4 MiB. A batch has several such requests, so that the server
+    /// runs one while the next is written.
     /// </summary>
-    private const int StatementChars = 128 * 1024;
+    private const int RequestChars = 128 * 1024;
+
+    /// <summary>The parse tree of a longer statement outgrows the processor's cache, which slows the server down.
+    /// </summary>
+    private const int StatementChars = 16 * 1024;
     private const int MaxPlainBytes = 256;
     private const int DeletesAtOnce = 500;
 
@@ -103,31 +107,23 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         !column.ComparesLoosely ? $"{stored} = {given}"
         : $"{stored} = {given} AND {SameText(stored, column.Logical.IsPadded ? $"RTRIM({given})" : given)}";
 
-    /// <summary>The requests for a step, each of one or several statements.</summary>
-    public IEnumerable<string> Statements(Step step)
+    /// <summary>The requests for a step. Each has several texts of one or several statements.</summary>
+    public IEnumerable<List<string>> Requests(Step step)
     {
-        var table = Quote(step.Table.Name);
-        var insert = $"INSERT INTO {table} ({Quote(step.Columns)}) ";
-        string Name(int i) => Quote(step.Columns[i].Name);
-        return step.Operation switch
+        List<string> request = [];
+        var length = 0;
+        foreach (var sql in Statements(step))
         {
-            Operation.Insert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ")"),
-            Operation.Upsert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ") ON DUPLICATE KEY UPDATE "
-                + string.Join(", ", step.Keys.Select(i => step.Columns[i])
-                    .Where(key => key.ComparesLoosely || step.Table.UniqueKeys.Count > 1).Select(KeyCheck)
-                    .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})")))),
-            Operation.InsertMissing =>
-                Joined(step.Rows, "", (sql, row) => Values(sql.Append(insert).Append("SELECT "), row)
-                .Append($" FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {HasKey(row)})"), ";", ""),
-            Operation.Update => Joined(step.Rows, "", (sql, row) => sql.Append($"UPDATE {table} SET ")
-                .AppendJoin(", ", step.Assigned.Select(i => $"{Name(i)} = {row.ConstantAt(i, this)}"))
-                .Append($" WHERE {HasKey(row)}"), ";", ""),
-            Operation.Delete => step.Rows.Chunk(DeletesAtOnce).SelectMany(
-                rows => Joined(rows, $"DELETE FROM {table} WHERE ", (sql, row) => sql.Append(HasKey(row)), " OR ", "")),
-            Operation.DeleteOnce => Joined(
-                step.Rows, "", (sql, row) => sql.Append($"DELETE FROM {table} WHERE {HasKey(row)} LIMIT 1"), ";", ""),
-            _ => [$"DELETE FROM {table}"], // TRUNCATE would commit
-        };
+            request.Add(sql);
+            length += sql.Length;
+            if (length < RequestChars)
+                continue;
+            yield return request;
+            request = [];
+            length = 0;
+        }
+        if (request.Count > 0)
+            yield return request;
     }
 
     protected override string SameValue(Column column, string stored, string given) => column.Logical switch
@@ -208,6 +204,32 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         }
         if (sql.Length > 0)
             yield return sql.Append(end).ToString();
+    }
+
+    private IEnumerable<string> Statements(Step step)
+    {
+        var table = Quote(step.Table.Name);
+        var insert = $"INSERT INTO {table} ({Quote(step.Columns)}) ";
+        string Name(int i) => Quote(step.Columns[i].Name);
+        return step.Operation switch
+        {
+            Operation.Insert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ")"),
+            Operation.Upsert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ") ON DUPLICATE KEY UPDATE "
+                + string.Join(", ", step.Keys.Select(i => step.Columns[i])
+                    .Where(key => key.ComparesLoosely || step.Table.UniqueKeys.Count > 1).Select(KeyCheck)
+                    .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})")))),
+            Operation.InsertMissing =>
+                Joined(step.Rows, "", (sql, row) => Values(sql.Append(insert).Append("SELECT "), row)
+                .Append($" FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {HasKey(row)})"), ";", ""),
+            Operation.Update => Joined(step.Rows, "", (sql, row) => sql.Append($"UPDATE {table} SET ")
+                .AppendJoin(", ", step.Assigned.Select(i => $"{Name(i)} = {row.ConstantAt(i, this)}"))
+                .Append($" WHERE {HasKey(row)}"), ";", ""),
+            Operation.Delete => step.Rows.Chunk(DeletesAtOnce).SelectMany(
+                rows => Joined(rows, $"DELETE FROM {table} WHERE ", (sql, row) => sql.Append(HasKey(row)), " OR ", "")),
+            Operation.DeleteOnce => Joined(
+                step.Rows, "", (sql, row) => sql.Append($"DELETE FROM {table} WHERE {HasKey(row)} LIMIT 1"), ";", ""),
+            _ => [$"DELETE FROM {table}"], // TRUNCATE would commit
+        };
     }
 
     /// <summary>

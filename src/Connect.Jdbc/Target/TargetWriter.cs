@@ -89,7 +89,8 @@ internal sealed class TargetWriter
             throw new ConnectorException(refused);
     }
 
-    public SinkPipeline NewPipeline() => new(Context.Config, Context.Log, _sink, Context.Found);
+    public SinkPipeline NewPipeline() =>
+        new(Context.Config, Context.Log, _sink, Context.Found) { Sources = SharedSources.For(_sink, Context.Config) };
 
     public TargetSchema NewSchema() =>
         new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions), OtherWriterAsync);

@@ -13,7 +13,8 @@ internal sealed class SnapshotEvents(
     ConnectorConfig config, JournalTable table, TableSchema schema, ISourceBlock source, Action<Notice> log)
     : IRecordWriter, ICaptureProgress
 {
-    private const int MaxBatchBytes = 2 << 20;
+    /// <summary>Each garbage collection visits the batches of all of a copy's jobs.</summary>
+    private const int MaxBatchBytes = 1 << 20;
 
     /// <summary>Small events share arrays of this size, which stay out of the large object heap.</summary>
     private const int BlockBytes = 64 * 1024;

@@ -69,6 +69,12 @@ public interface ISink
     /// </summary>
     bool KeepsRecords(ConnectorConfig config) => true;
 
+    /// <summary>
+    /// For a task that needs only an event's operation and rows: the fields of its source block that it reads. The rest
+    /// of the envelope may then be missing, or be that of another event. Null if a task needs the whole event.
+    /// </summary>
+    IReadOnlyList<string>? SourceFields(ConnectorConfig config) => null;
+
     /// <summary>Whether a task follows <see cref="SinkBatch.IsPartial"/>, and commits its offsets with the rows.
     /// </summary>
     bool HoldsTransactions(ConnectorConfig config) => false;

@@ -68,6 +68,18 @@ public sealed record SinkRecord
                     + "change.data.capture.handler to a handler for MongoDB in the MongoDB sink");
     }
 
+    /// <summary>Keeps only the row of an event that writes one, and a source block that other records share.</summary>
+    internal SinkRecord(TopicPartition partition, ReadRecord raw, (Schema? Schema, Value Value) key,
+        (Schema? Schema, Value Value) value, bool takesDocuments, SharedSources? sources)
+        : this(partition, raw, key, value, takesDocuments)
+    {
+        if (sources is null || this is not { Kind: ChangeKind.Upsert, Row: { } row, Source: { } source })
+            return;
+        ValueSchema = row.Schema;
+        Value = Value.Of(row);
+        Source = sources.Like(partition.Topic, source);
+    }
+
     /// <summary>The topic after transforms, which names the table or index.</summary>
     public string Topic { get; init; }
 

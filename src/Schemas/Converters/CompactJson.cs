@@ -3,7 +3,6 @@ using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Json;
 
 namespace Millrace.Schemas.Converters;
 
@@ -24,7 +23,7 @@ internal sealed class CompactJson(Schema schema, bool replaceNull, ConditionalWe
         SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, ' ').Select(control => (byte)control)]);
 
     private readonly Member[] _members =
-        [.. schema.Fields!.Select((field, index) => new Member(field, isFirst: index == 0, replaceNull, readers))];
+        [.. schema.Fields!.Select((field, index) => new Member(field, schema.Labels[index], replaceNull, readers))];
 
     private Value _lastText;
     private Struct? _last;
@@ -172,14 +171,10 @@ internal sealed class CompactJson(Schema schema, bool replaceNull, ConditionalWe
 
     private sealed class Member
     {
-        public Member(Field field, bool isFirst, bool replaceNull, ConditionalWeakTable<Schema, CompactJson> readers)
+        public Member(Field field, byte[] label, bool replaceNull, ConditionalWeakTable<Schema, CompactJson> readers)
         {
             var type = field.Schema;
-            var label = new JsonOutput();
-            label.Raw(isFirst ? ""u8 : ","u8);
-            label.String(field.Name);
-            label.Raw((byte)':');
-            Label = label.ToArray();
+            Label = label;
             Field = field;
             Bits = type.Type switch { "int8" => 8, "int16" => 16, "int32" => 32, "int64" => 64, _ => 0 };
             Kind = type.Type switch

@@ -10,6 +10,7 @@ namespace Millrace.Schemas.Data;
 public sealed record Schema(string Type)
 {
     private Resolution _resolution;
+    private Resolution _labels;
 
     public bool Optional { get; init; }
 
@@ -37,8 +38,22 @@ public sealed record Schema(string Type)
     /// <summary>The logical type, once it is resolved. A copy of the schema does not inherit it.</summary>
     internal object? Resolved
     {
-        get => _resolution.Entry is { } entry && ReferenceEquals(entry.Item1, this) ? entry.Item2 : null;
+        get => _resolution.Of(this);
         set => _resolution = new Resolution(Tuple.Create(this, value));
+    }
+
+    /// <summary>The JSON before each field's value: a comma after the first, the name and a colon.</summary>
+    internal byte[][] Labels
+    {
+        get
+        {
+            if (_labels.Of(this) is byte[][] known)
+                return known;
+            var output = new JsonOutput();
+            byte[][] labels = [.. (Fields ?? []).Select((member, index) => LabelOf(member, index == 0, output))];
+            _labels = new Resolution(Tuple.Create(this, (object?)labels));
+            return labels;
+        }
     }
 
     public static Schema Boolean => new("boolean");
@@ -150,6 +165,15 @@ public sealed record Schema(string Type)
         output.Raw((byte)'}');
     }
 
+    private static byte[] LabelOf(Field field, bool isFirst, JsonOutput output)
+    {
+        output.Clear();
+        output.Raw(isFirst ? ""u8 : ","u8);
+        output.String(field.Name);
+        output.Raw((byte)':');
+        return output.ToArray();
+    }
+
     private static void Child(JsonOutput output, string member, Schema? schema)
     {
         if (schema is null)
@@ -167,6 +191,9 @@ public sealed record Schema(string Type)
     /// <summary>A cached result and the schema that it belongs to. It takes no part in the schema's equality.</summary>
     private readonly record struct Resolution(Tuple<Schema, object?>? Entry)
     {
+        public object? Of(Schema owner) =>
+            Entry is { } entry && ReferenceEquals(entry.Item1, owner) ? entry.Item2 : null;
+
         public bool Equals(Resolution other) => true;
 
         public override int GetHashCode() => 0;

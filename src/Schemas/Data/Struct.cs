@@ -82,13 +82,11 @@ public sealed class Struct
     internal void WriteJson(JsonOutput output)
     {
         output.Raw((byte)'{');
-        var values = Values;
-        for (var i = 0; i < values.Count; i++)
+        var values = Values.AsSpan();
+        var labels = Schema.Labels;
+        for (var i = 0; i < values.Length; i++)
         {
-            if (i > 0)
-                output.Raw((byte)',');
-            output.String(Schema.Fields![i].Name);
-            output.Raw((byte)':');
+            output.Raw(labels[i]);
             values[i].WriteJson(output);
         }
         output.Raw((byte)'}');

@@ -180,10 +180,14 @@ public readonly struct Value : IEquatable<Value>
         }
     }
 
-    /// <summary>Returns an equal one that refers to no reused buffer, and so may be kept beyond its batch.</summary>
+    /// <summary>
+    /// Returns an equal one that refers to no reused buffer, and so may be kept beyond its batch. Nor does it keep a
+    /// far larger record in memory.
+    /// </summary>
     public Value Copy() => _object switch
     {
         BatchBuffer => OfSlice(Kind, Span.ToArray()),
+        byte[] record when record.Length / 16 > Span.Length => OfSlice(Kind, Span.ToArray()),
         Struct members => Of(members.Copy()),
         Value[] items => OfItems(Array.ConvertAll(items, item => item.Copy())),
         KeyValuePair<Value, Value>[] entries =>

@@ -17,10 +17,11 @@ public sealed class JsonOutput
     /// <summary>The buffer of one larger record is not kept for the next.</summary>
     private const int MaxKeptBytes = 32 << 20;
 
-    private static readonly SearchValues<byte> Special = SearchValues.Create(SpecialBytes(0xF0));
-    private static readonly SearchValues<byte> SpecialOrNonAscii = SearchValues.Create(SpecialBytes(0x80));
-    private static readonly SearchValues<char> Plain = SearchValues.Create(
-        [.. Enumerable.Range(0, 0x80).Where(code => !Special.Contains((byte)code)).Select(code => (char)code)]);
+    private static readonly SearchValues<char> Plain = SearchValues.Create(Encoding.ASCII.GetString(PlainBelow(0x80)));
+
+    /// <summary>A search among ASCII bytes is faster than one among any bytes.</summary>
+    private static readonly SearchValues<byte> PlainAscii = SearchValues.Create(PlainBelow(0x80));
+    private static readonly SearchValues<byte> PlainUtf8 = SearchValues.Create(PlainBelow(0xF0));
 
     private byte[] _buffer = new byte[FirstBytes];
     private int _length;
@@ -132,10 +133,10 @@ public sealed class JsonOutput
     /// <summary>Writes a piece of a string value, escaped, without its quotation marks.</summary>
     public void StringPart(ReadOnlySpan<byte> utf8)
     {
-        var special = SpecialOrNonAscii;
+        var plain = PlainAscii;
         while (true)
         {
-            var next = utf8.IndexOfAny(special);
+            var next = utf8.IndexOfAnyExcept(plain);
             if (next < 0)
             {
                 Raw(utf8);
@@ -143,7 +144,7 @@ public sealed class JsonOutput
             }
             Raw(utf8[..next]);
             utf8 = utf8[next..];
-            if (utf8[0] < 0x80 || special == Special)
+            if (utf8[0] < 0x80 || plain == PlainUtf8)
             {
                 utf8 = utf8[Escape(utf8)..];
                 continue;
@@ -151,7 +152,7 @@ public sealed class JsonOutput
 
             // Only text that is not ASCII is validated, once.
             utf8 = ReplaceUnmapped(utf8);
-            special = Special;
+            plain = PlainUtf8;
         }
     }
 
@@ -227,13 +228,7 @@ public sealed class JsonOutput
         Array.Resize(ref _buffer, (int)Math.Min(wanted, Array.MaxLength));
     }
 
-    private static byte[] SpecialBytes(int firstHigh)
-    {
-        var special = new List<byte> { (byte)'"', (byte)'\\' };
-        for (var b = 0; b < 0x20; b++)
-            special.Add((byte)b);
-        for (var b = firstHigh; b <= 0xFF; b++)
-            special.Add((byte)b);
-        return [.. special];
-    }
+    /// <summary>The bytes below a limit that a string has as they are.</summary>
+    private static byte[] PlainBelow(int end) =>
+        [.. Enumerable.Range(' ', end - ' ').Where(code => code is not ('"' or '\\')).Select(code => (byte)code)];
 }

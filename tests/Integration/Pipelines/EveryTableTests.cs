@@ -87,6 +87,28 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
     }
 
     [Theory]
+    [InlineData("mysql")]
+    [InlineData("mariadb")]
+    public async Task WideRowsTakeSeveralStatementsAlsoWithAnEmptyEnumOrNoKey(string product)
+    {
+        const string Rows = """
+            SET sql_mode = '';
+            INSERT INTO notes (mood, body)
+            WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 100)
+            SELECT IF(n % 2, 'glad', 'unknown'), REPEAT(MD5(n), 100) FROM numbers
+            """;
+        const string Query = "SELECT id, mood + 0, MD5(body) FROM notes ORDER BY id";
+        await using var pipeline = await NewAsync(product, product, $"""
+            CREATE TABLE notes (id int AUTO_INCREMENT PRIMARY KEY, mood enum('glad'), body text); {Rows};
+            CREATE TABLE log AS SELECT body FROM notes
+            """);
+        await pipeline.ReplicateAsync();
+        await pipeline.Source.RunAsync(Rows, "UPDATE notes SET body = REVERSE(body)", "DELETE FROM log LIMIT 90");
+        await RequireStreamedAsync(pipeline);
+        Assert.Equal(await pipeline.Source.LinesAsync(Query), await pipeline.Target.LinesAsync(Query));
+    }
+
+    [Theory]
     [InlineData("postgresql", "mysql", "--set-replica-identity")]
     [InlineData("mysql", "postgresql", "--jobs=2")]
     public async Task RowsWithoutAKeyEnterAndLeaveAFilterInAnotherProduct(string from, string to, string option)

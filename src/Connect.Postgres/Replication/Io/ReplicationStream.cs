@@ -99,8 +99,14 @@ internal sealed class ReplicationStream : IAsyncDisposable
                     var start = new Lsn(BinaryPrimitives.ReadUInt64BigEndian(body.Span[1..]));
                     Received(BinaryPrimitives.ReadUInt64BigEndian(body.Span[9..]));
                     frame = new ReplicationFrame(start, default, false, body[25..]);
-                    if (frame.Payload.Span is [(byte)'B', ..] and { Length: >= 17 } begin)
-                        _isServerLate = IsLate(sent: body.Span[17..], committed: begin[9..]);
+                    _isServerLate = frame.Payload.Span switch
+                    {
+                        [(byte)'B', ..] and { Length: >= 17 } begin =>
+                            IsLate(sent: body.Span[17..], committed: begin[9..]),
+                        [(byte)'S', ..] => true, // A block of a transaction in progress has filled the server's memory.
+                        [(byte)'E', ..] => false,
+                        _ => _isServerLate,
+                    };
                     return true;
                 case 'k' when body.Length >= 18:
                     var end = new Lsn(BinaryPrimitives.ReadUInt64BigEndian(body.Span[1..]));

@@ -90,6 +90,9 @@ internal sealed class SinkPipeline(
     /// <summary>The pool that <see cref="Decode"/> fills; null if the sink or a transform may keep records.</summary>
     public BatchBuffers? Buffers { get; } = sink?.KeepsRecords(config) == false && OnlyRoutes(config) ? new() : null;
 
+    /// <summary>Set where records go only to the sink's task, which may not need their envelopes.</summary>
+    public SharedSources? Sources { get; init; }
+
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
     public SinkItem Convert(TopicPartition partition, ReadRecord raw) => Convert(partition, raw, out _);
 
@@ -166,7 +169,7 @@ internal sealed class SinkPipeline(
                 (key, value) = ((changed.KeySchema, changed.Key), (changed.ValueSchema, changed.Value));
             }
             stage = RecordFailure.Put;
-            var record = new SinkRecord(partition, raw, key, value, _takesDocuments)
+            var record = new SinkRecord(partition, raw, key, value, _takesDocuments, Sources)
             {
                 Topic = topic,
                 Timestamp = timestamp,

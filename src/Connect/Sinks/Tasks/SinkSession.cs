@@ -77,7 +77,10 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var isolation = context.Config[SinkProperties.IsolationLevel] == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
             var pipeline = new SinkPipeline(
-                context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null);
+                context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null)
+            {
+                Sources = SharedSources.For(sink, context.Config),
+            };
             var feed = new SinkFeed(router, isolation, pipeline, context.Config[SinkProperties.BatchSize],
                 sink.Buffers ? BufferingQueueBytes : QueueBytes)
             {

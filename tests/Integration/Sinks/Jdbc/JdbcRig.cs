@@ -45,7 +45,7 @@ internal sealed class JdbcRig : IAsyncDisposable
             properties[pair[0]] = pair[1];
         _sink = new JdbcSink(JdbcFlavor.Debezium);
         Config = new SinkPlugin(_sink).Validate(properties);
-        _pipeline = new SinkPipeline(Config, _ => { }, _sink);
+        _pipeline = new SinkPipeline(Config, _ => { }, _sink) { Sources = SharedSources.For(_sink, Config) };
         Connect = () => _sink.ConnectAsync(Config, Cancellation);
     }
 

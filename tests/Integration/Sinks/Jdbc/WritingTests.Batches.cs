@@ -29,6 +29,19 @@ public sealed partial class WritingTests
     }
 
     [Fact]
+    public async Task EachEventOfATableGoesWhereItsOwnSourceSays()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, "collection.name.format=${source.table}_${source.shard}");
+        SinkRecord Of(string id, string shard) => rig.Record(id,
+            $$"""{"after":{"id":"{{id}}"},"source":{"table":"{{rig.Table}}","shard":"{{shard}}"},"op":"c"}""");
+        await rig.WriteAsync(Of("1", "east"), Of("2", "west"), Of("3", "west"));
+        await rig.WriteAsync(Of("4", "west"), Of("5", "east"));
+        Assert.Equal(["1", "5"], await target.LinesAsync($"SELECT id FROM {rig.Table}_east ORDER BY id"));
+        Assert.Equal(["2", "3", "4"], await target.LinesAsync($"SELECT id FROM {rig.Table}_west ORDER BY id"));
+    }
+
+    [Fact]
     public async Task AForeignKeyFollowsAKeyThatChangesBetweenBatches()
     {
         var target = await databases.OfAsync("postgres");

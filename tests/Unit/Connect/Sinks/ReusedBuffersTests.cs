@@ -26,6 +26,17 @@ public sealed class ReusedBuffersTests
     }
 
     [Fact]
+    public void ACopyOfAShortFieldDoesNotKeepItsLargeRecord()
+    {
+        var record = Value.OfJson($$"""{"table":"orders","body":"{{new string('b', 100_000)}}"}""");
+        var copy = record.Entries[0].Value.Copy();
+
+        Assert.Equal("orders", copy.Text);
+        Assert.True(System.Runtime.InteropServices.MemoryMarshal.TryGetArray(copy.Utf8, out var bytes));
+        Assert.Equal("orders".Length, bytes.Array?.Length);
+    }
+
+    [Fact]
     public void NothingOfAReleasedRecordCanBeRead()
     {
         var pipeline = Pipeline();
