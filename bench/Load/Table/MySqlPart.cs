@@ -126,6 +126,28 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
     private static string Numbers(int count) =>
         $"WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < {count})";
 
+    /// <summary>For each table, a query that sums up hashes of its rows, which both products print alike.</summary>
+    private static IEnumerable<string> Digests(bool isPostgres)
+    {
+        (string Table, string Columns)[] rows =
+        [
+            ("customers", $"id, email, name, orders, {Time("last_seen")}"),
+            ("carts", "id, customer, contents"),
+            ("orders", "id, rtrim(token), customer, status, total, currency, items, is_gift, tags, "
+                + $"{Members("details")}, {Time("created_at")}, {Time("updated_at")}"),
+        ];
+        return from row in rows
+               let hash = $"left(md5(concat_ws('|', {row.Columns})), 8)"
+               let number = isPostgres ? $"('x' || {hash})::bit(32)::bigint" : $"CAST(conv({hash}, 16, 10) AS SIGNED)"
+               select $"SELECT sum({number}) FROM {row.Table}";
+
+        string Time(string column) => isPostgres ? $"to_char({column}, 'YYYYMMDDHH24MISSUS')"
+            : $"date_format({column}, '%Y%m%d%H%i%s%f')";
+
+        string Members(string column) => string.Join(", ", ((string[])["street", "city", "weight", "note"]).Select(
+            name => isPostgres ? $"{column}::jsonb ->> '{name}'" : $"json_value({column}, '$.{name}')"));
+    }
+
     private static string UrlOf(PrivateMySql mysql, string login = "root") =>
         $"mysql://{login}@127.0.0.1:{mysql.Port}/shop";
 
@@ -169,14 +191,14 @@ internal sealed class MySqlPart(PrivateMySql source, MillraceServer server)
 
     private async Task<Figure[]> MoveAsync(string side, PrivatePostgres postgres)
     {
-        const string Totals = "SELECT sum(id * customer + 100 * total) FROM orders";
         await Replica.RunAsync(postgres, "postgres", "CREATE DATABASE shop");
         var url = Replica.UrlOf(postgres.Port, "shop");
         var seconds = await SourceDatabase.SecondsOfAsync(() => side == Ours ? ReplicateAsync(url)
             : ChildProcess.Run("", "pgloader", "--root-dir", postgres.SocketDirectory, UrlOf(source, "copier:p"), url));
         var rows = await NumberAsync(source, Counts);
         Assert.Equal(rows, await postgres.ScalarAsync<long>("shop", Counts));
-        Assert.Equal(await NumberAsync(source, Totals), await postgres.ScalarAsync<decimal>("shop", Totals));
+        foreach (var (inMariaDb, inPostgres) in Digests(isPostgres: false).Zip(Digests(isPostgres: true)))
+            Assert.Equal(await NumberAsync(source, inMariaDb), await postgres.ScalarAsync<decimal>("shop", inPostgres));
         if (side == Ours)
             await Pipeline.CommandAsync(server, "pipeline", "delete", "shop");
         await Replica.RunAsync(postgres, "postgres", "DROP DATABASE shop WITH (FORCE)");

@@ -45,15 +45,21 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         await MeasureStagesAsync(database, pipeline, server);
         await MeasureSecondTargetAsync(database, pipeline, server);
         await database.EndAsync(pipeline);
+        MeasureDistance(database, server, Pipeline.NoTopics);
+        MeasureDistance(database, server);
+    }
 
+    private void MeasureDistance(SourceDatabase database, MillraceServer server, params string[] options)
+    {
         int[] roundTripsMs = [20, 0];
+        var pipeline = new Pipeline(source, target, server) { Options = options };
         var results = report.Alternate(roundTripsMs, ms => Report.Wait(async () =>
         {
             using var toSource = new DelayedPort(source.Port, TimeSpan.FromMilliseconds(ms));
             using var toTarget = new DelayedPort(target.Port, TimeSpan.FromMilliseconds(ms));
             var distant = new Pipeline(source, target, server)
             {
-                Options = [Pipeline.NoTopics],
+                Options = options,
                 Ports = (toSource.Port, toTarget.Port),
             };
             await database.CopyAsync(distant);
@@ -61,7 +67,7 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
             await database.EndAsync(distant);
             return [new(Rate, SourceDatabase.Transactions / seconds)];
         }));
-        report.Add(Row.Of($"{Title}, backlog with round trips of 20 ms beside none, {Rate}", results, Rate) with
+        report.Add(Row.Of($"{pipeline}, backlog with round trips of 20 ms beside none, {Rate}", results, Rate) with
         {
             AtLeast = 0.7,
         });
@@ -91,7 +97,8 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
             Spread.Of([1e6 * seconds / SourceDatabase.Transactions]), null));
     }
 
-    /// <summary>The second target waits for a lock, so it takes no CPU time and falls behind.</summary>
+    /// <summary>The second target first works. Then it waits for a lock, so it takes no CPU time and falls behind.
+    /// </summary>
     private async Task MeasureSecondTargetAsync(SourceDatabase database, Pipeline pipeline, MillraceServer server)
     {
         const string Second = "second";
@@ -100,14 +107,15 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         await Pipeline.CommandAsync(server, "replicate", Replica.UrlOf(source.Port, database.Name),
             Replica.UrlOf(target.Port, Second), "--name", Second, Pipeline.NoTopics);
         Assert.Equal(1, await source.ScalarAsync<long>("postgres", "SELECT count(*) FROM pg_replication_slots"));
+        Add("works", await database.CatchUpAsync(pipeline));
+        await Replica.UntilAsync(target, Second, $"max(id) >= {await database.TickAsync()} FROM ticks");
         await using (await target.HoldAsync(Second, "BEGIN; LOCK TABLE orders"))
-        {
-            var beside = await database.CatchUpAsync(pipeline);
-            report.Add(new Row($"{Title}, backlog with a second target that stands still beside none, {Rate}",
-                Spread.Of([SourceDatabase.Transactions / beside]), Spread.Of([SourceDatabase.Transactions / alone])));
-        }
-
+            Add("stands still", await database.CatchUpAsync(pipeline));
         await Pipeline.CommandAsync(server, "pipeline", "delete", Second);
+
+        void Add(string state, double seconds) => report.Add(new Row(
+            $"{Title}, backlog with a second target that {state} beside none, {Rate}",
+            Spread.Of([SourceDatabase.Transactions / seconds]), Spread.Of([SourceDatabase.Transactions / alone])));
     }
 
     private void AddGrowth(string size, (int Tables, int Rows)[] sizes)
