@@ -69,14 +69,18 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
         return RunAsync([(Table.First(), "copy"), .. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
     }
 
-    /// <summary>MILLRACE_TARGETS selects targets, and MILLRACE_ROWS, a regular expression, rows of the table.</summary>
+    // Each converter has a test of its own, because CI runs a share of the explicit tests, and all take too long.
     [Fact(Explicit = true)]
-    public Task EveryCellIsEqualOrRefused()
-    {
-        var selected = Environment.GetEnvironmentVariable("MILLRACE_ROWS") ?? "";
-        var targets = Environment.GetEnvironmentVariable("MILLRACE_TARGETS") ?? AllTargets;
-        return RunAsync([.. Table.Where(row => Regex.IsMatch($"{row}", selected)).Select(row => (row, targets))]);
-    }
+    public Task EveryCellOfJsonIsEqualOrRefused() => RunAllAsync("json", Schemaless);
+
+    [Fact(Explicit = true)]
+    public Task EveryCellOfAvroIsEqualOrRefused() => RunAllAsync("avro");
+
+    [Fact(Explicit = true)]
+    public Task EveryCellOfProtobufIsEqualOrRefused() => RunAllAsync("protobuf");
+
+    [Fact(Explicit = true)]
+    public Task EveryCellOfJsonSchemaIsEqualOrRefused() => RunAllAsync("json-schema");
 
     private static string[] ModesOf(string product) =>
         product switch { "mysql" => Modes, "mongodb" => MongoModes, _ => PostgresModes };
@@ -103,6 +107,15 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
         (column.Family == Family.Decimal && mode.EndsWith("double", StringComparison.Ordinal))
         || (column.Family == Family.Time && mode.StartsWith("connect", StringComparison.Ordinal)
             && column.Type.TrimEnd('[', ']') is "time" or "timestamp" or "time(6)" or "datetime(6)");
+
+    /// <summary>MILLRACE_TARGETS selects targets, and MILLRACE_ROWS, a regular expression, rows of the table.</summary>
+    private Task RunAllAsync(params string[] converters)
+    {
+        var selected = Environment.GetEnvironmentVariable("MILLRACE_ROWS") ?? "";
+        var targets = Environment.GetEnvironmentVariable("MILLRACE_TARGETS") ?? AllTargets;
+        var rows = Table.Where(row => converters.Contains(row.Converter) && Regex.IsMatch($"{row}", selected));
+        return RunAsync([.. rows.Select(row => (row, targets))]);
+    }
 
     private async Task RunAsync(List<(Row Row, string Targets)> rows)
     {
