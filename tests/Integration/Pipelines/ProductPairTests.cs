@@ -131,7 +131,16 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         Assert.Contains("people: 2 rows of the source, 0 differ", await verifying);
         Assert.Contains("visits: 15625 rows of the source, 1 differ", await verifying);
         await server.RunAsync(0, "pipeline", "verify", _name, "--repair");
-        await server.RunAsync(0, "pipeline", "cutover", _name, "--accept", "case-sensitivity");
+        var accepted = "case-sensitivity";
+        if (product == "mariadb")
+        {
+            // MariaDB's JSON is a text with a check, and the target's text takes any value.
+            var refusal = await server.RunAsync(1, "pipeline", "cutover", _name, "--accept", accepted);
+            Assert.Contains("people.doc_check: the target has no counterpart of CHECK (json_valid(`doc`))", refusal);
+            accepted += $",{_name}.people.doc_check";
+            Assert.Contains($"--accept {accepted}'", refusal);
+        }
+        await server.RunAsync(0, "pipeline", "cutover", _name, "--accept", accepted);
         await server.RunAsync(0, "pipeline", "delete", _name);
         Assert.Equal("3 ok 4.99 15625 1", await Postgres.ScalarAsync<string>(_name, "INSERT INTO people (email) "
             + "VALUES ('new') RETURNING concat_ws(' ', id, mood, total, (SELECT count(*) FROM visits), "
