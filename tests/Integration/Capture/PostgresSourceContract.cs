@@ -14,7 +14,7 @@ public sealed class PostgresSourceContract(Servers servers) : SourceContract(ser
             is nameof(RandomKillsLoseNothingAndRepeatNothing) or nameof(PositionsOfTheReleaseContinue)
             or nameof(ReturnFromADiskSnapshotIsAGapAndACrashIsNone);
         Assert.SkipUnless(IsFull || isKills, "MILLRACE_FAULTS is not set, and PostgreSQL's own tests cover the same");
-        return new Source(await PrivatePostgres.StartAsync());
+        return new Source(await PrivatePostgres.LeaseAsync());
     }
 
     internal sealed class Source(PrivatePostgres postgres) : TestSource

@@ -13,7 +13,7 @@ namespace Millrace.Integration.Connect;
 /// A PostgreSQL server of our own in a temporary directory on a free port, as user postgres when we are root. Its
 /// cluster is in UTC and UTF-8; trust authentication.
 /// </summary>
-public sealed class PrivatePostgres : IAsyncDisposable
+public sealed partial class PrivatePostgres : IAsyncDisposable
 {
     private const int MaxAttempts = 50;
 
@@ -44,6 +44,12 @@ public sealed class PrivatePostgres : IAsyncDisposable
         Environment.GetEnvironmentVariable("MILLRACE_POSTGRES") is { Length: > 0 } chosen ? chosen : null;
 
     public string Data => Path.Combine(_directory.FullName, "data");
+
+    /// <summary>By default PostgreSQL 15 copies a database through the WAL, which every slot must then read.</summary>
+    private string CopyStrategy => MajorVersion >= 15 ? "STRATEGY FILE_COPY" : "";
+
+    private int MajorVersion =>
+        int.Parse(File.ReadAllText(Path.Combine(Data, "PG_VERSION")), CultureInfo.InvariantCulture);
 
     /// <summary>The server in the directory that MILLRACE_POSTGRES names, else the newest of the distribution, else the
     /// one in PATH; null if there is none.</summary>
@@ -79,12 +85,8 @@ public sealed class PrivatePostgres : IAsyncDisposable
         return server;
     }
 
-    /// <summary>By default PostgreSQL 15 copies a database through the WAL, which every slot must then read.</summary>
-    public Task CreateDatabaseAsync(string name, string options = "")
-    {
-        var version = int.Parse(File.ReadAllText(Path.Combine(Data, "PG_VERSION")), CultureInfo.InvariantCulture);
-        return SqlAsync("postgres", $"CREATE DATABASE {name} {options} {(version >= 15 ? "STRATEGY FILE_COPY" : "")}");
-    }
+    public Task CreateDatabaseAsync(string name, string options = "") =>
+        SqlAsync("postgres", $"CREATE DATABASE {name} {options} {CopyStrategy}");
 
     public string ConnectionString(string database = "postgres") =>
         $"Host=127.0.0.1;Port={Port};Username=postgres;Database={database};Pooling=false";
@@ -353,7 +355,7 @@ public sealed class PrivatePostgres : IAsyncDisposable
         await Task.WhenAll(output, errors, psql.WaitForExitAsync());
     }
 
-    public async ValueTask DisposeAsync()
+    public async Task DestroyAsync()
     {
         if (_postmaster is { HasExited: false })
         {

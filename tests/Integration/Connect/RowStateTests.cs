@@ -232,7 +232,7 @@ public sealed class RowStateTests(Servers servers) : IDisposable
     private async Task<PrivatePostgres> StartAsync(string sql)
     {
         servers.Require();
-        var postgres = await PrivatePostgres.StartAsync();
+        var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres", sql);
         return postgres;
     }

@@ -184,7 +184,7 @@ public sealed class SnapshotTests(Servers servers)
     public async Task CompositeTypeGetsMoreAttributes()
     {
         servers.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres",
             "CREATE TYPE pair AS (a int, b text); CREATE TABLE t (id int PRIMARY KEY, p pair)");
         var properties = Properties(postgres, "composite");
@@ -448,7 +448,7 @@ public sealed class SnapshotTests(Servers servers)
 
     private static async Task<PrivatePostgres> FilledAsync(int rows)
     {
-        var postgres = await PrivatePostgres.StartAsync();
+        var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres", Workload.Table);
         await postgres.SqlAsync("postgres", string.Format(null, Fill, rows));
         return postgres;

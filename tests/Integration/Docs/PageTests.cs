@@ -204,7 +204,7 @@ public sealed partial class PageTests
         Dictionary<string, string>? replacements = null, string before = "", string? server = null)
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         if (prepare is not null)
             await prepare(postgres);
         await Follow(page, new(replacements ?? []) { ["5432"] = $"{postgres.Port}" }, before, server);

@@ -57,7 +57,7 @@ internal sealed class ValueServers(PrivatePostgres postgres) : IAsyncDisposable
             await (server?.DisposeAsync() ?? default);
     }
 
-    private async Task<PrivateMySql> MySqlAsync() => _mysql ??= await PrivateMySql.StartWithBinlogAsync("mysql");
+    private async Task<PrivateMySql> MySqlAsync() => _mysql ??= await PrivateMySql.LeaseAsync("mysql");
 
     private async Task<MongoTarget> MongoAsync() => _mongo ??= await StoreTarget.StartAsync(new MongoTarget());
 }

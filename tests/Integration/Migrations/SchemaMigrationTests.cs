@@ -126,7 +126,7 @@ public sealed class SchemaMigrationTests(Servers servers)
     [Fact]
     public async Task AMigrationThatMariaDbRefusesRunsOnceTheCauseIsRemoved()
     {
-        await using var mariadb = await PrivateMySql.StartWithBinlogAsync("mariadb");
+        await using var mariadb = await PrivateMySql.LeaseAsync("mariadb");
         var (source, target) = await CreateAsync("mariadb", "mariadb", mariadb);
         await using var rig = await MigrationRig.StartAsync(source, target);
         await target.RunAsync("ALTER TABLE items ADD own int");
@@ -147,7 +147,7 @@ public sealed class SchemaMigrationTests(Servers servers)
     private async Task FollowAsync(string from, string to, bool kills)
     {
         await using var mysql = new[] { from, to }.FirstOrDefault(product => product != "postgresql") is { } product
-            ? await PrivateMySql.StartWithBinlogAsync(product) : null;
+            ? await PrivateMySql.LeaseAsync(product) : null;
         var (source, target) = await CreateAsync(from, to, mysql);
         await source.RunAsync(Family);
         await target.RunAsync(Family);

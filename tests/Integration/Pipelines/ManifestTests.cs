@@ -35,7 +35,7 @@ public sealed class ManifestTests : IAsyncLifetime
     public async Task AFileIsCheckedAppliedChangedAndDeleted()
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         var copy = await CreateDatabasesAsync(postgres);
         var file = FileOf(postgres.Port);
         var refused = await RunAsync(2, "apply", file.Replace("sum(total)", "sum(totl)").Replace("ms: 9", "ms: x"));

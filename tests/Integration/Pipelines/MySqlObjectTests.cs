@@ -36,8 +36,8 @@ public sealed class MySqlObjectTests
     [InlineData("mysql", "mariadb", Explicit = true)]
     public async Task ProgramsFollowAndActOnlyAfterTheCutover(string from, string to)
     {
-        await using var first = await PrivateMySql.StartWithBinlogAsync(from);
-        await using var second = from == to ? null : await PrivateMySql.StartWithBinlogAsync(to);
+        await using var first = await PrivateMySql.LeaseAsync(from);
+        await using var second = from == to ? null : await PrivateMySql.LeaseAsync(to);
         await using var server = await MillraceServer.Start();
         var source = await TestDatabase.CreateAsync(first, "mart");
         var target = await TestDatabase.CreateAsync(second ?? first, "copy");

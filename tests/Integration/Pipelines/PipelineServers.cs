@@ -25,6 +25,6 @@ public sealed class PipelineServers : IAsyncLifetime
     internal Task<PrivatePostgres> PostgresAsync()
     {
         PrivatePostgres.Require();
-        return _postgres ??= PrivatePostgres.StartAsync();
+        return _postgres ??= PrivatePostgres.LeaseAsync();
     }
 }

@@ -140,7 +140,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
     {
         const string State = "SHOW CREATE TABLE customers; SHOW CREATE TABLE `order lines`; "
             + "SELECT * FROM customers ORDER BY id; SELECT * FROM `order lines` ORDER BY code";
-        await using var mysql = await PrivateMySql.StartWithBinlogAsync(product);
+        await using var mysql = await PrivateMySql.LeaseAsync(product);
         await mysql.ScriptAsync("""
             CREATE DATABASE copy;
             CREATE TABLE customers (id bigint unsigned AUTO_INCREMENT PRIMARY KEY, mood enum('sad','ok') DEFAULT 'ok',

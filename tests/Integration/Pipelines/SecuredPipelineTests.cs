@@ -12,7 +12,7 @@ public sealed class SecuredPipelineTests
     public async Task ItVerifiesTheServerNamesMissingPrivilegesAndTakesANewPassword()
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         var authority = Path.Combine(Path.GetDirectoryName(await postgres.EnableTlsAsync())!, "root.crt");
         foreach (var (user, database) in new[] { ("app", "shop"), ("loader", "copy") })
         {

@@ -19,7 +19,7 @@ public sealed class RestoredConnectorTests
     public async Task ASourceContinuesOrIsStoppedWithItsRemedy()
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres", """
             CREATE TABLE orders (id int PRIMARY KEY, item text); INSERT INTO orders VALUES (1, 'tea')
             """);
@@ -85,7 +85,7 @@ public sealed class RestoredConnectorTests
     public async Task ATableThatASignalHasAddedIsFollowedByAPoint()
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres", "CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); "
             + "CREATE TABLE b (id int PRIMARY KEY)");
         using var bucket = new Bucket();
@@ -124,7 +124,7 @@ public sealed class RestoredConnectorTests
     public async Task TheSlotKeepsWhatTheLastPointLacksSoThatEachEventArrivesOnce()
     {
         PrivatePostgres.Require();
-        await using var postgres = await PrivatePostgres.StartAsync();
+        await using var postgres = await PrivatePostgres.LeaseAsync();
         await postgres.SqlAsync("postgres", "CREATE TABLE outbox (id int PRIMARY KEY, message text); "
             + "INSERT INTO outbox VALUES (0, 'first')");
         using var bucket = new Bucket();

@@ -239,7 +239,7 @@ public sealed class RestoredPipelineTests
     private static async Task<PrivatePostgres> StartAsync()
     {
         PrivatePostgres.Require();
-        var postgres = await PrivatePostgres.StartAsync();
+        var postgres = await PrivatePostgres.LeaseAsync();
         foreach (var database in new[] { "shop", "copy" })
         {
             await postgres.CreateDatabaseAsync(database);

@@ -8,8 +8,10 @@ namespace Millrace.Integration.Sinks.Jdbc;
 /// <summary>
 /// A MySQL or MariaDB server in a temporary directory on a free loopback port, with the database shop.
 /// </summary>
-internal sealed class PrivateMySql : IAsyncDisposable
+internal sealed partial class PrivateMySql : IAsyncDisposable
 {
+    private const string CreateShop = "CREATE DATABASE shop CHARACTER SET utf8mb4";
+
     /// <summary>Initialised data directories by product. Copying one is much faster than making it.</summary>
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Templates = new();
 
@@ -65,7 +67,7 @@ internal sealed class PrivateMySql : IAsyncDisposable
         await server.BootAsync();
         await using var connection = server.Connection("");
         await connection.OpenAsync();
-        await using var create = new MySqlCommand("CREATE DATABASE shop CHARACTER SET utf8mb4", connection);
+        await using var create = new MySqlCommand(CreateShop, connection);
         await create.ExecuteNonQueryAsync();
         return server;
     }
@@ -119,7 +121,7 @@ internal sealed class PrivateMySql : IAsyncDisposable
         _process = null;
     }
 
-    public async ValueTask DisposeAsync()
+    public async Task DestroyAsync()
     {
         await KillAsync();
         _directory.Delete(recursive: true);
