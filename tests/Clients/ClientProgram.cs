@@ -40,10 +40,11 @@ internal sealed record ClientProgram(string Program, string[] Arguments, Func<Me
     /// <summary>Skips the test where the language's client is absent.</summary>
     public static ClientProgram Of(string language) => language switch
     {
-        KafkaPython => new("/usr/bin/python3", [Source("py", "client.py")], HasPayloadAndHeaders),
-        ConfluentPython => new("/usr/bin/python3", [Source("py", "confluent.py")], _ => true),
-        KafkaJs => new("node", [Source("js", "client.js")], HasHeaders),
-        Platformatic => new("node", PlatformaticArguments(), HasHeaders),
+        KafkaPython => new(SystemPrograms.RequirePython("kafka"), [Source("py", "client.py")], HasPayloadAndHeaders),
+        ConfluentPython =>
+            new(SystemPrograms.RequirePython("confluent_kafka"), [Source("py", "confluent.py")], _ => true),
+        KafkaJs => new(SystemPrograms.RequireNode(), [Source("js", "client.js")], HasHeaders),
+        Platformatic => new(SystemPrograms.RequireNode(), PlatformaticArguments(), HasHeaders),
         Java => new("env", Shared.Java.Command("Client"), _ => true),
         _ => throw new ArgumentException($"there is no client '{language}'"),
     };

@@ -9,7 +9,7 @@ namespace Millrace.Shared;
 /// </summary>
 internal sealed class MillraceCluster : IAsyncDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-");
+    private readonly DirectoryInfo _folder;
     private readonly string[] _settings;
     private int _folders;
 
@@ -17,6 +17,8 @@ internal sealed class MillraceCluster : IAsyncDisposable
     /// <param name="settings">Further lines of every node's file.</param>
     public MillraceCluster(params string[] settings)
     {
+        SystemPrograms.Require("etcd");
+        _folder = Directory.CreateTempSubdirectory("millrace-");
         _settings = settings;
         var ports = Enumerable.Range(0, 3).Select(_ => FreePort.Next()).ToList();
         Voters = string.Join(',', ports.Select((port, i) => $"{i + 1}@127.0.0.1:{port}"));

@@ -10,7 +10,12 @@ internal static class Peers
         : Checkout.File("..", "shared", "peers");
 
     /// <summary>One of the peers' programs; skips the test where they are absent.</summary>
-    public static string Program(string name) => Require("bin", name);
+    public static string Program(string name)
+    {
+        var path = Require("bin", name);
+        SystemPrograms.Require("javac");
+        return path;
+    }
 
     /// <summary>A file or folder of the peers; skips the test where they are absent.</summary>
     public static string Require(params ReadOnlySpan<string> names)

@@ -28,6 +28,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
     [MemberData(nameof(Seeds))]
     public async Task ACopyHasEachRecordOnceAndInOrder(int seed)
     {
+        SystemPrograms.RequirePython("confluent_kafka");
         await using var server = await MillraceServer.Start("--set", "num.partitions=1");
         var written = await Write(server.Bootstrap, from: 0);
         var random = new Random(seed);
