@@ -1,3 +1,4 @@
+using System.Globalization;
 using Millrace.Integration;
 using Xunit.Sdk;
 using Xunit.v3;
@@ -10,17 +11,20 @@ namespace Millrace.Integration;
 /// </summary>
 internal sealed class LongestFirst : ITestCollectionOrderer
 {
-    private static readonly string[] Long =
-    [
-        ".ShareGroupTests", ".BenchTests",
-        ".ChaosTests", ".PageTests", ".GoldenTests", "Clusters", ".Cluster.", ".SnapshotTests", ".ProgramTests",
-        ".DamageTests", "Contract", "SharedMongo", "BinlogServers", ".IcebergTests", ".SampleTests",
-    ];
-
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
-        where T : ITestCollection =>
-    [
-        .. testCollections.OrderByDescending(collection =>
-            Long.Any(name => collection.TestCollectionDisplayName.Contains(name, StringComparison.Ordinal))),
-    ];
+        where T : ITestCollection
+    {
+        var secondsByClass = File.ReadLines(Checkout.File("tests", "cpu-seconds.txt"))
+            .Where(line => !line.StartsWith('#'))
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .ToLookup(
+                fields => "Millrace." + Path.GetFileNameWithoutExtension(fields[1]),
+                fields => double.Parse(fields[0], CultureInfo.InvariantCulture));
+        return [.. testCollections.OrderByDescending(Seconds)];
+
+        // A declared collection has several classes. The display name of any other has the name of its one class.
+        double Seconds(T collection) => collection.TestCollectionClassName is not null
+            ? double.MaxValue
+            : collection.TestCollectionDisplayName.Split(' ').SelectMany(word => secondsByClass[word]).Sum();
+    }
 }

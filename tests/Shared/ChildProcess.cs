@@ -63,6 +63,9 @@ internal sealed partial class ChildProcess : IAsyncDisposable
         // The program would take the test run's own variables, such as KAFKA_PEERS, for settings.
         foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())
             start.Environment.Remove(name);
+
+        // ./test charges the program's CPU time to the running test of this class.
+        start.Environment["STARTED_BY_TEST_CLASS"] = TestContext.Current.TestClass?.TestClassName;
         return new ChildProcess(Process.Start(start)!);
     }
 

@@ -10,10 +10,6 @@ public sealed class PostgresSourceContract(Servers servers) : SourceContract(ser
     private protected override async Task<TestSource> NewSourceAsync()
     {
         PrivatePostgres.Require();
-        var isKills = TestContext.Current.TestMethod?.MethodName
-            is nameof(RandomKillsLoseNothingAndRepeatNothing) or nameof(PositionsOfTheReleaseContinue)
-            or nameof(ReturnFromADiskSnapshotIsAGapAndACrashIsNone);
-        Assert.SkipUnless(IsFull || isKills, "MILLRACE_FAULTS is not set, and PostgreSQL's own tests cover the same");
         return new Source(await PrivatePostgres.LeaseAsync());
     }
 

@@ -15,7 +15,7 @@ namespace Millrace.Integration.Capture;
 /// </summary>
 public abstract class SourceContract(Servers servers)
 {
-    private protected static bool IsFull => Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
+    private static bool IsFull => Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
 
     private static int Seed => int.TryParse(Environment.GetEnvironmentVariable("MILLRACE_SEED"), out var n) ? n : 1;
 

@@ -21,9 +21,8 @@ public sealed class DeploymentTests
 
         """;
 
-    private const string NoHelm = "there is no Helm: ./test gets it where there is micromamba";
+    private static string Helm => TestServers.Require("helm", "bin/helm");
 
-    private static readonly string Helm = Checkout.File("tests", "Integration", "obj", "helm", "bin", "helm");
     private static readonly string Chart = Checkout.File("deploy", "helm", "millrace");
 
     [Fact]
@@ -124,7 +123,6 @@ public sealed class DeploymentTests
     [InlineData("http.listeners: 'https://0.0.0.0:8083', ssl.client.auth: required", "have no certificate")]
     public async Task TheChartRefusesSettingsThatCannotWork(string settings, string message)
     {
-        Assert.SkipUnless(File.Exists(Helm), NoHelm);
         await using var helm = ChildProcess.Start(Helm, "template", "shop", Chart, "--values", "-");
         await helm.Input.WriteAsync($"settings: {{{settings}}}");
         helm.Input.Close();
@@ -135,7 +133,6 @@ public sealed class DeploymentTests
 
     internal static Task<string> Render(string values)
     {
-        Assert.SkipUnless(File.Exists(Helm), NoHelm);
         return ChildProcess.Run(values, Helm, "template", "shop", Chart, "--namespace", "default", "--values", "-");
     }
 

@@ -59,10 +59,8 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
     /// the test where it can't run.</summary>
     public static string Newest()
     {
-        var binaries = Chosen ?? Environment.GetEnvironmentVariable("MILLRACE_NEWEST_POSTGRES")
-            ?? Checkout.File("tests", "Integration", "obj", "postgresql", "bin");
+        var binaries = Chosen ?? TestServers.Require("postgresql", "bin");
         var server = Path.Combine(binaries, "postgres");
-        Assert.SkipUnless(File.Exists(server), "there is no PostgreSQL 18: ./test gets it where there is micromamba");
         var start = Owner(server, ["--version"]);
         start.RedirectStandardOutput = true;
         using var version = Process.Start(start)!;
@@ -77,7 +75,8 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
     public static async Task<PrivatePostgres> StartAsync(
         string settings = "", string? binaries = null, string? locales = null)
     {
-        binaries ??= Binaries() ?? throw new InvalidOperationException("no PostgreSQL server is installed");
+        binaries ??= Binaries();
+        Assert.SkipWhen(binaries is null, "no PostgreSQL server is installed");
         var template = await Templates.GetOrAdd(binaries, key => new(() => InitializeAsync(key))).Value;
         var server = new PrivatePostgres(binaries, await NewDirectoryAsync(), settings) { Locales = locales };
         await RunAsync("cp", ["-a", template, server.Data]);

@@ -133,8 +133,7 @@ public sealed partial class PageTests
     [Fact]
     public Task ReferenceRestApi() => FollowWithPostgres("reference/rest-api", MakeShop, server: "");
 
-    /// <summary>With the package for this machine, as it is published, under systemd. <c>./dev full</c> runs it.
-    /// </summary>
+    /// <summary>With the package for this machine, as it is published, under systemd.</summary>
     [Fact(Explicit = true)]
     public async Task OperateInstall()
     {

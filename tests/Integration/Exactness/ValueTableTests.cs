@@ -69,7 +69,7 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
         return RunAsync([(Table.First(), "copy"), .. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
     }
 
-    // Each converter has a test of its own, because CI runs a share of the explicit tests, and all take too long.
+    // Each converter has a test of its own, so that an interrupted run need not repeat them all.
     [Fact(Explicit = true)]
     public Task EveryCellOfJsonIsEqualOrRefused() => RunAllAsync("json", Schemaless);
 

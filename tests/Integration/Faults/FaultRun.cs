@@ -15,9 +15,6 @@ internal static class FaultRun
 
     public static int Rounds(int shortForm, int fullForm) => Form == "full" ? fullForm : Number(Form) ?? shortForm;
 
-    /// <summary>Skips a test that only <c>./dev full</c> runs.</summary>
-    public static void RequireLongForm() => Assert.SkipWhen(Form is null, "MILLRACE_FAULTS is not set");
-
     /// <summary>Runs an action for each seed in turn; what fails says which seed it was.</summary>
     public static async Task Each(int rounds, Func<Random, Task> round)
     {

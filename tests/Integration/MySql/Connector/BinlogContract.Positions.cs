@@ -110,7 +110,6 @@ public abstract partial class BinlogContract
     [Fact]
     public async Task FailoverContinuesByGtidsAndReportsLostTransactions()
     {
-        RequireFull();
         _servers.Require();
         await using var primary = await PrivateMySql.StartWithBinlogAsync(_product, _settings);
         await using var replica = await PrivateMySql.StartWithBinlogAsync(
@@ -179,7 +178,6 @@ public abstract partial class BinlogContract
     public async Task GtidModeThatChangesDuringAStopIsAGap()
     {
         Assert.SkipWhen(HasGtids, "the server must start without GTIDs");
-        RequireFull();
         _servers.Require();
         await using var server = await PrivateMySql.StartWithBinlogAsync(_product, _settings);
         await using var source = await MySqlTestSource.CreateAsync(server);

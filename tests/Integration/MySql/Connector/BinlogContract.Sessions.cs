@@ -170,7 +170,6 @@ public abstract partial class BinlogContract
     [Fact]
     public async Task StoppedReplicaIsReported()
     {
-        RequireFull();
         _servers.Require();
         await using var primary = await PrivateMySql.StartWithBinlogAsync(_product, _settings);
         await using var replica = await PrivateMySql.StartWithBinlogAsync(
@@ -196,7 +195,6 @@ public abstract partial class BinlogContract
     [Fact]
     public async Task OverrideAndSignalTableAreFoundInAnyCaseIfTheServerIgnoresIt()
     {
-        RequireFull();
         _servers.Require();
         Assert.SkipUnless(_product == "mariadb", "MySQL takes lower_case_table_names only when it is initialized");
         await using var server = await PrivateMySql.StartWithBinlogAsync(_product, "--lower-case-table-names=1");

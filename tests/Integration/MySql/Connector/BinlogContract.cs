@@ -11,20 +11,6 @@ namespace Millrace.Integration.MySql.Connector;
 /// </summary>
 public abstract partial class BinlogContract : SourceContract
 {
-    /// <summary>MySQL is slow to start and to run DDL, so only these tests use it outside the long form.</summary>
-    private static readonly string[] OftenOnMySql =
-    [
-        nameof(EventsHaveTheColumnsOfTheirTimeAlsoAfterAStop), nameof(XaRowsComeAtTheirCommitOrNever),
-        nameof(GapIsReportedAndAResyncRepairsIt), nameof(UsersSqlRunsAsInAClientAndKeepsItsOwnTypes),
-    ];
-
-    /// <summary>These restart servers or keep them busy, and run only in the long form.</summary>
-    private static readonly string[] Costly =
-    [
-        nameof(SnapshotUnderLoadJoinsTheStream), nameof(TransactionLargerThanMemorySurvivesALostConnection),
-        nameof(StoppedReplicaIsReported),
-    ];
-
     private readonly Servers _servers;
     private readonly LazyMySql _server;
     private readonly string _product;
@@ -38,9 +24,6 @@ public abstract partial class BinlogContract : SourceContract
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     private protected override async Task<TestSource> NewSourceAsync() => await DatabaseAsync();
-
-    private static void RequireFull() => Assert.SkipUnless(
-        Environment.GetEnvironmentVariable("MILLRACE_FAULTS") is not null, "MILLRACE_FAULTS is not set");
 
     /// <summary>Starts a connector that must fail, and returns its error.</summary>
     private static async Task<ConnectorException> FailureAsync(SourceRig rig, bool starts = true)
@@ -70,9 +53,6 @@ public abstract partial class BinlogContract : SourceContract
     private async Task<MySqlTestSource> DatabaseAsync(params string[] statements)
     {
         _servers.Require();
-        var test = TestContext.Current.TestMethod!.MethodName;
-        if (_product == "mysql" ? !(HasGtids && OftenOnMySql.Contains(test)) : Costly.Contains(test))
-            RequireFull();
         var source = await MySqlTestSource.CreateAsync(await _server.StartAsync(_product, _settings));
         if (statements.Length > 0)
             await source.SqlAsync(statements);

@@ -1,5 +1,4 @@
 using Millrace.Integration.Connect;
-using Millrace.Integration.Faults;
 
 namespace Millrace.Integration.Sinks.Jdbc;
 
@@ -23,9 +22,6 @@ public sealed class MySqlUpsertContract(Servers servers) : SinkContract(servers)
 
 public sealed class MariaDbInsertContract(Servers servers) : SinkContract(servers)
 {
-    protected override async Task<SinkTarget> StartTargetAsync()
-    {
-        FaultRun.RequireLongForm();
-        return new MySqlTarget(await PrivateMySql.StartAsync("mariadb"), Delivery.AppendOnly);
-    }
+    protected override async Task<SinkTarget> StartTargetAsync() =>
+        new MySqlTarget(await PrivateMySql.StartAsync("mariadb"), Delivery.AppendOnly);
 }

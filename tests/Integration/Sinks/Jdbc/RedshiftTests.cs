@@ -1,7 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Sinks;
 using Millrace.Integration.Connect;
-using Millrace.Integration.Faults;
 
 namespace Millrace.Integration.Sinks.Jdbc;
 
@@ -10,7 +9,6 @@ public sealed class RedshiftStandInContract(Servers servers) : SinkContract(serv
 {
     protected override async Task<SinkTarget> StartTargetAsync()
     {
-        FaultRun.RequireLongForm();
         var minio = await PrivateMinio.StartAsync();
         return new Target(await PrivatePostgres.StartAsync(), minio);
     }

@@ -12,7 +12,7 @@ public sealed class MongoContract(Servers servers) : SinkContract(servers)
     protected override async Task<SinkTarget> StartTargetAsync() => await StoreTarget.StartAsync(new MongoTarget());
 }
 
-/// <summary>The contract for the servers that take long to start, or that ./test does not install.</summary>
+/// <summary>The contract for the servers that take long to start, or that CI does not install.</summary>
 public sealed class LongStoreContracts(Servers servers)
 {
     [Fact(Explicit = true)]

@@ -1,5 +1,4 @@
 using Millrace.Integration.Connect;
-using Millrace.Integration.Faults;
 
 namespace Millrace.Integration.Sinks.Warehouses;
 
@@ -7,7 +6,6 @@ public sealed class BigQueryUpsertContract(Servers servers) : SinkContract(serve
 {
     protected override async Task<SinkTarget> StartTargetAsync()
     {
-        FaultRun.RequireLongForm();
         var fake = new FakeBigQuery();
         await fake.StartAsync();
         return new BigQueryTarget(Delivery.Keyed, fake.Properties, fake);
@@ -18,7 +16,6 @@ public sealed class BigQueryAppendContract(Servers servers) : SinkContract(serve
 {
     protected override async Task<SinkTarget> StartTargetAsync()
     {
-        FaultRun.RequireLongForm();
         var fake = new FakeBigQuery();
         await fake.StartAsync();
         return new BigQueryTarget(Delivery.AppendOnly, fake.Properties, fake);
@@ -29,7 +26,6 @@ public sealed class SnowflakeContract(Servers servers) : SinkContract(servers)
 {
     protected override async Task<SinkTarget> StartTargetAsync()
     {
-        FaultRun.RequireLongForm();
         var fake = new FakeSnowflake();
         await fake.StartAsync();
         return new SnowflakeTarget(fake.Properties, fake);
