@@ -85,7 +85,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Equal(["users:1"], (string[])(await redis.Database.ExecuteAsync("KEYS", "*"))!);
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task MySqlPasses()
     {
         var database = await TestDatabase.CreateAsync(await binlogs.GetAsync("mysql"), _name);
@@ -93,7 +93,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty(await database.LinesAsync("SHOW TABLES"));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task MongoPasses()
     {
         await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
@@ -101,7 +101,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty(await (await mongo.Database.ListCollectionNamesAsync(null, Token)).ToListAsync(Token));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task ClickHousePasses()
     {
         await using var click = await StoreTarget.StartAsync(new ClickHouseTarget());
@@ -109,7 +109,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty((await click.QueryAsync("SHOW TABLES")).Trim());
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task OpenSearchPasses()
     {
         await using var search = await StoreTarget.StartAsync(new SearchTarget());
@@ -117,7 +117,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.DoesNotContain("millrace", $"{await search.SendAsync(HttpMethod.Get, "_alias?expand_wildcards=all")}");
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task IcebergPasses()
     {
         await using var lake = await PrivateSeaweed.StartAsync();
@@ -127,7 +127,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty(await lake.PythonAsync("""for t in catalog.list_tables('lake'): print('{"t": "%s"}' % t[1])"""));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task RedshiftsStandInLacksOnlyVarbyteAndSuper()
     {
         var database = await NewPostgresAsync();
@@ -140,7 +140,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty(await database.LinesAsync("SELECT tablename FROM pg_tables WHERE schemaname = 'public'"));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task BigQuerysStandInPasses()
     {
         await using var fake = new FakeBigQuery();
@@ -150,7 +150,7 @@ public sealed class SelftestTests(Servers servers, BinlogServers binlogs)
         Assert.Empty(fake.Sql.Tables.Keys);
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task SnowflakesStandInPasses()
     {
         await using var warehouse = new FakeWarehouse();

@@ -12,6 +12,7 @@ public sealed class ObjectContracts(Servers servers)
     [Theory]
     [InlineData("s3", "JsonFormat")]
     [InlineData("azure", "AvroFormat")]
+    [InlineData("gcs", "ParquetFormat")]
     public Task InShort(string kind, string format) =>
         new Contract(servers, kind, [("format.class", format)]).KeepsTheShortContract();
 
