@@ -2,7 +2,7 @@ namespace Millrace.Integration.Docs;
 
 /// <summary>
 /// Each package, installed in a system without a network, runs the README's demo and first steps on the default ports.
-/// <c>./dev installed</c> runs these tests.
+/// <c>./test packages</c> and <c>./dev installed</c> build the packages and run these tests.
 /// </summary>
 public sealed class InstalledTests
 {
@@ -18,12 +18,18 @@ public sealed class InstalledTests
         systemctl stop millrace
         """);
 
-    private static async Task FollowReadme(string pattern, string install)
+    internal static string[] Packages(string pattern)
     {
         var folder = Environment.GetEnvironmentVariable("MILLRACE_PACKAGES") ?? "";
         Assert.SkipWhen(folder == "", "MILLRACE_PACKAGES is not set");
         var packages = Directory.GetFiles(folder, pattern);
         Assert.True(packages.Length > 0, $"{folder} has no {pattern}");
+        return packages;
+    }
+
+    private static async Task FollowReadme(string pattern, string install)
+    {
+        var packages = Packages(pattern);
         await using var system = await BootedSystem.StartAsync();
         foreach (var package in packages)
             system.Upload(package);

@@ -138,10 +138,7 @@ public sealed partial class PageTests
     public async Task OperateInstall()
     {
         await using var system = await BootedSystem.StartAsync();
-        await using (var publish = ChildProcess.Start(Checkout.File("deploy", "publish"), "--debian", "linux-x64"))
-            Assert.Equal(0, await publish.Exit(TestContext.Current.CancellationToken));
-        var package = system.Upload(Directory.GetFiles(Checkout.File("bin"), "millrace_*_amd64.deb")
-            .MaxBy(File.GetLastWriteTimeUtc)!);
+        var package = system.Upload(InstalledTests.Packages("millrace_*_amd64.deb").MaxBy(File.GetLastWriteTimeUtc)!);
         await using var reader = new Reader(new() { ["kafka.example.org"] = "127.0.0.1" }, system.Shell());
         await reader.Run($"""
             rm -rf /var/lib/millrace
