@@ -21,7 +21,8 @@ public sealed partial class PrivatePostgres : IPooledServer
         SELECT ARRAY(SELECT format('SELECT pg_drop_replication_slot(%L)', slot_name) FROM pg_replication_slots)
             || ARRAY(SELECT format('SELECT pg_replication_origin_drop(%L)', roname) FROM pg_replication_origin)
             || ARRAY(SELECT format('DROP DATABASE %I', datname) FROM pg_database WHERE datname !~ '^template[01]$')
-            || ARRAY(SELECT format('DROP ROLE %I', rolname) FROM pg_roles WHERE rolname !~ '^pg_|^postgres$')
+            || ARRAY(SELECT format('DROP OWNED BY %1$I; DROP ROLE %1$I', rolname)
+                FROM pg_roles WHERE rolname !~ '^pg_|^postgres$')
         """;
 
     private static readonly ServerPool<PrivatePostgres> Pool = new();

@@ -195,7 +195,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
     [InlineData("mariadb")]
     public async Task MySql(string product)
     {
-        await using var database = await PrivateMySql.LeaseAsync(product);
+        await using var database = await PrivateMySql.StartWithBinlogAsync(product);
         await using var source = await MySqlTestSource.CreateAsync(database);
         await source.SqlAsync("CREATE TABLE Orders (Id int PRIMARY KEY, code char(3), price decimal(8, 2))",
             "INSERT INTO Orders VALUES (1, 'DE', 1.5), (2, 'DE', 2)");

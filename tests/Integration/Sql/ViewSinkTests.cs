@@ -157,7 +157,7 @@ public sealed class ViewSinkTests(Servers servers) : IAsyncLifetime
     [Fact(Explicit = true)]
     public async Task MySqlsUniqueIndexesGiveKeysUnlessTheyAreMasked()
     {
-        await using var database = await PrivateMySql.LeaseAsync("mysql");
+        await using var database = await PrivateMySql.StartWithBinlogAsync("mysql");
         await using var source = await MySqlTestSource.CreateAsync(database);
         await source.SqlAsync("CREATE TABLE t (id int PRIMARY KEY, n int UNIQUE, mail varchar(9) NOT NULL UNIQUE, "
             + "code int NOT NULL UNIQUE)");
