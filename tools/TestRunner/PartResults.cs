@@ -2,8 +2,6 @@ namespace Millrace.TestRunner;
 
 internal sealed record PartResults(Part Part, IReadOnlyList<Result> Results, TimeSpan Elapsed, double CpuSeconds)
 {
-    public bool HasFailed => Results.Any(result => result.Outcome == Outcome.Failed);
-
     public override string ToString() =>
         $"{Part.Name} took {Elapsed.TotalSeconds:F0} s and {CpuSeconds:F0} CPU seconds: {Report.Counts(Results)}";
 }

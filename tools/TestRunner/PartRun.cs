@@ -48,7 +48,7 @@ internal sealed class PartRun(Part part, SkipRule skips, Progress progress)
         try
         {
             if (servers.Length > 0)
-                await Command.RunAsync("tools/install-servers", servers);
+                await Command.RunAsync("timeout", ["--foreground", "30m", "tools/install-servers", .. servers]);
         }
         catch (RunnerException error)
         {
@@ -90,10 +90,8 @@ internal sealed class PartRun(Part part, SkipRule skips, Progress progress)
     {
         foreach (var suite in tests.GroupBy(test => new Suite(test.Suite)))
         {
-            var messages = new SuiteMessages(suite.Key.Name, skips, Add);
+            var messages = new SuiteMessages(suite.Key.Name, skips, Add, revoke: () => progress.Revoke(suite));
             await suite.Key.RunAsync([.. suite], threads, _variables, messages);
-            if (messages.HasError)
-                progress.Revoke(suite);
             foreach (var (test, seconds) in messages.Meter.Seconds)
                 _cpuSeconds[test] = seconds;
             Console.WriteLine($"  {suite.Count()} methods of {suite.Key.Name} have ended");

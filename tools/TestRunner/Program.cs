@@ -28,7 +28,7 @@ internal static class Program
     private static async Task<bool> RunAsync(Catalog catalog, string[] arguments)
     {
         var commit = await Command.RunAsync("sh", "-c", "git describe --always --dirty || echo unknown");
-        var progress = new Progress($"tests/obj/progress{(Suite.IsLongForm ? "-long" : "")}.txt", commit);
+        var progress = new Progress(Progress.FileOfEnvironment(), commit);
         if (arguments is ["all", "--restart"])
             progress.Clear();
         var isAll = arguments is ["all", ..];
@@ -45,13 +45,16 @@ internal static class Program
             Console.WriteLine(results[^1]);
         }
 
-        var hasPassed = !results.Exists(part => part.HasFailed);
-        if (isAll && hasPassed)
+        var outcomes = results.SelectMany(part => part.Results).Select(result => result.Outcome).ToHashSet();
+        var hasFailed = outcomes.Contains(Outcome.Failed);
+        var isIncomplete = outcomes.Contains(Outcome.Unavailable);
+        if (isAll && !hasFailed && !isIncomplete)
             progress.Clear();
         foreach (var (earlier, count) in done.Values.CountBy(earlier => earlier))
             Console.WriteLine($"Not repeated without --restart: {count} test methods that were done at {earlier}.");
         Console.WriteLine(string.Join('\n', Report.Lines(catalog, results, done.Keys)));
-        return hasPassed;
+        var couldTestNothing = isIncomplete && !outcomes.Contains(Outcome.Passed);
+        return !hasFailed && !couldTestNothing;
     }
 
     private static async Task<IReadOnlyList<Part>> SelectAsync(Catalog catalog, string[] arguments) => arguments switch

@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace Millrace.TestRunner;
 
 /// <summary>
@@ -11,6 +14,18 @@ internal sealed class Progress(string file, string commit)
     private const string Due = "due";
 
     private readonly Lock _lock = new();
+
+    /// <summary>Variables can narrow a test or replace the program, so only runs with the same ones share a file.
+    /// </summary>
+    public static string FileOfEnvironment()
+    {
+        var variables = Environment.GetEnvironmentVariables().Keys.Cast<string>()
+            .Where(name => name.Split('_')[0] is "MILLRACE" or "GOLDEN" or "KSQLDB")
+            .Except(["MILLRACE_POSTGRES_TMP", "MILLRACE_REQUIRE_SERVERS", "MILLRACE_SERVERS"])
+            .Order(StringComparer.Ordinal).Select(name => $"{name}={Environment.GetEnvironmentVariable(name)}");
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', variables)));
+        return $"tests/obj/progress-{Convert.ToHexStringLower(hash, 0, 4)}.txt";
+    }
 
     /// <summary>Starts or resumes a run of all tests. Returns those that are done, each with its commit.</summary>
     public Dictionary<Test, string> Resume()

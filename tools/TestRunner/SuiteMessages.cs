@@ -5,20 +5,17 @@ namespace Millrace.TestRunner;
 
 /// <summary>Turns what a test program prints with xunit's option -automated into results. It does no I/O.</summary>
 /// <param name="report">Gets the results of all rows of a method when that method has finished.</param>
-internal sealed class SuiteMessages(string suite, SkipRule skips, Action<IReadOnlyList<Result>> report)
+/// <param name="revoke">Is called for a failure outside the tests, which any earlier test can have caused.</param>
+internal sealed class SuiteMessages(string suite, SkipRule skips, Action<IReadOnlyList<Result>> report, Action revoke)
 {
     private const int KeptLines = 40;
 
     private readonly Dictionary<string, RunningMethod> _methods = [];
     private readonly Queue<string> _otherOutput = new();
     private bool _hasFailure;
+    private bool _isFinished;
 
     public CpuMeter Meter { get; } = new();
-
-    public bool IsFinished { get; private set; }
-
-    /// <summary>Whether something has failed outside the tests, which any of them can have caused.</summary>
-    public bool HasError { get; private set; }
 
     public void Read(string line, TimeSpan now)
     {
@@ -30,12 +27,13 @@ internal sealed class SuiteMessages(string suite, SkipRule skips, Action<IReadOn
         }
         else if (message.Type == "error" || message.Type.EndsWith("-cleanup-failure", StringComparison.Ordinal))
         {
-            HasError = true;
+            _hasFailure = true;
+            revoke();
             report([new(Test: null, $"{suite}: {message.Type}", Outcome.Failed, message.Failure)]);
         }
         else if (message.Type == "test-assembly-finished")
         {
-            IsFinished = true;
+            _isFinished = true;
         }
         else if (message.Type == "test-case-starting")
         {
@@ -52,9 +50,10 @@ internal sealed class SuiteMessages(string suite, SkipRule skips, Action<IReadOn
     /// <summary>Reports a program that has crashed, has been killed, or has failed without saying why.</summary>
     public void End(int exitCode)
     {
-        if (IsFinished && (exitCode == 0 || _hasFailure || HasError))
+        if (_isFinished && (exitCode == 0 || _hasFailure))
             return;
-        HasError |= IsFinished;
+        if (_methods.Count == 0)
+            revoke();
         string[] lines = [.. Meter.Running.Select(test => $"{test} was running."), .. _otherOutput];
         report([new(Test: null, $"{suite} ended with exit code {exitCode}", Outcome.Failed, string.Join('\n', lines))]);
     }

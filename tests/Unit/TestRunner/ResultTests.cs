@@ -67,13 +67,16 @@ public sealed class ResultTests
     public void AFailureOutsideTheTestsCounts(int exitCode, string lines)
     {
         var results = new List<Result>();
-        var messages = new SuiteMessages("Unit", new SkipRule([], requiresServers: false), results.AddRange);
+        var isRevoked = false;
+        var messages = new SuiteMessages(
+            "Unit", new SkipRule([], requiresServers: false), results.AddRange, revoke: () => isRevoked = true);
 
         foreach (var line in lines.Split(' '))
             messages.Read(line, TimeSpan.Zero);
         messages.End(exitCode);
 
         Assert.Equal(Outcome.Failed, Assert.Single(results).Outcome);
+        Assert.True(isRevoked);
     }
 
     [Fact]
