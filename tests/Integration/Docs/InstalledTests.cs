@@ -8,7 +8,7 @@ public sealed class InstalledTests
 {
     [Fact(Explicit = true)]
     public Task TheTool() => FollowReadme("Millrace.*.nupkg", """
-        dotnet tool install --global Millrace --source /opt
+        dotnet tool install --global Millrace --prerelease --source /opt
         export PATH=$HOME/.dotnet/tools:$PATH DOTNET_ROOT=$(dirname $(readlink -f $(command -v dotnet)))
         """);
 
@@ -22,8 +22,11 @@ public sealed class InstalledTests
     {
         var folder = Environment.GetEnvironmentVariable("MILLRACE_PACKAGES") ?? "";
         Assert.SkipWhen(folder == "", "MILLRACE_PACKAGES is not set");
-        var packages = Directory.GetFiles(folder, pattern);
-        Assert.True(packages.Length > 0, $"{folder} has no {pattern}");
+        var version = Millrace.Commands.VersionCommand.Version.Split('+')[0];
+        var packages = Array.FindAll(
+            Directory.GetFiles(folder, pattern),
+            file => Path.GetFileName(file).Contains(version, StringComparison.Ordinal));
+        Assert.True(packages.Length > 0, $"{folder} has no {pattern} of version {version}");
         return packages;
     }
 
