@@ -59,14 +59,17 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
-    public Task PostgresIsCopiedWithoutARefusalAndASampleIsEqualOrRefused()
+    public Task PostgresIsCopiedWithoutARefusal() => RunAsync([(Table.First(), "copy")]);
+
+    [Fact]
+    public Task ASampleIsEqualOrRefused()
     {
         var random = new Random(
             int.Parse(Environment.GetEnvironmentVariable("MILLRACE_SEED") ?? "1", CultureInfo.InvariantCulture));
         var sample = Table.Where(row => row.Converter != Schemaless).GroupBy(row => row.Product)
             .Select(rows => random.GetItems([.. rows], 1)[0])
             .Select(row => row with { Cases = [.. row.Cases.OrderBy(_ => random.Next()).Take(SampleSize)] });
-        return RunAsync([(Table.First(), "copy"), .. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
+        return RunAsync([.. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
     }
 
     // Each converter has a test of its own, so that an interrupted run need not repeat them all.
