@@ -133,9 +133,9 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             Postgres.ScalarAsync<long>(database, "SELECT count(*) FROM customers WHERE email = '***'");
     }
 
-    [Theory(Explicit = true)]
+    [Theory]
     [InlineData("mysql")]
-    [InlineData("mariadb")]
+    [InlineData("mariadb", Explicit = true)]
     public async Task AMySqlCopyHasTheSameDefinitionsAndChecksumsAfterAKill(string product)
     {
         const string State = "SHOW CREATE TABLE customers; SHOW CREATE TABLE `order lines`; "
