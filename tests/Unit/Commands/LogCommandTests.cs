@@ -66,6 +66,7 @@ public sealed class LogCommandTests : IDisposable
         using (var chmod = Process.Start("chmod", ["000", locked.FullName]))
             await chmod.WaitForExitAsync(TestContext.Current.CancellationToken);
         Assert.Equal(1, await Invoke(() => Stream.Null, verb, locked.FullName));
+        locked.Delete(); // a recursive delete could not read it
     }
 
     [Fact]
