@@ -1,0 +1,32 @@
+namespace Millrace.Integration.Released;
+
+/// <summary>
+/// The scripts of each test method. What a script needs decides its set, so a new script needs no entry here.
+/// </summary>
+public static class ScriptSets
+{
+    public static IEnumerable<TheoryDataRow<string>> ShortForm => Members(nameof(ShortForm));
+
+    public static IEnumerable<TheoryDataRow<string>> Pipelines => Members(nameof(Pipelines));
+
+    public static IEnumerable<TheoryDataRow<string>> CaptureAndSql => Members(nameof(CaptureAndSql));
+
+    public static IEnumerable<TheoryDataRow<string>> Cluster => Members(nameof(Cluster));
+
+    public static IEnumerable<TheoryDataRow<string>> Packages => Members(nameof(Packages));
+
+    public static IEnumerable<TheoryDataRow<string>> SingleNode => Members(nameof(SingleNode));
+
+    private static IEnumerable<TheoryDataRow<string>> Members(string set) => ReleasedScript.All
+        .Where(script => SetOf(script) == set).Select(script => new TheoryDataRow<string>(script.Name));
+
+    private static string SetOf(ReleasedScript script) => script.Needs switch
+    {
+        _ when script.Name is "0.5.0/start-quick-start" or "0.5.0/start-replicate" => nameof(ShortForm),
+        var needs when needs.Contains("etcd") => nameof(Cluster),
+        var needs when needs.Contains("dotnet") => nameof(Packages),
+        var needs when needs.Contains("pg_dump") => nameof(Pipelines),
+        var needs when needs.Contains("psql") => nameof(CaptureAndSql),
+        _ => nameof(SingleNode),
+    };
+}
