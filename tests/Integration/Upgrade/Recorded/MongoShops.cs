@@ -4,8 +4,11 @@ using Npgsql;
 
 namespace Millrace.Integration.Upgrade.Recorded;
 
-/// <summary>Shops in MongoDB. A released copy in PostgreSQL has only the key id and a column for each field.</summary>
-internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres) : Shops(mongo, postgres)
+/// <summary>
+/// Shops in MongoDB. A copy in PostgreSQL has a column for each field. In format 3 its key is id; later copies have
+/// the key _id as text, and the column _document.
+/// </summary>
+internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres, int format) : Shops(mongo, postgres)
 {
     private static readonly string[] Collections = ["customers", "orders", "gifts"];
 
@@ -40,6 +43,7 @@ internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres)
 
     public override async Task<string> ExpectedAsync(string shop)
     {
+        var key = format == 3 ? "'id', value -> '_id'" : "'_id', value ->> '_id'";
         List<string> rows = [];
         foreach (var name in Collections)
         {
@@ -47,7 +51,7 @@ internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres)
             var nulls = new BsonDocument(documents.SelectMany(document => document.Names).Distinct()
                 .Select(field => new BsonElement(field, BsonNull.Value)));
             rows.AddRange(await CopyOf(shop).LinesAsync($"""
-                SELECT '{nulls}'::jsonb || value || jsonb_build_object('id', value -> '_id')
+                SELECT '{nulls}'::jsonb || value || jsonb_build_object({key})
                 FROM jsonb_array_elements('{documents.ToJson()}')
                 """));
         }
@@ -56,12 +60,13 @@ internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres)
 
     public override async Task<string> CopiedAsync(string shop)
     {
+        var withoutDocument = format == 3 ? "" : "- '_document'";
         List<string> rows = [];
         foreach (var name in Collections)
         {
             try
             {
-                rows.AddRange(await CopyOf(shop).LinesAsync($"SELECT to_jsonb({name}) FROM {name}"));
+                rows.AddRange(await CopyOf(shop).LinesAsync($"SELECT to_jsonb({name}) {withoutDocument} FROM {name}"));
             }
             catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
             {

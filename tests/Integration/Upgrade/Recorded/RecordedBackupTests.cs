@@ -11,7 +11,7 @@ public sealed class RecordedBackupTests
     [Fact(Explicit = true)]
     public async Task ItIsVerifiedAndRestoredAndItsViewContinues()
     {
-        using var recording = await Recording.OpenAsync("backup", RecordAsync);
+        using var recording = await Recording.OpenAsync(format: 3, "backup", RecordAsync);
         using var bucket = BucketOf(recording);
         Assert.Matches("-changelog +1 +20", await bucket.VerifyAsync(0));
         await bucket.RestoreAsync("data");

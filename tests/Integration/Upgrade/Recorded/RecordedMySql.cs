@@ -23,10 +23,14 @@ internal sealed class RecordedMySql(string product, int port) : IRelationalServe
 
     public async Task StartEmptyAsync()
     {
-        _server = await PrivateMySql.StartWithBinlogAsync(product, "--binlog-expire-logs-seconds=0");
+        _server = await PrivateMySql.StartWithBinlogAsync(
+            product, "--binlog-expire-logs-seconds=0", "--log-bin-trust-function-creators=1");
         await Port.ForwardAsync(_server.Port);
+
+        // A cutover reads its source's triggers, and the way back writes that source.
         await _server.ScriptAsync($"""
             {Unlogged} CREATE USER app IDENTIFIED BY '{Password}'; GRANT ALL ON `%copy`.* TO app;
+            GRANT ALL ON `cutover%`.* TO app;
             GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO app;
             RESET {(product == "mysql" ? "BINARY LOGS AND GTIDS" : "MASTER")}
             """);

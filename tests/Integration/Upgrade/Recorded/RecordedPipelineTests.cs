@@ -1,5 +1,4 @@
 using Millrace.Integration.Restoring;
-using Millrace.Shared;
 
 namespace Millrace.Integration.Upgrade.Recorded;
 
@@ -38,8 +37,8 @@ public sealed class RecordedPipelineTests
 
     private static async Task ContinueAsync(string product)
     {
-        using var recording = await Recording.OpenAsync(product, empty => RecordAsync(empty, product));
-        await using var shops = Shops.Of(product);
+        using var recording = await Recording.OpenAsync(format: 3, product, empty => RecordAsync(empty, product));
+        await using var shops = Shops.Of(product, format: 3);
         foreach (var database in shops.Servers)
             await database.StartFromAsync(recording);
         foreach (var shop in All)
@@ -72,7 +71,7 @@ public sealed class RecordedPipelineTests
         Assert.Contains("\"is_equal\":true", await pipelines.SendAsync($"POST /pipelines/{Paused}/verify"));
 
         // The topics continue too: the recorded changes and the later ones are there once, and no row is read again.
-        var customers = Librdkafka.Read(server.Bootstrap, TopicOf(product, Paused, "customers"));
+        var customers = Librdkafka.Read(server.Bootstrap, shops.TopicOf(Paused, "customers"));
         Assert.Distinct(customers.Select(record => record.Message.Key));
         Assert.Equal(product == "mongodb" ? 2 : 6, customers.Count);
 
@@ -80,12 +79,9 @@ public sealed class RecordedPipelineTests
             shops.CopyOf(shop).RunAsync($"UPDATE customers SET name = '{to}' WHERE name = '{from}'");
     }
 
-    private static string TopicOf(string product, string shop, string table) =>
-        $"{shop}.{(product == "postgresql" ? "public" : shop)}.{table}";
-
     private static async Task RecordAsync(Recording recording, string product)
     {
-        await using var shops = Shops.Of(product);
+        await using var shops = Shops.Of(product, format: 3);
         foreach (var database in shops.Servers)
             await database.StartEmptyAsync();
         await using var server = await recording.StartServerAsync();
@@ -98,36 +94,24 @@ public sealed class RecordedPipelineTests
         await shops.ChangeAsync(Following, order: 1);
         await pipelines.UntilCopiedAsync(Following);
 
-        await pipelines.SendAsync($"PUT /pipelines/{Paused}/pause");
-        await pipelines.UntilStateAsync(Paused, "paused");
+        await pipelines.PauseAsync(Paused);
         var whenPaused = await shops.CopiedAsync(Paused);
         await shops.ChangeAsync(Paused, order: 1);
         await shops.MigrateAsync(Paused);
         await shops.ChangeAsync(Paused, order: 3);
-        var orders = TopicOf(product, Paused, "orders");
-        await Poll.Until(() => Librdkafka.Read(server.Bootstrap, orders).Any(it => $"{it.Message.Key}".Contains("103")),
-            () => $"the last order is not captured\n{server.Errors}");
+        await pipelines.UntilPublishedAsync(Paused, "orders", id: 103);
 
         await shops.CopyOf(Failed).RunAsync("ALTER TABLE orders ADD CONSTRAINT small_total CHECK (total < 1000)");
         await shops.ChangeAsync(Failed, order: 1);
         await pipelines.UntilStateAsync(Failed, "failed");
 
         // The sink comes last, because its open transaction keeps PostgreSQL from creating a slot.
-        await StallCopyAsync(Reading, shops.Source.Port, towardsServer: false);
-        await StallCopyAsync(Writing, shops.Target.Port, towardsServer: true);
+        await pipelines.StallCopyAsync(Reading, shops.Source.Port, towardsServer: false);
+        await pipelines.StallCopyAsync(Writing, shops.Target.Port, towardsServer: true);
         Assert.Equal(0, await server.Terminate());
         Assert.Equal(whenPaused, await shops.CopiedAsync(Paused));
         Assert.DoesNotContain("stalls", await shops.CopiedAsync(Writing) + await shops.CopiedAsync(Reading));
         foreach (var database in shops.Servers)
             await database.SaveAsync(recording);
-
-        async Task StallCopyAsync(string shop, RecordedPort port, bool towardsServer)
-        {
-            var note = $"stalls {shop}";
-            var stalled = port.StallAsync(note, towardsServer);
-            await pipelines.CreateAsync(shop, note);
-            await stalled.WaitAsync(Patience.Limit);
-            await pipelines.UntilStateAsync(shop, "copying");
-        }
     }
 }

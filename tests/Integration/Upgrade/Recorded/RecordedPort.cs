@@ -23,7 +23,7 @@ internal sealed class RecordedPort(int number) : IAsyncDisposable
     public int Number => number;
 
     /// <summary>Waits while another run of the tests has the port.</summary>
-    public async Task ForwardAsync(int serverPort)
+    public async Task ForwardAsync(int? serverPort)
     {
         await Poll.Until(() => Record.Exception(() => _listener.Start()) is null, () => $"port {number} is in use");
         Redirect(serverPort);

@@ -7,7 +7,7 @@ using static Millrace.Integration.Pipelines.PipelineCommands;
 namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>PostgreSQL 18, recorded as its data directory, because a dump has no slots and no WAL.</summary>
-internal sealed class RecordedPostgres(int port) : IRelationalServer
+internal class RecordedPostgres(int port) : IRelationalServer
 {
     private const string Folder = "postgresql";
 
@@ -15,7 +15,10 @@ internal sealed class RecordedPostgres(int port) : IRelationalServer
 
     public RecordedPort Port { get; } = new(port);
 
-    private PrivatePostgres Server => _server ?? throw new InvalidOperationException("not started");
+    /// <summary>The pg_dump that fits this server.</summary>
+    public string DumpProgram => Path.Combine(Binaries(), "pg_dump");
+
+    protected PrivatePostgres Server => _server ?? throw new InvalidOperationException("not started");
 
     private string Data => Path.Combine(Server.SocketDirectory, "data");
 
@@ -30,7 +33,7 @@ internal sealed class RecordedPostgres(int port) : IRelationalServer
         await Server.SqlAsync("postgres", "SELECT pg_switch_wal(); CHECKPOINT"); // removes the WAL of initdb
     }
 
-    public async Task StartFromAsync(Recording recording)
+    public virtual async Task StartFromAsync(Recording recording)
     {
         await StartAsync();
         var version = await File.ReadAllTextAsync(recording.PathOf($"{Folder}/PG_VERSION"));
@@ -43,7 +46,7 @@ internal sealed class RecordedPostgres(int port) : IRelationalServer
         await Server.BootAsync();
     }
 
-    public async Task SaveAsync(Recording recording)
+    public virtual async Task SaveAsync(Recording recording)
     {
         await StopAsync();
 
@@ -57,6 +60,8 @@ internal sealed class RecordedPostgres(int port) : IRelationalServer
 
     public string UrlOf(string database) => $"postgresql://app:{Password}@127.0.0.1:{Port.Number}/{database}";
 
+    public string ConnectionString(string database) => Server.ConnectionString(database);
+
     public Task CreateDatabaseAsync(string name) => Server.CreateDatabaseAsync(name, "OWNER app");
 
     public TestDatabase Database(string name) => new("postgresql", Server.Port, name,
@@ -69,9 +74,11 @@ internal sealed class RecordedPostgres(int port) : IRelationalServer
             await _server.DisposeAsync();
     }
 
+    protected virtual string Binaries() => PrivatePostgres.Newest();
+
     private async Task StartAsync()
     {
-        _server = await PrivatePostgres.StartAsync("wal_recycle=off full_page_writes=off", PrivatePostgres.Newest());
+        _server = await PrivatePostgres.StartAsync("wal_recycle=off full_page_writes=off", Binaries());
         await Port.ForwardAsync(_server.Port);
     }
 

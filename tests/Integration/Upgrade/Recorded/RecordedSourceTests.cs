@@ -43,7 +43,7 @@ public sealed class RecordedSourceTests
     [Fact]
     public async Task ViewsContinueAndKeepTheKeysOfTheirTopics()
     {
-        using var recording = await Recording.OpenAsync("sql", RecordAsync);
+        using var recording = await Recording.OpenAsync(format: 3, "sql", RecordAsync);
         await using var postgres = new RecordedPostgres(PostgresPort);
         await postgres.StartFromAsync(recording);
         await using var redis = await StoreTarget.StartAsync(new RedisTarget());

@@ -15,7 +15,7 @@ public sealed class RecordedStoreTests
     [Fact]
     public async Task ANodeContinuesWithItsStoreAndIsRestoredFromBothFormats()
     {
-        using var recording = await Recording.OpenAsync("tiered", RecordAsync);
+        using var recording = await Recording.OpenAsync(format: 3, "tiered", RecordAsync);
         using var bucket = BucketOf(recording);
         Assert.False(File.Exists(recording.PathOf(FirstSegment)));
         await bucket.RunAsync(0, "--adopt", "--data", recording.PathOf("data"));
@@ -27,7 +27,7 @@ public sealed class RecordedStoreTests
     [Fact]
     public async Task ANodeIsRestoredFromTheReleasedPoint()
     {
-        using var recording = await Recording.OpenAsync("tiered", RecordAsync);
+        using var recording = await Recording.OpenAsync(format: 3, "tiered", RecordAsync);
         using var bucket = BucketOf(recording);
         await bucket.VerifyAsync(0);
         await RestoreAsync(recording, bucket);

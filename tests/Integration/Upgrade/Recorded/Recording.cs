@@ -6,25 +6,27 @@ using Millrace.Shared;
 namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>
-/// A temporary folder with what release 0.3.0 (commit fb93baf1) has stored, and with its databases as they were then.
-/// The archives never change. To record another release, change <see cref="Format"/>, and run the tests with
+/// A temporary folder with what a release has stored, and with its databases as they were then. Format 3 is of release
+/// 0.3.0 (commit fb93baf1), and format 4 of release 0.5.0 (commit b40c0958).
+/// The archives never change. To record another release, add tests that open its format, and run them with
 /// <c>MILLRACE_RECORD_WITH=$(tools/build-release COMMIT)</c>.
 /// </summary>
 internal sealed class Recording : IDisposable
 {
-    private const string Format = "format-3";
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-");
     private readonly string _program;
 
     private Recording(string program) => _program = program;
 
+    /// <summary>More variables for the server, each as NAME=value.</summary>
+    public List<string> Variables { get; } = [];
+
     /// <summary>Unpacks an archive for this build's program.</summary>
     /// <param name="name">The archive's subject.</param>
     /// <param name="record">Fills a folder for an archive that is missing, if MILLRACE_RECORD_WITH is set.</param>
-    public static async Task<Recording> OpenAsync(string name, Func<Recording, Task> record)
+    public static async Task<Recording> OpenAsync(int format, string name, Func<Recording, Task> record)
     {
-        var archive = Checkout.File("tests", "Integration", "Upgrade", "Recorded", $"{Format}-{name}.tar.br");
+        var archive = Checkout.File("tests", "Integration", "Upgrade", "Recorded", $"format-{format}-{name}.tar.br");
         if (Environment.GetEnvironmentVariable("MILLRACE_RECORD_WITH") is { } release && !File.Exists(archive))
         {
             using var written = new Recording(release);
@@ -49,11 +51,18 @@ internal sealed class Recording : IDisposable
         server.Environment =
         [
             "KAFKA_LOG_RETENTION_MS=-1", $"KAFKA_OFFSETS_RETENTION_MINUTES={int.MaxValue}",
-            $"KAFKA_LOG_ROLL_HOURS={int.MaxValue}",
+            $"KAFKA_LOG_ROLL_HOURS={int.MaxValue}", .. Variables,
         ];
         await server.StartAgain();
         return server;
     }
+
+    /// <summary>
+    /// Starts a server that refuses Kafka transactions. A capture needs none, so its journal gets ahead of the tables'
+    /// topics and of SQL, as when a busy server is stopped. The setting is not stored.
+    /// </summary>
+    public Task<MillraceServer> StartWithoutTransactionsAsync() =>
+        StartServerAsync("--set", "transaction.max.timeout.ms=1");
 
     public void Dispose() => _folder.Delete(recursive: true);
 

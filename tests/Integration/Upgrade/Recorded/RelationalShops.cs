@@ -33,6 +33,18 @@ internal sealed class RelationalShops(IRelationalServer server) : Shops(server, 
         "CREATE TABLE gifts (id int PRIMARY KEY)",
         "INSERT INTO gifts VALUES (1), (2)");
 
+    /// <summary>The trigger appends to a new customer's name, which shows if it also fires in a copy.</summary>
+    public Task AddTriggerAsync(string shop)
+    {
+        const string Trigger = "CREATE TRIGGER greet BEFORE INSERT ON customers FOR EACH ROW";
+        var database = Target.Database(shop);
+        return database.RunAsync(!database.IsPostgres ? $"{Trigger} SET NEW.name = concat(NEW.name, '!')" : $"""
+            CREATE FUNCTION greet() RETURNS trigger LANGUAGE plpgsql
+              AS $$ BEGIN NEW.name = NEW.name || '!'; RETURN NEW; END $$;
+            {Trigger} EXECUTE FUNCTION greet()
+            """);
+    }
+
     public override Task<string> ExpectedAsync(string shop) => Target.Database(shop).ContentsAsync(withDdl: true);
 
     public override Task<string> CopiedAsync(string shop) => CopyOf(shop).TryContentsAsync(withDdl: true);

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Millrace.Integration.Restoring;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Upgrade.Recorded;
@@ -15,13 +17,49 @@ internal sealed class ShopPipelines(MillraceServer server, Shops shops)
     }
 
     /// <summary>Returns before the initial copy.</summary>
-    public async Task CreateAsync(string shop, string note = "none")
+    /// <param name="options">More members of the request, as a JSON object.</param>
+    public async Task CreateAsync(string shop, string note = "none", string options = "{}")
     {
-        var copy = Shops.CopyName(shop);
         await shops.CreateAsync(shop, note);
+        await ReplicateAsync(shop, shops.Source.UrlOf(shop), options);
+    }
+
+    /// <summary>The same for a source that exists.</summary>
+    public async Task ReplicateAsync(string name, string sourceUrl, string options = "{}")
+    {
+        var copy = Shops.CopyName(name);
         await shops.Target.CreateDatabaseAsync(copy);
-        await SendAsync(
-            "POST /pipelines", new { source = shops.Source.UrlOf(shop), target = shops.Target.UrlOf(copy) });
+        var request = JsonNode.Parse(options)!;
+        request["name"] = name;
+        request["source"] = sourceUrl;
+        request["target"] = shops.Target.UrlOf(copy);
+        await SendAsync("POST /pipelines", request);
+    }
+
+    /// <summary>Creates a pipeline whose initial copy of the orders does not get through a port.</summary>
+    public async Task StallCopyAsync(string shop, RecordedPort port, bool towardsServer)
+    {
+        var note = $"stalls {shop}";
+        var stalled = port.StallAsync(note, towardsServer);
+        await CreateAsync(shop, note);
+        await stalled.WaitAsync(Patience.Limit);
+        await UntilStateAsync(shop, "copying");
+    }
+
+    public async Task PauseAsync(string shop)
+    {
+        await SendAsync($"PUT /pipelines/{shop}/pause");
+        await UntilStateAsync(shop, "paused");
+    }
+
+    /// <summary>Waits until a table's topic has a row.</summary>
+    public Task UntilPublishedAsync(string shop, string table, int id)
+    {
+        var topic = shops.TopicOf(shop, table);
+        return Poll.Until(
+            () => TopicEvents.TopicsOf(server, shop).Contains(topic)
+                && Librdkafka.Read(server.Bootstrap, topic).Any(it => $"{it.Message.Key}".Contains($"{id}")),
+            () => $"{topic} lacks row {id}\n{server.Errors}");
     }
 
     /// <summary>Returns the whole status.</summary>

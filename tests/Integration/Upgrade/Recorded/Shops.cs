@@ -14,17 +14,25 @@ internal abstract class Shops(IRecordedServer source, IRelationalServer target) 
 
     public IEnumerable<IRecordedServer> Servers => new[] { source, target }.Distinct();
 
-    public static Shops Of(string product) => product switch
+    /// <summary>The ports are in the archives: from 11301 on for format 3, and from 11401 on for format 4.</summary>
+    public static Shops Of(string product, int format)
     {
-        "postgresql" => new RelationalShops(new RecordedPostgres(11_301)),
-        "mysql" => new RelationalShops(new RecordedMySql(product, 11_302)),
-        "mariadb" => new RelationalShops(new RecordedMySql(product, 11_303)),
-        _ => new MongoShops(new RecordedMongo(11_304), new RecordedPostgres(11_305)),
-    };
+        var ports = 11_000 + 100 * format;
+        return product switch
+        {
+            "postgresql" => new RelationalShops(new RecordedPostgres(ports + 1)),
+            "mysql" => new RelationalShops(new RecordedMySql(product, ports + 2)),
+            "mariadb" => new RelationalShops(new RecordedMySql(product, ports + 3)),
+            _ => new MongoShops(new RecordedMongo(ports + 4), new RecordedPostgres(ports + 5), format),
+        };
+    }
 
     public static string CopyName(string shop) => $"{shop}_copy";
 
     public TestDatabase CopyOf(string shop) => target.Database(CopyName(shop));
+
+    public string TopicOf(string shop, string table) =>
+        $"{shop}.{(source is RecordedPostgres ? "public" : shop)}.{table}";
 
     /// <summary>Creates orders 1 to 9, at least one of them with this note.</summary>
     public abstract Task CreateAsync(string shop, string note);
