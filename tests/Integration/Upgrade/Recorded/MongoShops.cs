@@ -6,7 +6,7 @@ namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>
 /// Shops in MongoDB. A copy in PostgreSQL has a column for each field. In format 3 its key is id; later copies have
-/// the key _id as text, and the column _document.
+/// the key _id as text, and the column _document, which <see cref="DocumentSamples"/> compares.
 /// </summary>
 internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres, int format) : Shops(mongo, postgres)
 {
