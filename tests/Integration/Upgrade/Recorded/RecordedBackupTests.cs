@@ -5,13 +5,46 @@ using Millrace.Shared;
 
 namespace Millrace.Integration.Upgrade.Recorded;
 
-/// <summary>A release's encrypted store with a schema, a quota and a view. Its server was killed and is lost.</summary>
+/// <summary>
+/// Releases' encrypted stores: with a schema, a quota and a view, or with a pipeline and a source in SQL. Their servers
+/// were killed and are lost.
+/// </summary>
 public sealed class RecordedBackupTests
 {
+    private const int PostgresPort = 11_407;
+    private const string Shop = "shop";
+    private const string TiersAllTopics = "log.remote.storage.enable=true";
+
     [Fact(Explicit = true)]
-    public async Task ItIsVerifiedAndRestoredAndItsViewContinues()
+    public Task ItIsVerifiedAndRestoredAndItsViewContinues() => RestoreAsync(format: 3);
+
+    [Fact]
+    public Task ABackupOfFormat4IsVerifiedAndRestored() => RestoreAsync(format: 4);
+
+    [Fact]
+    public async Task APipelineAndAnImportedViewAreRestored()
     {
-        using var recording = await Recording.OpenAsync(format: 3, "backup", RecordAsync);
+        using var recording = await Recording.OpenAsync(format: 4, "backup-pipeline", RecordPipelineAsync);
+        using var bucket = BucketOf(recording, TiersAllTopics);
+        await using var shops = new RelationalShops(new RecordedPostgres(PostgresPort));
+        await shops.Source.StartFromAsync(recording);
+        await shops.ChangeAsync(Shop, order: 3);
+        await bucket.VerifyAsync(0);
+        await bucket.RunAsync(0, "--data", recording.PathOf("data"));
+
+        await using var server = await recording.StartServerAsync(Bucket.Set(bucket.Settings));
+        await UntilCurrentAsync(server, shops);
+        await shops.ChangeAsync(Shop, order: 5);
+        await UntilCurrentAsync(server, shops);
+
+        // The source no longer has order 1, so its key can only come from the backup. The store compacts older events.
+        await new ShopPipelines(server, shops).UntilPublishedAsync(Shop, "orders", id: 105);
+        TopicEvents.AssertHaveSavedKeys(server, recording);
+    }
+
+    private static async Task RestoreAsync(int format)
+    {
+        using var recording = await Recording.OpenAsync(format, "backup", RecordAsync);
         using var bucket = BucketOf(recording);
         Assert.Matches("-changelog +1 +20", await bucket.VerifyAsync(0));
         await bucket.RestoreAsync("data");
@@ -43,10 +76,43 @@ public sealed class RecordedBackupTests
         Directory.Delete(server.Data, recursive: true);
     }
 
-    private static Bucket BucketOf(Recording recording)
+    private static async Task RecordPipelineAsync(Recording recording)
+    {
+        Directory.CreateDirectory(recording.PathOf("store"));
+        using var bucket = BucketOf(recording, TiersAllTopics);
+        await using var shops = new RelationalShops(new RecordedPostgres(PostgresPort));
+        await shops.Source.StartEmptyAsync();
+        await using var server = await recording.StartServerAsync(Bucket.Set(bucket.Settings));
+        var pipelines = new ShopPipelines(server, shops);
+        await pipelines.CreateAsync(Shop);
+        await pipelines.UntilCopiedAsync(Shop);
+        await shops.Target.Database(Shop).RunAsync(
+            "CREATE VIEW total AS SELECT 'sum=' || sum(total) || ';' AS text FROM orders");
+        await SqlAsync(server, $"""
+            CREATE SOURCE live FROM '{shops.Source.UrlOf(Shop)}' FOR ALL TABLES;
+            IMPORT VIEW total FROM SOURCE live
+            """);
+        await shops.ChangeAsync(Shop, order: 1);
+        await UntilCurrentAsync(server, shops);
+        await pipelines.UntilPublishedAsync(Shop, "orders", id: 101);
+        TopicEvents.Save(server, recording, [shops.TopicOf(Shop, "orders"), "total"]);
+        await InProcess.Run("", "backup", "now", "--http", server.Http);
+        await server.Kill();
+        Directory.Delete(server.Data, recursive: true);
+        await shops.Source.SaveAsync(recording);
+    }
+
+    private static async Task UntilCurrentAsync(MillraceServer server, Shops shops)
+    {
+        await new ShopPipelines(server, shops).UntilCopiedAsync(Shop);
+        var total = Assert.Single(await shops.Target.Database(Shop).LinesAsync("TABLE total"));
+        await Poll.Until(async () => (await SqlAsync(server, "TABLE total")).Contains(total), () => server.Errors);
+    }
+
+    private static Bucket BucketOf(Recording recording, params string[] settings)
     {
         var bucket = new Bucket($"file://{recording.PathOf("store")}").Often();
-        bucket.Settings.AddRange(["log.encryption.enable=true", "sql.listeners=127.0.0.1:0"]);
+        bucket.Settings.AddRange(["log.encryption.enable=true", "sql.listeners=127.0.0.1:0", .. settings]);
         bucket.Settings.Add($"encryption.master.key.file={bucket.PathOf("master.key")}");
         File.WriteAllText(bucket.PathOf("master.key"), $"{1:x64}");
         return bucket;
