@@ -44,11 +44,12 @@ internal sealed class PartRun(Part part, SkipRule skips, Progress progress)
 
     private async Task PrepareAsync()
     {
-        var servers = part.Groups.SelectMany(group => group.Servers).ToArray();
+        var servers = part.Groups.SelectMany(group => group.Servers).Distinct().ToArray();
         try
         {
-            if (servers.Length > 0)
-                await Command.RunAsync("timeout", ["--foreground", "30m", "tools/install-servers", .. servers]);
+            string[] arguments = ["--foreground", "30m", "tools/install-servers", .. servers];
+            if (servers.Length > 0 && await Command.RunAsync("timeout", arguments) is { Length: > 0 } installed)
+                Console.WriteLine(Report.Indent(installed));
         }
         catch (RunnerException error)
         {

@@ -59,7 +59,7 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
     /// the test where it can't run.</summary>
     public static string Newest()
     {
-        var binaries = Chosen ?? TestServers.Require("postgresql", "bin");
+        var binaries = Chosen ?? TestServers.Require("postgresql18", "bin");
         var server = Path.Combine(binaries, "postgres");
         var start = Owner(server, ["--version"]);
         start.RedirectStandardOutput = true;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Millrace.Shared;
 
@@ -43,21 +42,13 @@ internal sealed class Strace : IAsyncDisposable
 
     private static async Task<Strace> Attach(MillraceServer server, string[] options)
     {
+        var program = SystemPrograms.Require("strace");
         var output = new FileInfo(Path.GetTempFileName());
-        try
-        {
-            var id = server.Process.Id.ToString(CultureInfo.InvariantCulture);
-            var process = ChildProcess.Start("strace", ["-f", "-p", id, "-o", output.FullName, .. options]);
-            var strace = new Strace(process, output);
-            await strace.IsAttached();
-            return strace;
-        }
-        catch (Win32Exception missing)
-        {
-            output.Delete();
-            Assert.Skip($"calls can't be made to fail here: strace: {missing.Message}");
-            throw;
-        }
+        var id = server.Process.Id.ToString(CultureInfo.InvariantCulture);
+        var process = ChildProcess.Start(program, ["-f", "-p", id, "-o", output.FullName, .. options]);
+        var strace = new Strace(process, output);
+        await strace.IsAttached();
+        return strace;
     }
 
     public async ValueTask DisposeAsync()

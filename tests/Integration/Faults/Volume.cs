@@ -49,6 +49,7 @@ internal sealed partial class Volume : IAsyncDisposable
 
     public static async Task<Volume> Create(int megabytes)
     {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "only root can mount a file system");
         var volume = new Volume();
         try
         {
