@@ -27,6 +27,16 @@ public sealed class Transactions(BrokerUnderTest broker)
         AssertCommitted(topic, input, group);
     }
 
+    /// <summary>No group has used the broker, so it has no topic for offsets yet.</summary>
+    [Theory]
+    [MemberData(nameof(Clients))]
+    public async Task OnANewBroker(string client)
+    {
+        await using var unused = new BrokerUnderTest();
+        await unused.InitializeAsync();
+        await new Transactions(unused).OfPrograms(client);
+    }
+
     [Fact]
     [Trait(ClientTable.Client, ClientTable.ConfluentKafka)]
     public async Task OfConfluentKafka()

@@ -161,8 +161,10 @@ internal sealed class ApiTable
             {
                 Rule = ByHandler("Write on the transactional id and on each topic; from version 4, ClusterAction"),
             },
-            [ApiKey.AddOffsetsToTxn] =
-                new AddOffsetsToTxnHandler(Transactions, Groups) { Rule = OnTransaction().And(OnGroup(Read)) },
+            [ApiKey.AddOffsetsToTxn] = new AddOffsetsToTxnHandler(Transactions, Groups, Creator)
+            {
+                Rule = OnTransaction().And(OnGroup(Read)),
+            },
             [ApiKey.EndTxn] = new EndTxnHandler(producerIds, Transactions) { Rule = OnTransaction() },
             [ApiKey.WriteTxnMarkers] = new WriteTxnMarkersHandler(Coordinators.Markers)
             {

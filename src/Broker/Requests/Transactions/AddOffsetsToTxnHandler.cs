@@ -1,3 +1,4 @@
+using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Core.Model;
@@ -9,11 +10,21 @@ namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
 /// AddOffsetsToTxn (key 25), versions 0 to 4. Makes the partition that keeps a group's offsets part of the transaction.
+/// Clients send it before they look for the group's coordinator, so it creates <c>__consumer_offsets</c> if needed.
 /// </summary>
-internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinators, GroupCoordinators groups)
+internal sealed class AddOffsetsToTxnHandler(
+    TransactionCoordinators coordinators, GroupCoordinators groups, TopicCreator creator)
     : RequestHandler<AddOffsetsToTxnRequest>
 {
     protected override void Handle(PendingRequest pending, AddOffsetsToTxnRequest request)
+    {
+        if (groups.PartitionOf(request.GroupId) is null)
+            creator.CreateInternalTopic(groups.Topic, () => Add(pending, request));
+        else
+            Add(pending, request);
+    }
+
+    private void Add(PendingRequest pending, AddOffsetsToTxnRequest request)
     {
         var response = new AddOffsetsToTxnResponse();
         var requester = new TransactionalProducer(request.TransactionalId, request.ProducerId, request.ProducerEpoch);
