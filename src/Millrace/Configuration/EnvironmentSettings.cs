@@ -16,10 +16,12 @@ internal static class EnvironmentSettings
 
     /// <summary>Variable prefixes, lowest precedence first.</summary>
     private static readonly string[] Prefixes = ["CLUSTER_ID", "KAFKA_", Bitnami, Own];
-    private static readonly string[] OfClients =
+
+    /// <summary>Variables that commands and connectors read themselves.</summary>
+    private static readonly string[] NotSettings =
     [
-        "MILLRACE_BOOTSTRAP", "MILLRACE_CLIENT_CONFIG", "MILLRACE_HTTP_TOKEN", "MILLRACE_HTTP_URL", "MILLRACE_PROFILE",
-        "MILLRACE_SOURCE_PASSWORD", "MILLRACE_SQL_ADDRESS", "MILLRACE_TARGET_PASSWORD",
+        "MILLRACE_BOOTSTRAP", "MILLRACE_CLIENT_CONFIG", "MILLRACE_HTTP_TOKEN", "MILLRACE_HTTP_URL", "MILLRACE_PG_DUMP",
+        "MILLRACE_PROFILE", "MILLRACE_SOURCE_PASSWORD", "MILLRACE_SQL_ADDRESS", "MILLRACE_TARGET_PASSWORD",
     ];
 
     /// <summary>
@@ -62,7 +64,7 @@ internal static class EnvironmentSettings
         let variable = given.Name
         where variable is "CLUSTER_ID" or "JMX_PORT" || Starts(variable, "KAFKA_") || Starts(variable, Own)
             || Starts(variable, "CONFLUENT_SUPPORT_") || Starts(variable, "CONFLUENT_METRICS_")
-        where !OfClients.Contains(variable) && !IsServiceLink(variable, given.Value)
+        where !NotSettings.Contains(variable) && !IsServiceLink(variable, given.Value)
         where ImageSecurityVariables.Applied(variable, given.Value) is null
             && ImageSecurityVariables.Replacement(variable, given.Value) is null
         select variable;

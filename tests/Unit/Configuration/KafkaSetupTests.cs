@@ -87,6 +87,7 @@ public sealed class KafkaSetupTests : IDisposable
             "KAFKA_CFG_NUM_PARTITIONS=4", "KAFKA_NUM_PARTITIONS=3", "CLUSTER_ID=AAAAAAAAAAAAAAAAAAAAAk",
             "KAFKA_HEAP_OPTS=-Xmx1G", "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_CFG_SOMETHING_ELSE=1",
             "KAFKA_PORT=tcp://10.0.0.1:9092", "KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", "KAFKA_SERVICE_HOST=10.0.0.1",
+            "MILLRACE_PG_DUMP=/usr/bin/pg_dump",
         ]);
 
         Assert.Equal("4", settings.Broker.Text("num.partitions"));
