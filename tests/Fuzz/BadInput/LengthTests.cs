@@ -1,6 +1,7 @@
 using System.Collections;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
+using Millrace.Shared;
 
 namespace Millrace.Fuzz.BadInput;
 
@@ -80,21 +81,15 @@ public sealed class LengthTests
 
     private static void AssertRefused(byte[] frame, string what)
     {
-        Exchange exchange;
-        long allocated;
-        int collections;
-        do
+        var limit = AllocatedAtLeast + AllocatedPerByte * frame.Length;
+        Exchange exchange = null!;
+        var allocated = Allocations.Of(() => exchange.Receive(), limit, prepare: () =>
         {
             Broker.Loop.RunPosted(); // or the growth of its queue would count
             exchange = new Exchange(Broker, frame);
-            collections = GC.CollectionCount(0);
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            exchange.Receive();
-            allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        }
-        while (GC.CollectionCount(0) != collections); // one that another test sets off counts for this thread, too
+        });
         Assert.True(exchange.ClosedBecause is not null, $"{what}: taken, {Convert.ToHexString(frame)}");
-        Assert.True(allocated <= AllocatedAtLeast + AllocatedPerByte * frame.Length, $"{what}: {allocated} bytes");
+        Assert.True(allocated <= limit, $"{what}: {allocated} bytes");
         Assert.Empty(Broker.Told);
     }
 }

@@ -1,3 +1,5 @@
+using Millrace.Shared;
+
 namespace Millrace.Fuzz.Parsers;
 
 /// <summary>A parser of untrusted bytes, with valid inputs to mutate.</summary>
@@ -17,10 +19,10 @@ internal sealed record ParserTarget(byte[][] Corpus, Func<byte[], bool> Parse, l
             var input = mutator.Mutate(Corpus[random.Next(Corpus.Length)], Corpus[random.Next(Corpus.Length)]);
             try
             {
-                var before = GC.GetAllocatedBytesForCurrentThread();
-                accepted += Parse(input) ? 1 : 0;
-                var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-                Assert.InRange(allocated, 0, MaxAllocated + (200L * input.Length));
+                var limit = MaxAllocated + (200L * input.Length);
+                var isAccepted = false;
+                Assert.InRange(Allocations.Of(() => isAccepted = Parse(input), limit), 0, limit);
+                accepted += isAccepted ? 1 : 0;
             }
             catch (Exception failure)
             {

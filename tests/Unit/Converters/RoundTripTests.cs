@@ -7,6 +7,7 @@ using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Serdes;
+using Millrace.Shared;
 using Millrace.Unit.Properties;
 
 namespace Millrace.Unit.Converters;
@@ -104,15 +105,16 @@ public sealed class RoundTripTests
     {
         var converter = new MemoryRegistry().Converter("avro");
         var records = Recorded("dml-full").Concat(Recorded("names-avro")).ToList();
-        var allocated = 0L;
         for (var round = 0; round < 100; round++)
+            WriteAll();
+
+        Assert.Equal((true, 0), (records.Count > 1, Allocations.Of(WriteAll, limit: 0)));
+
+        void WriteAll()
         {
-            var before = GC.GetAllocatedBytesForCurrentThread();
             foreach (var (schema, json) in records)
                 converter.WriteJson(schema.Name!, schema, json);
-            allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         }
-        Assert.Equal((true, 0), (records.Count > 1, allocated));
     }
 
     /// <summary>The keys and values that Debezium wrote, each with its schema.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
+using Millrace.Shared;
 
 namespace Millrace.Unit.Protocol;
 
@@ -22,8 +23,16 @@ public sealed class MalformedVectors
     {
         foreach (var row in Rows("body").Where(row => WireVectors.BodyName(row) == name))
         {
-            var message = (IMessage)Activator.CreateInstance(WireVectors.Message(name))!;
-            Judge(row, (ref reader) => message.Read(ref reader, row.Version()), () => BodyDifference(row, message));
+            var type = WireVectors.Message(name);
+            IMessage? message = null;
+            Judge(
+                row,
+                (ref reader) =>
+                {
+                    message = (IMessage)Activator.CreateInstance(type)!;
+                    message.Read(ref reader, row.Version());
+                },
+                () => BodyDifference(row, message!));
         }
     }
 
@@ -53,21 +62,25 @@ public sealed class MalformedVectors
     private static void Judge(JsonElement row, Reading read, Func<string?> difference)
     {
         var bytes = row.Bytes("bytes");
-        var reader = new WireReader(bytes);
-        var before = GC.GetAllocatedBytesForCurrentThread();
+        var limit = AllocatedAtLeast + AllocatedPerByte * bytes.Length;
         string? refusal = null;
-        try
+        var bytesLeft = 0;
+        var allocated = Allocations.Of(() =>
         {
-            read(ref reader);
-        }
-        catch (MalformedFrameException exception)
-        {
-            refusal = exception.Message;
-        }
+            try
+            {
+                var reader = new WireReader(bytes);
+                read(ref reader);
+                bytesLeft = reader.Remaining;
+            }
+            catch (MalformedFrameException exception)
+            {
+                refusal = exception.Message;
+            }
+        }, limit);
 
-        var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         var what = $"{row.GetProperty("id")} {row.Text("name")} {row.Version()}: {row.Text("mutation")}";
-        Assert.True(allocated <= AllocatedAtLeast + AllocatedPerByte * bytes.Length, $"{what}: allocated {allocated}");
+        Assert.True(allocated <= limit, $"{what}: allocated {allocated}");
         if (row.Text("result") == "exception")
         {
             Assert.True(refusal is not null, $"{what}: accepted, Kafka says {row.GetProperty("exception")}");
@@ -76,7 +89,7 @@ public sealed class MalformedVectors
 
         Assert.True(refusal is null, $"{what}: refused with '{refusal}', Kafka accepts");
         Assert.Null(difference() is { } text ? $"{what}: {text}" : null);
-        Assert.Equal(row.GetProperty("bytesLeft").GetInt32(), reader.Remaining);
+        Assert.Equal(row.GetProperty("bytesLeft").GetInt32(), bytesLeft);
     }
 
     private static string? BodyDifference(JsonElement row, IMessage message)

@@ -1,6 +1,7 @@
 using Millrace.Protocol.Records;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Validation;
+using Millrace.Shared;
 
 namespace Millrace.Unit.Schemas;
 
@@ -32,10 +33,13 @@ public sealed class RecordValidatorTests
         var (schema, value) = (ParsedSchema.Parse(format, text), Convert.FromHexString(hex));
         Assert.Null(schema.Validate(value));
 
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var i = 0; i < 1000; i++)
-            _ = schema.Validate(value);
+        const int Limit = 8 * 1000; // An object takes 24 bytes.
+        var allocated = Allocations.Of(() =>
+        {
+            for (var i = 0; i < 1000; i++)
+                _ = schema.Validate(value);
+        }, Limit);
 
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 8 * 1000); // An object takes 24 bytes.
+        Assert.InRange(allocated, 0, Limit);
     }
 }
