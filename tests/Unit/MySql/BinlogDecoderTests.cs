@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Types;
 using Millrace.Schemas.Json;
+using Millrace.Shared;
 
 namespace Millrace.Unit.MySql;
 
@@ -58,8 +59,7 @@ public sealed class BinlogDecoderTests
                 var columns = (await types.ColumnsOfAsync(rows.Table, token))!;
                 var layout = await types.LayoutAsync(columns, token);
                 var writers = columns.Select(types.TypeOf).ToArray();
-                Allocated(bytes, layout, writers);
-                Assert.Equal(0, Allocated(bytes, layout, writers));
+                Assert.Equal(0, Allocations.Of(() => Decode(bytes, layout, writers), limit: 0));
                 measured++;
             }
             while (decoder.NextInPayload() is not null)
@@ -68,9 +68,8 @@ public sealed class BinlogDecoderTests
         }
         Assert.Equal(7, measured);
 
-        long Allocated(ReadOnlyMemory<byte> bytes, RowLayout layout, ColumnType[] writers)
+        void Decode(ReadOnlyMemory<byte> bytes, RowLayout layout, ColumnType[] writers)
         {
-            var before = GC.GetAllocatedBytesForCurrentThread();
             for (var rows = decoder.Decode(bytes); layout.ReadChange(rows, change); json.Clear())
             {
                 for (var i = 0; i < writers.Length; i++)
@@ -79,7 +78,6 @@ public sealed class BinlogDecoderTests
                         writers[i].Write(change.After.Text(i), json);
                 }
             }
-            return GC.GetAllocatedBytesForCurrentThread() - before;
         }
     }
 

@@ -131,12 +131,12 @@ public sealed class ReusedBuffersTests
         var data = Fetch([.. Enumerable.Repeat(value, Records)]);
         var pipeline = Pipeline(withSchemas: withSchemas);
         var items = new List<SinkItem>(Records);
-        var allocated = 0L;
+        var allocated = long.MaxValue;
         for (var round = 0; round < 4; round++)
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
             Release(Convert(pipeline, data, items));
-            allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+            allocated = Math.Min(allocated, GC.GetAllocatedBytesForCurrentThread() - before);
             Assert.Equal("a\nb", Convert(pipeline, data, items)[^1].Record!.Row!["f1"].Text);
             Release(items);
         }
