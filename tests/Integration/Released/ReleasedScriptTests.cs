@@ -1,5 +1,5 @@
 using System.Reflection;
-using System.Security.Cryptography;
+using Millrace.Shared;
 
 namespace Millrace.Integration.Released;
 
@@ -29,20 +29,8 @@ public sealed class ReleasedScriptTests
     }
 
     [Fact]
-    public void NoScriptOrResultWasEdited()
-    {
-        var listed = File.ReadAllLines(Path.Combine(ReleasedScript.Root, "SHA256SUMS"));
-        var present = Files("*").Where(path => Path.GetDirectoryName(path) != ReleasedScript.Root)
-            .Select(path => $"{Checksum(path)}  {Path.GetRelativePath(ReleasedScript.Root, path)}").ToList();
-
-        AssertNone("These files were edited or deleted. Restore them:", [.. listed.Except(present)]);
-        AssertNone("These files are new. Append their lines to SHA256SUMS:", [.. present.Except(listed)]);
-
-        static string Checksum(string path) => Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(path)));
-
-        static void AssertNone(string problem, string[] lines) =>
-            Assert.True(lines.Length == 0, string.Join('\n', lines.Prepend(problem)));
-    }
+    public void NoScriptOrResultWasEdited() => FrozenFiles.AssertUnchanged(
+        ReleasedScript.Root, Files("*").Where(path => Path.GetDirectoryName(path) != ReleasedScript.Root));
 
     private static string[] Files(string pattern) =>
         Directory.GetFiles(ReleasedScript.Root, pattern, SearchOption.AllDirectories);

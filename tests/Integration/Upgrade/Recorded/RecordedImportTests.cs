@@ -7,7 +7,7 @@ namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>
 /// A release's source in SQL continues with its imported views, first from its journal alone and then from its
-/// database. PostgreSQL says what is right.
+/// database. PostgreSQL's results are the expected values.
 /// </summary>
 public sealed class RecordedImportTests
 {

@@ -27,7 +27,7 @@ internal sealed class RecordedMySql(string product, int port) : IRelationalServe
             product, "--binlog-expire-logs-seconds=0", "--log-bin-trust-function-creators=1");
         await Port.ForwardAsync(_server.Port);
 
-        // A cutover reads its source's triggers, and the way back writes that source.
+        // A cutover reads its source's triggers, and the reverse pipeline writes that source.
         await _server.ScriptAsync($"""
             {Unlogged} CREATE USER app IDENTIFIED BY '{Password}'; GRANT ALL ON `%copy`.* TO app;
             GRANT ALL ON `cutover%`.* TO app;

@@ -18,6 +18,8 @@ internal sealed class Recording : IDisposable
 
     private Recording(string program) => _program = program;
 
+    public static string Archives => Checkout.File("tests", "Integration", "Upgrade", "Recorded");
+
     /// <summary>More variables for the server, each as NAME=value.</summary>
     public List<string> Variables { get; } = [];
 
@@ -26,7 +28,7 @@ internal sealed class Recording : IDisposable
     /// <param name="record">Fills a folder for an archive that is missing, if MILLRACE_RECORD_WITH is set.</param>
     public static async Task<Recording> OpenAsync(int format, string name, Func<Recording, Task> record)
     {
-        var archive = Checkout.File("tests", "Integration", "Upgrade", "Recorded", $"format-{format}-{name}.tar.br");
+        var archive = Path.Combine(Archives, $"format-{format}-{name}.tar.br");
         if (Environment.GetEnvironmentVariable("MILLRACE_RECORD_WITH") is { } release && !File.Exists(archive))
         {
             using var written = new Recording(release);
@@ -47,7 +49,7 @@ internal sealed class Recording : IDisposable
         var server = MillraceServer.In(PathOf("data"), arguments);
         server.Executable = _program;
 
-        // The archive gets older, and nothing in it may expire or be compacted for that reason.
+        // The archive gets older, and its records and offsets may not expire or be compacted for that reason.
         server.Environment =
         [
             "KAFKA_LOG_RETENTION_MS=-1", $"KAFKA_OFFSETS_RETENTION_MINUTES={int.MaxValue}",

@@ -24,7 +24,7 @@ internal sealed class ShopPipelines(MillraceServer server, Shops shops)
         await ReplicateAsync(shop, shops.Source.UrlOf(shop), options);
     }
 
-    /// <summary>The same for a source that exists.</summary>
+    /// <summary>Creates a pipeline from an existing source.</summary>
     public async Task ReplicateAsync(string name, string sourceUrl, string options = "{}")
     {
         var copy = Shops.CopyName(name);

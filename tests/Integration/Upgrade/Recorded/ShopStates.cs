@@ -21,7 +21,7 @@ internal sealed class ShopStates(MillraceServer server, Shops shops)
 
     private readonly ShopPipelines _pipelines = new(server, shops);
 
-    /// <summary>From MongoDB to PostgreSQL there are no row filters, no triggers and no way back.</summary>
+    /// <summary>From MongoDB to PostgreSQL there are no row filters, no triggers and no reverse pipeline.</summary>
     private bool IsRelational => shops is RelationalShops;
 
     /// <summary>Ends with the server's clean shutdown.</summary>
@@ -97,7 +97,7 @@ internal sealed class ShopStates(MillraceServer server, Shops shops)
         await UntilFollowedAsync(Failed);
     }
 
-    /// <summary>Two copies are due: the journal orders that of an added table, and a user that of the orders.</summary>
+    /// <summary>Two copies are pending: of an added table, and for a resync of the table orders.</summary>
     private async Task RecordRepairingAsync()
     {
         await _pipelines.CreateAsync(Repairing, options: """{"exclude": ["customers"]}""");
@@ -170,7 +170,7 @@ internal sealed class ShopStates(MillraceServer server, Shops shops)
         await _pipelines.UntilStateAsync(Reversed, "paused");
     }
 
-    /// <summary>It follows, with options that must not get lost.</summary>
+    /// <summary>A following pipeline whose filters and masks must survive the upgrade.</summary>
     private async Task RecordFilteredAsync()
     {
         await _pipelines.CreateAsync(Filtered, options: """
