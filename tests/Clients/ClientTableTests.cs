@@ -19,7 +19,7 @@ public sealed class ClientTableTests
     private static async Task<HashSet<(string Client, string Feature)>> Tested()
     {
         var listed = await ChildProcess.Run(
-            "", Environment.ProcessPath!, "-list", "full/json", "-preEnumerateTheories");
+            "", Environment.ProcessPath!, "-noColor", "-list", "full/json", "-preEnumerateTheories");
         using var tests = JsonDocument.Parse(listed[listed.IndexOf('[')..]);
         return
         [
