@@ -35,9 +35,10 @@ internal sealed record Suite(string Name)
     public async Task RunAsync(
         IReadOnlyList<Test> tests, int threads, IEnumerable<string> variables, SuiteMessages messages)
     {
+        // A script's background job ignores SIGINT, and the programs that tests interrupt would inherit that.
         string[] command =
         [
-            .. variables, "nice", "-n", OnlyComputes ? "19" : "0",
+            "--default-signal=INT", .. variables, "nice", "-n", OnlyComputes ? "19" : "0",
             Program, "-automated", "-preEnumerateTheories", "-maxThreads", $"{threads}",
             "-explicit", tests.Any(test => test.IsExplicit) ? "on" : "off",
             .. tests.SelectMany(test => (string[])["-method", Test.Prefix + test.Name]),
