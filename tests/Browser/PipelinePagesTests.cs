@@ -89,7 +89,10 @@ public sealed class PipelinePagesTests(Chromium chromium)
         await page.GetByText("migrations, errors and limits").ClickAsync();
         await page.GetByLabel("Write no topics").CheckAsync();
         await StepAsync(() => page.ButtonAsync("Run checks"), "Ready to copy 1,999 tables");
-        await StepAsync(() => page.ButtonAsync("Create pipeline"), "public.t");
+        await page.ButtonAsync("Create pipeline");
+
+        // The form shows a table's name too, so the step first waits for the pipeline's own page.
+        await StepAsync(() => page.GetByLabel("Search the pipeline").WaitForAsync(), "public.t");
         await StepAsync(() => page.ReloadAsync(), "public.t");
         await StepAsync(() => page.GetByPlaceholder("Search tables").FillAsync("t1778"), "public.t1778");
         await StepAsync(() => LinkAsync(page, "Edit"), "1,999 of 2,000 tables");
