@@ -29,9 +29,9 @@ internal static class CpuSeconds
     public static IEnumerable<string> Table(Catalog catalog)
     {
         var seconds = Parse(File.ReadLines(RecordedFile));
-        yield return $"{"",-16} {"Methods",7} {"CPU seconds",12}";
+        yield return $"{"",-20} {"Methods",7} {"CPU seconds",12}";
         foreach (var part in (Part[])[catalog.Short, catalog.More, .. catalog.Areas])
-            yield return $"{part.Name,-16} {part.Tests.Count,7} {part.Tests.Sum(seconds.GetValueOrDefault),12:F0}";
+            yield return $"{part.Name,-20} {part.Tests.Count,7} {part.Tests.Sum(seconds.GetValueOrDefault),12:F0}";
     }
 
     private static bool IsComment(string line) => line.StartsWith('#');

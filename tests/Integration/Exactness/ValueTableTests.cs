@@ -72,7 +72,7 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
         return RunAsync([.. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
     }
 
-    // Each converter has a test of its own, so that an interrupted run need not repeat them all.
+    // Each converter has a test of its own, because one converter takes the time of a whole area.
     [Fact(Explicit = true)]
     public Task EveryCellOfJsonIsEqualOrRefused() => RunAllAsync("json", Schemaless);
 
