@@ -59,8 +59,9 @@ internal sealed class BootedSystem : IAsyncDisposable
         return await asked.Exit(TestContext.Current.CancellationToken) == 0;
     }
 
+    /// <summary>nsenter's own --wd names a directory outside the system, which all tests would share.</summary>
     private string[] Enter(params string[] command) =>
-        ["--target", Init()!, "--all", "--root", "--wd=/root", .. command];
+        ["--target", Init()!, "--all", "--root", "env", "--chdir=/root", .. command];
 
     /// <summary>The process that is the first one there; null until it runs.</summary>
     private string? Init()
