@@ -7,8 +7,8 @@ internal static class Allocations
 
     /// <summary>
     /// The bytes that one call allocates. A call that exceeds the limit is repeated, because the runtime charges the
-    /// growth of its own caches to whichever thread finds them full: 96 KiB for its cache of casts. A garbage collection
-    /// also charges each thread for the memory that was set aside for it.
+    /// growth of its own caches to whichever thread finds them full: 96 KiB for its cache of casts. A garbage
+    /// collection also charges each thread for the memory that was set aside for it.
     /// </summary>
     /// <param name="prepare">Runs before each call, and is not measured.</param>
     public static long Of(Action action, long limit, Action? prepare = null)

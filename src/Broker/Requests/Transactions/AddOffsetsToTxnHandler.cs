@@ -10,7 +10,7 @@ namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
 /// AddOffsetsToTxn (key 25), versions 0 to 4. Makes the partition that keeps a group's offsets part of the transaction.
-/// Clients send it before they look for the group's coordinator, so it creates <c>__consumer_offsets</c> if needed.
+/// KafkaJS sends it before it looks for the group's coordinator, so it creates <c>__consumer_offsets</c> if needed.
 /// </summary>
 internal sealed class AddOffsetsToTxnHandler(
     TransactionCoordinators coordinators, GroupCoordinators groups, TopicCreator creator)
