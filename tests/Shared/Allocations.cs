@@ -5,6 +5,9 @@ internal static class Allocations
 {
     private const int MaxAttempts = 5;
 
+    /// <summary>A larger excess is the measured code's, even if a pool hides it from the next call.</summary>
+    private const int MaxRuntimeBytes = 104 * 1024;
+
     /// <summary>
     /// The bytes that one call allocates. A call that exceeds the limit is repeated, because the runtime charges the
     /// growth of its own caches to whichever thread finds them full: 96 KiB for its cache of casts. A garbage
@@ -19,7 +22,8 @@ internal static class Allocations
             var before = GC.GetAllocatedBytesForCurrentThread();
             action();
             var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-            if (allocated <= limit || attempt == MaxAttempts)
+            var mayBeOfRuntime = allocated - limit is > 0 and <= MaxRuntimeBytes;
+            if (!mayBeOfRuntime || attempt == MaxAttempts)
                 return allocated;
         }
     }

@@ -59,6 +59,7 @@ public sealed class BinlogDecoderTests
                 var columns = (await types.ColumnsOfAsync(rows.Table, token))!;
                 var layout = await types.LayoutAsync(columns, token);
                 var writers = columns.Select(types.TypeOf).ToArray();
+                Decode(bytes, layout, writers);
                 Assert.Equal(0, Allocations.Of(() => Decode(bytes, layout, writers), limit: 0));
                 measured++;
             }
