@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Credentials.Http;
 using Millrace.Protocol.Encryption;
 using Millrace.Schemas.Lookup;
@@ -28,6 +29,8 @@ public sealed record ConnectorContext
 
     /// <summary>Whether a capture or a view is known to have written all rows of a topic.</summary>
     public Func<string, CancellationToken, Task<bool>> IsRefilled { get; init; } = (_, _) => Task.FromResult(false);
+
+    public Compatibility Compatibility { get; init; } = Compatibility.Current;
 
     public AllowedHosts Hosts { get; init; } = new("");
 

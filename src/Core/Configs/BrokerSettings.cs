@@ -27,8 +27,12 @@ public sealed class BrokerSettings : SettingValues
             _given[key] = value;
         }
 
+        Compatibility = Compatibility.Find(_given.GetValueOrDefault(Compatibility.Setting, ""))
+            ?? Compatibility.Current;
         GroupConfigs.Check(this);
     }
+
+    internal Compatibility Compatibility { get; }
 
     /// <summary>Validates a setting. Returns the error message, or null if the value is valid.</summary>
     public static string? WhatIsWrong(string key, string value)
@@ -77,7 +81,7 @@ public sealed class BrokerSettings : SettingValues
         }
 
         source = ConfigSource.Default;
-        return BrokerConfigs.Find(key)?.Default;
+        return Compatibility.SettingDefaults.GetValueOrDefault(key) ?? BrokerConfigs.Find(key)?.Default;
     }
 
     /// <summary>Returns the default of a topic setting: the broker synonym if set, else the built-in default.</summary>

@@ -39,6 +39,13 @@ internal static class EnvironmentSettings
            select new GivenValue(key, (string)environment[variable]!, variable),
     ];
 
+    /// <summary>The release whose defaults a command other than the server has.</summary>
+    /// <exception cref="UsageException">The variable names no such release.</exception>
+    public static Compatibility CommandCompatibility() =>
+        Environment.GetEnvironmentVariable(Compatibility.Variable) is not { Length: > 0 } name ? Compatibility.Current
+        : Compatibility.Find(name) ?? throw new UsageException(
+            $"{Compatibility.Variable}={name}: must be {string.Join(" or ", Compatibility.All.Select(it => it.Name))}");
+
     /// <summary>The problems with security variables that are not applied. No value is shown.</summary>
     public static IEnumerable<string> Refused(IDictionary environment) =>
         from variable in Variables(environment)

@@ -258,6 +258,7 @@ internal static class ServerCommand
             Node = node.ClusterId is { } cluster ? $"{cluster}/{settings[BrokerConfigs.NodeId]}" : null,
             Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
             Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
+            Compatibility = settings.Compatibility,
             IsRefilled = refills.IsCompleteAsync,
             IsBackedUp = settings[TieringConfigs.SystemEnable],
             LogHoldTime = backup is not null && settings[TieringConfigs.TiersNewTopics] ? backup.LogHoldTime : null,
