@@ -56,6 +56,8 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     public Func<string, CancellationToken, Task<Dictionary<string, string>>> NotesOfOthers { get; init; } =
         (_, _) => Task.FromResult(new Dictionary<string, string>());
 
+    public DeletionRule Deletions => DeletionRule.Of(Config, Capture);
+
     /// <summary>From a source of documents, a truncate stands for a dropped or renamed collection.</summary>
     /// <exception cref="TableRefusedException">It does, and the user has not allowed drops.</exception>
     public void RequireConsentToTruncate(JournalTable table)

@@ -1,0 +1,68 @@
+using Millrace.Base.Config;
+using Millrace.Connect.Config;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>What a step of a pipeline would remove from its target.</summary>
+internal enum Loss
+{
+    /// <summary>A table or column that the source has dropped.</summary>
+    DroppedDefinition,
+
+    /// <summary>The rows of a partition that the source has dropped or detached.</summary>
+    DroppedPartition,
+
+    /// <summary>Rows in the pipeline's own table that a copy does not find in the source.</summary>
+    ExtraRows,
+
+    /// <summary>Anything that the pipeline cannot show to be its own, such as a user's key, column or view.</summary>
+    ForeignData,
+}
+
+internal enum Verdict
+{
+    Delete,
+
+    /// <summary>The pipeline continues, and warns of what it has kept.</summary>
+    Keep,
+
+    /// <summary>The pipeline stops before the step, and gives the number of rows that it would remove.</summary>
+    Ask,
+}
+
+/// <summary>
+/// The one rule by which every target deletes: only what the source has removed, if the user's policy follows that, or
+/// what the pipeline can show to be its own. Pure.
+/// </summary>
+internal sealed record DeletionRule
+{
+    /// <summary>The option --allow-drops; null if the user has not chosen.</summary>
+    public bool? AllowsDrops { get; init; }
+
+    /// <summary>Whether the capture leaves out deletes, so that the target is an archive.</summary>
+    public bool SkipsDeletes { get; init; }
+
+    public Compatibility Defaults { get; init; } = Compatibility.Current;
+
+    public static DeletionRule Of(ConnectorConfig sink, ConnectorConfig capture) => new()
+    {
+        AllowsDrops = new PipelineSettings(sink.Given).AllowsDrops,
+        SkipsDeletes = capture[CaptureProperties.SkippedOperations].Contains("d"),
+        Defaults = sink.Context.Compatibility,
+    };
+
+    public Verdict Decide(Loss loss) => loss switch
+    {
+        Loss.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
+        Loss.DroppedPartition => OfDrop(byDefault: Defaults.StopsAtDroppedPartition ? Verdict.Ask : Verdict.Keep),
+        Loss.ExtraRows when !SkipsDeletes => Verdict.Delete,
+        _ => Verdict.Keep,
+    };
+
+    private Verdict OfDrop(Verdict byDefault) => AllowsDrops switch
+    {
+        true => Verdict.Delete,
+        false => Verdict.Ask,
+        null => byDefault,
+    };
+}
