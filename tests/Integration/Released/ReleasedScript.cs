@@ -23,6 +23,13 @@ internal sealed record ReleasedScript(string Name)
     private static readonly string? Recorder =
         Environment.GetEnvironmentVariable("MILLRACE_RECORD_WITH") is { Length: > 0 } program ? program : null;
 
+    /// <summary>The folders of <see cref="TestServers"/>, by the programs that a script starts itself.</summary>
+    private static readonly Dictionary<string, string> ServerFolders = new()
+    {
+        ["redis-server"] = "redis",
+        ["mongod"] = "mongodb",
+    };
+
     public static IEnumerable<ReleasedScript> All =>
         Directory.GetDirectories(Root).SelectMany(release => Directory.GetFiles(release, "*.sh"))
             .Order(StringComparer.Ordinal).Select(path => new ReleasedScript(NameOf(path)));
@@ -135,6 +142,8 @@ internal sealed record ReleasedScript(string Name)
             path = $"{binaries}:{path}";
         foreach (var program in Needs)
         {
+            if (ServerFolders.TryGetValue(program, out var server))
+                path = $"{path}:{TestServers.Require(server, "bin")}";
             Assert.SkipUnless(path.Split(':').Any(folder => File.Exists(Path.Combine(folder, program))),
                 $"{program} is not installed");
         }

@@ -1,0 +1,9 @@
+namespace Millrace.Integration.Released;
+
+/// <summary>Scripts of release 0.3.0 still give their results. Some need <c>compatibility=0.3</c> for that.</summary>
+public sealed class Release03Tests
+{
+    [Theory]
+    [MemberData(nameof(ScriptSets.Release03), MemberType = typeof(ScriptSets))]
+    public Task Script(string script) => new ReleasedScript(script).CheckAsync();
+}
