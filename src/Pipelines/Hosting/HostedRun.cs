@@ -119,6 +119,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Hidden = isPipeline ? HidingOptionsOf(source) : [],
             Lists = isPipeline && SourceProperties.TablesIn(source.Given) is { } lists
                 ? new TableLists(lists.Tables, lists.Excluded) : null,
+            Deletions = context.Deletions,
             Rules = rules.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
             Recast = Target.RecastAsync,

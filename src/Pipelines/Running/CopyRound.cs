@@ -131,6 +131,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
+            KeepsExtraRows = _ => _parts.Deletions.Decide(Loss.ExtraRows) != Verdict.Delete,
         };
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.

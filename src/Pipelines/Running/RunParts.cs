@@ -13,6 +13,8 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Whether the capture selects a table of this full name, so that one that is gone was dropped.</summary>
     public Func<string, bool> Selects { get; init; } = _ => true;
 
+    public DeletionRule Deletions { get; init; } = new();
+
     /// <summary>Throws if a table of this full name must not be copied.</summary>
     public Action<string> RequireCopyable { get; init; } = _ => { };
 

@@ -59,6 +59,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>Whether the capture selects a full name that the source does not have.</summary>
     public Func<string, bool> IsAbsent { get; init; } = _ => false;
 
+    /// <summary>Whether the table of a full name keeps the rows that the view lacks.</summary>
+    public Func<string, bool> KeepsExtraRows { get; init; } = _ => false;
+
     /// <summary>The row filters in the source's SQL. The view applies them to its reads, but not to queries.</summary>
     public Dictionary<string, string> Filters { get; init; } = [];
 
