@@ -35,9 +35,9 @@ internal static class Gaps
 
         // Galera's nodes can share one server_id, although each has binlog files of its own.
         var mayBeOtherNode = usesGtids && server.IsMariaDb && server.Setting("wsrep_on") == "ON";
-        if (!mayBeOtherNode && position.Server == server.Identity && position.Mark is { } mark
-            && await IsReplacedAsync(server, mark, cancellation))
-            return new LogGap("history_changed", $"the binlog file {mark.File} is not the one that was read: the "
+        if (!mayBeOtherNode && position.Server == server.Identity
+            && await FindReplacedFileAsync(server, position, cancellation) is { } replaced)
+            return new LogGap("history_changed", $"the binlog file {replaced} is not the one that was read: the "
                 + "server was reset, or restored from a disk snapshot or a backup, so the topics differ from its "
                 + "tables");
         var mayBeRefused = server.IsMariaDb ? usesGtids : server.HasGtids != (position.Gtids is not null);
@@ -59,6 +59,42 @@ internal static class Gaps
 
         bool Mentions(params string[] texts) =>
             texts.Any(text => error.Message.Contains(text, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static async Task<string?> FindReplacedFileAsync(
+        Server server, BinlogPosition position, CancellationToken cancellation)
+    {
+        if (position.Mark is { } mark && await IsReplacedAsync(server, mark, cancellation))
+            return mark.File;
+        return position.LastRead is { } read && await IsReplacedAsync(server, read, cancellation) ? read.File : null;
+    }
+
+    /// <summary>In another history, the mark's place can be inside an event or after the end of the file.</summary>
+    private static async Task<bool> IsReplacedAsync(Server server, TransactionMark mark, CancellationToken cancellation)
+    {
+        var digest = new TransactionDigest();
+        try
+        {
+            await foreach (var next in server.ScanAsync(new BinlogPosition(mark.File, mark.Start), cancellation))
+            {
+                digest.Add(next);
+                if (digest.Mark is { } found && (found.Start != mark.Start || found.Length >= mark.Length))
+                    return found != mark;
+            }
+
+            // A server that shuts down ends the stream early too, and then fails this query.
+            await server.StatusAsync(cancellation);
+            return true;
+        }
+        catch (MySqlServerException e) when (e.Code == CannotSendBinlog)
+        {
+            // A purge or a changed gtid_mode says nothing about the history.
+            return Of(e) is { Name: "binlog_damaged" } || e.Message.Contains("> file size", StringComparison.Ordinal);
+        }
+        catch (ConnectorException e) when (e.InnerException is InvalidDataException or NotSupportedException)
+        {
+            return true;
+        }
     }
 
     private static async Task<bool> IsReplacedAsync(Server server, HistoryMark mark, CancellationToken cancellation)

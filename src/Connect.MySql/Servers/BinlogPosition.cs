@@ -17,6 +17,9 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
     /// <summary>The last file that the stream has entered on <see cref="Server"/>; null before the first.</summary>
     public HistoryMark? Mark { get; init; }
 
+    /// <summary>The last transaction that the stream has read on <see cref="Server"/>; null before the first.</summary>
+    public TransactionMark? LastRead { get; init; }
+
     /// <summary>The time of the last transaction, in seconds.</summary>
     public long Timestamp { get; init; }
 
@@ -36,6 +39,7 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
             Gtids = gtids ?? (offset["gtids"] is not null && server is not null ? new(GtidSet.Parse("")) : null),
             Server = server,
             Mark = offset["mark_file"] is { } marked ? new HistoryMark($"{marked}", Number("mark_sec")) : null,
+            LastRead = offset["mark_tx"] is { } read ? TransactionMark.Parse($"{read}") : null,
             Timestamp = Number("ts_sec"),
             Published = (int.CreateSaturating(Number("event")), int.CreateSaturating(Number("row"))),
         };
@@ -56,6 +60,8 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
             json["binlog_server"] = Server;
         if (Mark is not null)
             (json["mark_file"], json["mark_sec"]) = (Mark.File, Mark.CreatedSeconds);
+        if (LastRead is not null)
+            json["mark_tx"] = LastRead.ToString();
         return json;
     }
 

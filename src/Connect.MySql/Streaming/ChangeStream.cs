@@ -27,6 +27,7 @@ internal sealed class ChangeStream : IDisposable
     private readonly PreparedTransactions _prepared;
     private readonly GtidSources? _sources;
     private readonly SchemaHistory? _history;
+    private readonly TransactionDigest _digest = new();
     private BinlogPosition _position;
 
     public ChangeStream(TableSchemas schemas, StreamStart start, IChangeOutput output)
@@ -47,6 +48,8 @@ internal sealed class ChangeStream : IDisposable
 
     /// <summary>The position's mark, unless it names a file of the server before a failover.</summary>
     private HistoryMark? Mark => _position.Server == _server.Identity ? _position.Mark : null;
+
+    private TransactionMark? LastRead => _position.Server == _server.Identity ? _position.LastRead : null;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -84,6 +87,7 @@ internal sealed class ChangeStream : IDisposable
                     await RequirePositionAsync(cancellation);
                 if (next.Kind is EventKind.Gtid or EventKind.Query)
                     publisher.Decoder ??= stream.Decoder.ForReplay();
+                _digest.Add(next);
                 var savepoint = await SavepointNames.OfAsync(next, _server, cancellation);
                 if (_transaction.Add(next, savepoint) is var outcome and not Outcome.Open)
                     await EndAsync(next, outcome, publisher, cancellation);
@@ -142,6 +146,7 @@ internal sealed class ChangeStream : IDisposable
             Gtids = _transaction.Gtid is { } gtid ? _position.Gtids?.With(gtid) : null,
             Server = _server.Identity,
             Mark = Mark,
+            LastRead = _digest.Mark ?? LastRead,
             Timestamp = last.Timestamp,
         });
         var isWanted = (outcome == Outcome.Committed && !_transaction.HasBegun) // DDL counts from every source
@@ -185,6 +190,7 @@ internal sealed class ChangeStream : IDisposable
             Gtids = gtids,
             Server = _server.Identity,
             Mark = Mark,
+            LastRead = LastRead,
             Timestamp = _position.Timestamp,
         });
         return true;

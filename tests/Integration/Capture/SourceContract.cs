@@ -138,9 +138,7 @@ public abstract class SourceContract(Servers servers)
         await stopped.StopAsync();
         running.HoldRetries();
         await source.KillAsync();
-        var killed = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         await disk.RestoreAsync();
-        await Poll.Until(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() > killed, () => "the clock stands");
         await source.BootAsync();
         await source.ApplyAsync([new("a", 4, "four")]); // As long as the lost one, so it may take its very place.
         await source.ApplyAsync([.. Enumerable.Range(0, 1000).Select(id => new Write("filler", id, "filler"))]);

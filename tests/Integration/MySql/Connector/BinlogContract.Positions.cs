@@ -63,6 +63,39 @@ public abstract partial class BinlogContract
         Assert.Equal(["c id=1 v=one"], await ChangesAsync(rig, "t", 1));
     }
 
+    /// <summary>
+    /// A new binlog file gets its session's time, so each history has the same file, time and GTIDs. The read
+    /// transaction's place has one of the same length in the first, and is inside an event in the others.
+    /// </summary>
+    [Fact]
+    public async Task HistoryThatIsReplacedWithinOneSecondIsAGap()
+    {
+        await using var source = await DatabaseAsync(Simple);
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        var time = $"SET timestamp = {DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";
+        await BeginHistoryAsync("one");
+        await rig.StartAsync();
+        await source.SqlAsync(time, "INSERT t VALUES (2, 'lost')");
+        await rig.RecordsAsync(rig.TopicOf("t"), 2);
+        await rig.StopAsync();
+        Assert.Null(await rig.FindRewindAsync());
+
+        foreach (var length in new[] { 3, 1, 4, 9, 30, 90 })
+        {
+            await BeginHistoryAsync(new string('x', length));
+            await source.SqlAsync(time, "INSERT t VALUES (2, 'else')", "INSERT t VALUES (3, 'more')");
+            Assert.Contains("is not the one that was read", await rig.FindRewindAsync(), StringComparison.Ordinal);
+        }
+        Assert.Contains("gap.policy=resync", (await FailureAsync(rig)).Remedy, StringComparison.Ordinal);
+        rig.Set("gap.policy=resync");
+        await rig.StartAsync();
+        await rig.VerifiedAsync();
+        await rig.AssertFoldsToTableAsync("t");
+
+        Task BeginHistoryAsync(string value) => source.SqlAsync(time, "DELETE FROM t",
+            source.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", $"INSERT t VALUES (1, '{value}')");
+    }
+
     /// <summary>flink-cdc#4072: a set such as 1-7:9-10 was resumed as 1-10, which lost a transaction.</summary>
     [Fact]
     public async Task GtidsOutOfOrderOrOfANewSourceAreNotLost()
