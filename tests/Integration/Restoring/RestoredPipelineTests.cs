@@ -279,6 +279,7 @@ public sealed class RestoredPipelineTests
             insert.mode=upsert
             primary.key.mode=record_key
             delete.enabled=true
+            restore.repair=own
             """);
         return (source, sink);
     }

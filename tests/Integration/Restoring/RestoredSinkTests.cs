@@ -13,6 +13,7 @@ public sealed class RestoredSinkTests
 {
     [Theory]
     [InlineData("redis", true)]
+    [InlineData("redis")]
     [InlineData("clickhouse", Explicit = true)]
     [InlineData("mysql", Explicit = true)]
     [InlineData("mongodb", Explicit = true)]
@@ -53,9 +54,16 @@ public sealed class RestoredSinkTests
             await Poll.Until(() => server.Errors.Contains("backup of the topic was incomplete"), () => server.Errors);
             Assert.Equal(ahead, await RowsAsync());
             properties["restore.repair"] = "all";
-            await ConfigureAsync();
+        }
+        else
+        {
+            // The lost row looks like one that another program has added.
+            await Poll.Until(() => server.Errors.Contains("another program may have added"), () => server.Errors);
+            Assert.Equal(saved.Append(ahead.Single(row => row.Contains("lost"))).Order(), await RowsAsync());
+            properties["restore.repair"] = "own";
         }
 
+        await ConfigureAsync();
         await UntilVerifiedAsync(server);
         Assert.Equal(saved, await RowsAsync());
         var removed = $"millrace-removed-{topic.Name}";

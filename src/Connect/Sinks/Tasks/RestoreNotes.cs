@@ -9,13 +9,16 @@ namespace Millrace.Connect.Sinks.Tasks;
 ///   have run since the restore point.
 /// - TOPIC, a doubt: how many lost records the target may have, why it is not repaired, and with what force.
 /// - TOPIC/TABLE/empty or /filled: how the table was before the topic of that id first wrote it.
+/// - "/repairs": the sink began in a release that repairs. Only its tables' entries show that for a sink of 0.5.0.
 /// </summary>
 internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
 {
     public const string FindingName = "target_ahead";
     public const int UnknownCount = int.MaxValue;
-    private const string Prefix = "/ahead/", Restored = "*", AnyId = "*";
+    private const string Prefix = "/ahead/", Restored = "*", AnyId = "*", Repairs = "/repairs";
     private const string NotCompared = "the sink has yet to compare them";
+
+    private static readonly TopicIdentity Present = new(0, AnyId, 0);
 
     private readonly TopicHistory _history = new(router, config, _ => { }, Prefix + config.GroupId);
     private Dictionary<string, TopicIdentity?> _entries = [];
@@ -52,9 +55,18 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     /// <summary>Whether a doubt has had no repair yet that may do as much as the properties now allow.</summary>
     public bool AwaitsRepair => IsUnexamined || (HasKeys && Doubted.Exists(topic => _entries[topic]?.Epoch < Force));
 
+    /// <summary>Whether the sink may be from a release without repairs, and its user has not chosen one since.
+    /// </summary>
+    public bool PredatesRepairs =>
+        !config.Given.ContainsKey(SinkProperties.RestoreRepair) && !_entries.Keys.Any(IsOfRepairingSink);
+
+    /// <summary>The value of restore.repair that is in force.</summary>
+    public string Repair =>
+        PredatesRepairs && _entries.ContainsKey(Restored) ? "none" : config[SinkProperties.RestoreRepair];
+
     private int Number => (_entries.GetValueOrDefault(Restored)?.Epoch ?? 0) + 1;
 
-    private int Force => config[SinkProperties.RestoreRepair] switch { "none" => 1, "own" => 2, _ => 3 };
+    private int Force => Repair switch { "none" => 1, "write" => 2, "own" => 3, _ => 4 };
 
     /// <summary>Changes the whole history for a restore. A refilled topic stands for its predecessor.</summary>
     /// <param name="groups">Sinks that the history may lack.</param>
@@ -74,6 +86,9 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
 
         foreach (var group in sinks)
         {
+            var hasNeverRun = !epochs.Contains(group) && !epochs.Contains(Prefix + group);
+            if (hasNeverRun)
+                entries[(Repairs, Prefix + group)] = Present;
             var highest = epochs[group].Append(entries.GetValueOrDefault((Restored, Prefix + group))?.Epoch ?? 0).Max();
             entries[(Restored, Prefix + group)] = new TopicIdentity(highest + clusters, AnyId, clusters);
         }
@@ -83,6 +98,17 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     {
         _entries = await _history.ReadAsync(cancellation);
         return this;
+    }
+
+    /// <summary>Marks a sink that has not read any topic yet. Call it before the task stores its topics.</summary>
+    public async Task NoteIfNewAsync(CancellationToken cancellation)
+    {
+        if (!HasKeys || _entries.Count > 0)
+            return;
+        if ((await new TopicHistory(router, config, _ => { }).ReadAsync(cancellation)).Count == 0)
+            await WriteAsync(Repairs, Present, cancellation);
+        else
+            await ReadAsync(cancellation); // Another task may have marked the sink meanwhile.
     }
 
     public int LostRecordsOf(string topic) => _entries.GetValueOrDefault(topic)?.Count ?? 0;
@@ -113,6 +139,9 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     public Task NoteTableAsync(SubscribedTopic topic, string table, bool isEmpty, CancellationToken cancellation) =>
         WriteAsync(NameOf(topic, table, isEmpty), new(0, topic.Id, topic.Count), cancellation);
 
+    private static bool IsOfRepairingSink(string name) =>
+        name == Repairs || name.Split('/') is [_, _, "empty" or "filled"];
+
     private static string NameOf(SubscribedTopic topic, string table, bool isEmpty) =>
         $"{topic.Name}/{table}/{(isEmpty ? "empty" : "filled")}";
 
@@ -121,8 +150,9 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
         var property = SinkProperties.RestoreRepair.Name;
         var mayForce = HasKeys && config[SinkProperties.RestoreRepair] != "all" && !LastingObstacles.Include(obstacle);
         var search = HasKeys ? $" ('millrace connector verify {config.Name} --source' names the rows)" : "";
+        var write = mayForce && Repair == "none" ? $"set {property}=write to write the rows that differ, or " : "";
         var cure = obstacle == NotCompared ? "none is needed while the sink and its source run"
-            : (mayForce ? $"set {property}=all if the target is to have only the topic's rows. Otherwise " : "")
+            : (mayForce ? $"{write}set {property}=all if the target is to have only the topic's rows. Otherwise " : "")
                 + $"correct the target yourself{search}, and set {SinkProperties.RestoreAccepted.Name}={Number}";
         var problem = $"the target may have changes that a restore has lost in {topics}: {obstacle}";
         return new Finding(FindingName, problem, cure) { Severity = Severity.Hint };

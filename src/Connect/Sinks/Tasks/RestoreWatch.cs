@@ -23,7 +23,7 @@ internal sealed class RestoreWatch(ISink sink, SinkContext context, RequestRoute
     private readonly HashSet<(string Topic, string Routed)> _noted = [];
     private readonly Dictionary<string, (int Attempts, long AtMs)> _due = [];
     private readonly Dictionary<string, Dictionary<TopicPartition, long>> _refillEnds = [];
-    private readonly bool _notesTables = context.Config.Context.IsBackedUp && notes.HasKeys
+    private readonly bool _notesTables = context.Config.Context.IsBackedUp && notes.HasKeys && !notes.PredatesRepairs
         && sink.KeyOf(context.Config).SettingForDeletions is null;
 
     private HashSet<string> _refilled = [];

@@ -48,6 +48,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         {
             var notes = new RestoreNotes(sink, _config, router);
             await RetryAsync(() => AwaitRepairAsync(notes, cancellation), cancellation, cancellation);
+            await RetryAsync(() => notes.NoteIfNewAsync(cancellation), cancellation, cancellation);
             var starts = new StartOffsets(router, notes.Config, sink.UsesVersions(_config), context.Log)
             {
                 KeysByOffset = sink.KeysByOffset(_config),

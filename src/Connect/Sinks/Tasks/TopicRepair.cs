@@ -7,7 +7,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
 /// Makes a keyed target equal to one topic up to the sink's position: writes the last record of each key that differs,
-/// and removes the rows of the keys that the topic lacks. Single use.
+/// and with the user's consent removes the rows of the keys that the topic lacks. Single use.
 /// Invariant: it removes only what a comparison without any write has found, and <see cref="RemovedRows"/> has.
 /// </summary>
 internal sealed class TopicRepair(
@@ -15,7 +15,7 @@ internal sealed class TopicRepair(
 {
     private const int MaxRounds = 4, KeysAtOnce = 500;
 
-    private readonly bool _isForced = context.Config[SinkProperties.RestoreRepair] == "all";
+    private readonly bool _isForced = notes.Repair == "all";
     private readonly TableWriters _writers = new(context, router);
     private long _changed;
 
@@ -30,7 +30,7 @@ internal sealed class TopicRepair(
 
     /// <summary>Why the target is only compared; null if it is repaired.</summary>
     private string? Restraint => _isForced ? null
-        : context.Config[SinkProperties.RestoreRepair] == "none" ? "repairs are turned off"
+        : notes.Repair == "none" ? $"repairs are turned off{(notes.PredatesRepairs ? " for older sinks" : "")}"
         : IsIncomplete ? "the backup of the topic was incomplete"
         : null;
 
@@ -91,7 +91,7 @@ internal sealed class TopicRepair(
         return obstacle;
     }
 
-    /// <summary>Returns null if the extra rows are the sink's.</summary>
+    /// <summary>Returns null if the extra rows may go. Nothing shows who wrote a row whose records are lost.</summary>
     private async Task<string?> WhyKeptAsync(
         ISinkTask task, ComparedTopic table, bool hasAllKeys, CancellationToken cancellation)
     {
@@ -105,6 +105,7 @@ internal sealed class TopicRepair(
         return sink.KeyOf(context.Config).SettingForDeletions is not null ? "the sink applies no deletions"
             : notes.WasEmpty(topic, _writers.IdOf(name)) != true ? "it is not known to have been empty before the sink"
             : table.Extra > notes.LostRecordsOf(topic.Name) ? "fewer records were lost"
+            : notes.Repair != "own" ? "another program may have added them"
             : null;
     }
 
