@@ -205,8 +205,9 @@ internal sealed class TargetWriter
             }
             if (_rows.Convert(table, change) is not { } record)
                 continue;
-            if (record.Kind == ChangeKind.Truncate)
-                Context.RequireConsentToTruncate(table);
+            if (record.Kind == ChangeKind.Truncate
+                && !await Context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
+                continue;
             if (!_rows.HasRoomFor(record))
                 await _rows.FlushAsync(cancellation);
             _rows.Add(table, record);

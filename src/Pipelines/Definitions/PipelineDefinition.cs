@@ -75,6 +75,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
         IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
         AllowDrops = request.AllowDrops ?? AllowDrops,
+        KeepDropped = request.KeepDropped ?? (request.AllowDrops == true ? null : KeepDropped),
         AllowSourceCode = request.AllowSourceCode ?? AllowSourceCode,
         EventTrigger = request.EventTrigger ?? EventTrigger,
         Adopt = request.Adopt ?? Adopt,

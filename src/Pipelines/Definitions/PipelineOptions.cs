@@ -41,6 +41,9 @@ public abstract record PipelineOptions
     /// <summary>Lets migrations drop tables, columns and partitions in the target.</summary>
     public bool? AllowDrops { get; init; }
 
+    /// <summary>Continues past drops, and keeps their data. A later <see cref="AllowDrops"/> ends it.</summary>
+    public bool? KeepDropped { get; init; }
+
     /// <summary>Lets the source's functions run in the target with the rights of its login.</summary>
     public bool? AllowSourceCode { get; init; }
 

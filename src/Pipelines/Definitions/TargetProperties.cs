@@ -107,6 +107,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         if (options.AllowDrops == true && !Target.IsRelational && !DropsInStore)
             throw new ConnectorException(
                 "--allow-drops has no effect: this source does not give its tables' definitions", "remove the option");
+        if (options.KeepDropped == true && !DropsInStore)
+            throw new ConnectorException("--keep-dropped has no effect between these products", "remove the option");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
@@ -115,6 +117,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             [DropsEnabled] = DropsInStore ? null : PropertyLists.Unless(options.AllowDrops, standard: false),
             [PipelineSettings.DropsProperty] =
                 DropsInStore ? PropertyLists.Unless(options.AllowDrops, standard: null) : null,
+            [PipelineSettings.KeepProperty] =
+                PropertyLists.Unless(options.KeepDropped, standard: false) ?? (options.AllowDrops == true ? "" : null),
             [CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null),
             [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
             [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),

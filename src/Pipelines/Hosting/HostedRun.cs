@@ -103,16 +103,18 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Notes = _state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
         };
+        var isPipeline = Sql is null && name != capture;
+        var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
         var journal = new CaptureJournal(source, servers);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         var selection = new TableSelection(source);
-        var isPipeline = Sql is null && name != capture;
         return new RunParts(journal, database, rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context))
         {
             Cutover = mark,
+            Kept = kept,
             Mark = (found, token) => _state.MarkAsync(name, found, token),
             IsStillSafe = async token =>
                 isPipeline && await CutoverMark.IsStillSafeAsync(context.Notes, Progress.Summary.WrittenAtMs(), token),

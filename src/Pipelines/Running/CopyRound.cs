@@ -113,6 +113,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");
         if (state.CopiesAll is not null)
             _progress.Forget(_ => true);
+        _parts.Kept?.Report();
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
         var pace = new CopyPace(cursor.Policy.CopyRate, _progress.Time, _progress);
         var described = await view.DescribeAsync(plan.Tables, cancellation);
@@ -131,12 +132,13 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
-            KeepsExtraRows = _ => _parts.Deletions.Decide(Loss.ExtraRows) != Verdict.Delete,
+            KeepsExtraRows = table => _parts.Deletions.Decide(Loss.ExtraRows) != Verdict.Delete
+                || _parts.Kept?.Of(table)?.HasRows == true,
         };
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.
         cursor.State = plan.Ordered;
-        await cursor.CommitAsync([], cancellation);
+        await cursor.CommitAsync(_parts.Kept?.TruncatesOf(plan.Gone, cursor.Position) ?? [], cancellation);
         _progress.Await("the target to create and alter its tables");
         var copy = await _parts.Target.BeginCopyAsync(order, cancellation);
         try
@@ -220,6 +222,8 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         foreach (var table in plan.Names)
             _progress.Index(table);
         await copy.FinishAsync(cancellation);
+        if (_parts.Kept is { } kept)
+            await kept.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);
         if (cursor.State.Revision != revision)
             return;
         _progress.Forget(finding => finding.Name == PipelineReports.Differs);

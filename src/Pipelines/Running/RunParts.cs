@@ -18,6 +18,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Throws if a table of this full name must not be copied.</summary>
     public Action<string> RequireCopyable { get; init; } = _ => { };
 
+    /// <summary>Null unless the target is a pipeline's.</summary>
+    public KeptData? Kept { get; init; }
+
     /// <summary>The row filters and names that the target applies, by the tables' full names.</summary>
     public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
 

@@ -31,6 +31,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         cursor.State = await UnderCastsAsync(cursor.State.Under(parts.Rules), cancellation);
         if (IsFirst)
             cursor.State = cursor.State.Resume();
+        cursor.State = WithoutKeptData(cursor.State);
         var isRequested = cursor.TakeRepairs();
         progress.Await("the journal");
         if (!await parts.Journal.ContainsAsync(cursor.Position, cancellation))
@@ -78,6 +79,12 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             return state;
         var recast = await parts.Recast(state.NamesOf(table => table.TakesChanges), cancellation);
         return state.Order(recast, "its cast rules have changed") with { Casts = parts.Casts };
+    }
+
+    private TargetState WithoutKeptData(TargetState state)
+    {
+        var tables = parts.Kept?.Released.Keys.Where(state.TakesChangesOf).ToList();
+        return tables is [_, ..] && parts.Cutover is null ? state.Order(tables, "drops are now allowed") : state;
     }
 
     private async Task RelocateAsync(TargetCursor cursor, CancellationToken cancellation)

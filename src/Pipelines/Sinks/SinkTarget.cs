@@ -147,22 +147,24 @@ internal sealed partial class SinkTarget : ITarget
         for (var i = 0; i < items.Length; i++)
         {
             items[i] = _records.Convert(table, rows[i].Record, first + i);
-            if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory)
-                await CheckTruncateAsync(table, cancellation);
+            if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory
+                && !await PassesTruncateAsync(table, rows[i], cancellation))
+                items[i] = new SinkItem(items[i].Partition, items[i].To);
         }
         await _writer.WriteAsync(table, items, cancellation);
     }
 
-    private async Task CheckTruncateAsync(JournalTable table, CancellationToken cancellation)
+    private async Task<bool> PassesTruncateAsync(JournalTable table, ChangeEntry change, CancellationToken cancellation)
     {
         if (!AppliesTruncates(table))
             Warn("truncate_skipped", $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
                 "delete those rows from the target, and enable truncates in the sink");
+        else if (!await _context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
+            return false;
         else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
             throw new TableRefusedException(table.FullName, $"a truncate of {table.FullName} would empty "
                 + $"{PlaceOf(table)}, which also has the rows of pipeline {other}. First delete the truncated rows");
-        else
-            _context.RequireConsentToTruncate(table);
+        return true;
     }
 
     private async Task FlushAsync(bool isFinal, CancellationToken cancellation)

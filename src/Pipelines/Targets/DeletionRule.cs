@@ -12,6 +12,12 @@ internal enum Loss
     /// <summary>The rows of a partition that the source has dropped or detached.</summary>
     DroppedPartition,
 
+    /// <summary>The table of a former name, once the source's rows are copied to the new name.</summary>
+    RenamedTable,
+
+    /// <summary>What was kept after an earlier drop, and is now in the way, as of a new column of its name.</summary>
+    KeptData,
+
     /// <summary>Rows in the pipeline's own table that a copy does not find in the source.</summary>
     ExtraRows,
 
@@ -39,6 +45,12 @@ internal sealed record DeletionRule
     /// <summary>The option --allow-drops; null if the user has not chosen.</summary>
     public bool? AllowsDrops { get; init; }
 
+    /// <summary>The option --keep-dropped, which takes precedence.</summary>
+    public bool KeepsDropped { get; init; }
+
+    /// <inheritdoc cref="PipelineSettings.PredatesDrops"/>
+    public bool PredatesDrops { get; init; }
+
     /// <summary>Whether the capture leaves out deletes, so that the target is an archive.</summary>
     public bool SkipsDeletes { get; init; }
 
@@ -47,14 +59,20 @@ internal sealed record DeletionRule
     public static DeletionRule Of(ConnectorConfig sink, ConnectorConfig capture) => new()
     {
         AllowsDrops = new PipelineSettings(sink.Given).AllowsDrops,
+        KeepsDropped = new PipelineSettings(sink.Given).KeepsDropped,
+        PredatesDrops = new PipelineSettings(sink.Given).PredatesDrops,
         SkipsDeletes = capture[CaptureProperties.SkippedOperations].Contains("d"),
         Defaults = sink.Context.Compatibility,
     };
 
     public Verdict Decide(Loss loss) => loss switch
     {
+        Loss.DroppedDefinition or Loss.DroppedPartition when KeepsDropped => Verdict.Keep,
+        Loss.KeptData when KeepsDropped => Verdict.Ask,
         Loss.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
-        Loss.DroppedPartition => OfDrop(byDefault: Defaults.StopsAtDroppedPartition ? Verdict.Ask : Verdict.Keep),
+        Loss.DroppedPartition or Loss.KeptData =>
+            OfDrop(byDefault: Defaults.StopsAtDroppedPartition && !PredatesDrops ? Verdict.Ask : Verdict.Keep),
+        Loss.RenamedTable when !PredatesDrops => Decide(Loss.ExtraRows),
         Loss.ExtraRows when !SkipsDeletes => Verdict.Delete,
         _ => Verdict.Keep,
     };

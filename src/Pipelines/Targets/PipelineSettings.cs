@@ -12,7 +12,11 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string OnErrorProperty = "pipeline.on.error";
     public const string AdoptProperty = "pipeline.adopt";
     public const string DropsProperty = "pipeline.drops";
+    public const string KeepProperty = "pipeline.keep.dropped";
     public const string VerifyEveryProperty = "pipeline.verify.every.ms";
+
+    /// <summary>The value of <see cref="DropsProperty"/> while the user has not chosen.</summary>
+    public const string DefaultDrops = "default";
 
     /// <summary>How the name of a selftest's pipeline begins.</summary>
     public const string SelftestPrefix = "millrace_selftest_";
@@ -37,11 +41,17 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public bool Adopts => IsChosen(AdoptProperty, standard: "false", other: "true");
 
     /// <summary>
-    /// Whether a target that is not relational, or any target of documents, follows drops or stops at them. Null, in
-    /// an earlier pipeline, keeps dropped tables and columns, and empties a collection only in a target of collections.
+    /// Whether a target that is not relational, or any target of documents, follows drops or stops at them. Null if
+    /// the user has not chosen.
     /// </summary>
-    public bool? AllowsDrops =>
-        sink.ContainsKey(DropsProperty) ? IsChosen(DropsProperty, standard: "false", other: "true") : null;
+    public bool? AllowsDrops => sink.GetValueOrDefault(DropsProperty, DefaultDrops) == DefaultDrops ? null
+        : IsChosen(DropsProperty, standard: "false", other: "true");
+
+    public bool KeepsDropped => IsChosen(KeepProperty, standard: "false", other: "true");
+
+    /// <summary>For such a target: whether the pipeline is from 0.4.0 or earlier, and so never stops at a drop.
+    /// </summary>
+    public bool PredatesDrops => !sink.ContainsKey(DropsProperty);
 
     public TimeSpan? VerifyEvery =>
         Number(VerifyEveryProperty, 0, 1L << 40) is > 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;

@@ -58,18 +58,7 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
 
     public DeletionRule Deletions => DeletionRule.Of(Config, Capture);
 
-    /// <summary>From a source of documents, a truncate stands for a dropped or renamed collection.</summary>
-    /// <exception cref="TableRefusedException">It does, and the user has not allowed drops.</exception>
-    public void RequireConsentToTruncate(JournalTable table)
-    {
-        if (Source?.HasDocuments == true && new PipelineSettings(Config.Given).AllowsDrops == false)
-            throw new TableRefusedException(table.FullName,
-                $"the source has dropped or renamed {table.FullName}, which would empty its table in the target")
-            {
-                Remedy = "save what you need of it. To follow all such changes, run "
-                    + $"'millrace pipeline alter {Config.Name} --allow-drops'",
-            };
-    }
+    public KeptData Kept => field ??= new(this);
 }
 
 /// <summary>Named texts of any size that Kafka keeps for one target. A write is durable on return.</summary>

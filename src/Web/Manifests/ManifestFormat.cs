@@ -96,6 +96,7 @@ internal static class ManifestFormat
     [
         Source, SourcePassword, Target, TargetPassword, .. OfCaptures, Cast, Adopt,
         Flag("allow_drops", "Let migrations drop tables, columns and partitions in the target."),
+        Flag("keep_dropped", "Continue past drops, and keep their data in a target that is not relational."),
         Flag("allow_source_code", "Let the source's functions run in the target."),
         Flag("no_topics", "Write no topics of change events."),
         new("time_digits", FieldType.Number, "From SQL Server, the digits of a second to keep.") { Range = (6, 7) },

@@ -44,6 +44,9 @@ internal sealed partial class DefinitionOptions
     private readonly Option<bool> _allowDrops =
         Flag("--allow-drops", "Let the source's migrations drop tables, columns and partitions in the target.");
 
+    private readonly Option<bool> _keepDropped = Flag("--keep-dropped",
+        "Continue past dropped tables, columns and partitions, and keep them in a target that is not relational.");
+
     private readonly Option<bool> _allowCode =
         Flag("--allow-source-code", "Let the source's functions run in the target, also as its superuser.");
 
@@ -114,7 +117,7 @@ internal sealed partial class DefinitionOptions
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _maxCopyRate,
             _adopt, _onGap, _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where,
-            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger,
+            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger, _keepDropped,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -140,6 +143,7 @@ internal sealed partial class DefinitionOptions
             TargetPasswordFile = targetFile is null ? null : Path.GetFullPath(targetFile),
             IgnoreCascades = Given(_ignoreCascades),
             AllowDrops = Given(_allowDrops),
+            KeepDropped = Given(_keepDropped),
             AllowSourceCode = Given(_allowCode),
             EventTrigger = Given(_eventTrigger),
             Adopt = Given(_adopt),

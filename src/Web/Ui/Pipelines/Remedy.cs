@@ -39,6 +39,8 @@ internal sealed partial record Remedy(string Label, string Consequence,
     {
         "alter --allow-drops" => Alter("Approve the migration", "The target drops this data for good, and also "
             + "follows later drops without asking. The options under Edit turn that off.", new() { AllowDrops = true }),
+        "alter --keep-dropped" => Alter("Keep the data", "The pipeline continues, and the target keeps this data and "
+            + "that of later drops.", new() { KeepDropped = true }),
         "alter --skip-migration" => Alter("Skip the migration", $"The pipeline continues without migration {value}. "
             + "First make that change in the target yourself.", new() { SkipMigrations = [value] }),
         "alter --allow-source-code" => Alter("Allow the source's code", "All who own tables in the source can then "

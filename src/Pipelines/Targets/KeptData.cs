@@ -1,0 +1,136 @@
+using System.Text.Json;
+using Millrace.Client.Consuming;
+using Millrace.Connect;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>What a target still has of one table, although the source has dropped it. It is stored.</summary>
+internal sealed record KeptTable
+{
+    public bool IsWhole { get; init; }
+
+    /// <summary>Whether it has rows of a dropped partition, or of an earlier table of its name.</summary>
+    public bool HasRows { get; init; }
+
+    public IReadOnlyList<string> Columns { get; init; } = [];
+
+    /// <summary>The event of a collection's drop, which is applied if the user allows drops later.</summary>
+    public SkippedTruncate? Truncate { get; init; }
+
+    public string Describe(string table)
+    {
+        var columns = Columns.Select(column => $"column {column}");
+        return IsWhole ? $"table {table}"
+            : $"{string.Join(" and ", HasRows ? columns.Prepend("rows") : columns)} of table {table}";
+    }
+}
+
+internal sealed record SkippedTruncate(JournalTable Table, byte[]? Value);
+
+/// <summary>
+/// Remembers what the source has dropped and the target keeps. Owned by one session.
+/// 1. An entry is durable before the target's position passes its drop, and the status has a warning for each.
+/// 2. Once the user allows drops, a copy of each entry's table removes the data, and then the entry.
+/// </summary>
+internal sealed class KeptData(TargetContext context)
+{
+    private const string Note = "kept", FindingName = "dropped_data_kept";
+
+    private Dictionary<string, KeptTable> _tables = [];
+
+    /// <summary>The entries whose data the user now wants deleted, by their tables' full names.</summary>
+    public Dictionary<string, KeptTable> Released => IsReleased ? _tables : [];
+
+    /// <summary>The end of a remedy that offers to delete.</summary>
+    public string Consent => $"run 'millrace pipeline alter {context.Config.Name} --allow-drops', which deletes all "
+        + "that the source has dropped so far, and follows later drops";
+
+    private bool IsReleased => context.Deletions.Decide(Loss.KeptData) == Verdict.Delete;
+
+    public async Task<KeptData> ReadAsync(CancellationToken cancellation)
+    {
+        var json = await context.Notes.ReadAsync(Note, cancellation);
+        _tables = json is null ? [] : JsonSerializer.Deserialize<Dictionary<string, KeptTable>>(json) ?? [];
+        Report();
+        return this;
+    }
+
+    /// <summary>Null if nothing of a table must stay.</summary>
+    public KeptTable? Of(string table) => _tables.TryGetValue(table, out var kept) && !IsReleased ? kept : null;
+
+    public Task KeepAsync(string table, KeptTable more, CancellationToken cancellation)
+    {
+        var kept = _tables.GetValueOrDefault(table, more);
+        return SetAsync(table, new KeptTable
+        {
+            IsWhole = kept.IsWhole || more.IsWhole,
+            HasRows = kept.HasRows || more.HasRows,
+            Columns = [.. kept.Columns.Union(more.Columns)],
+            Truncate = more.Truncate ?? kept.Truncate,
+        }, cancellation);
+    }
+
+    public async Task SetAsync(string table, KeptTable? kept, CancellationToken cancellation)
+    {
+        if (kept is not (null or { IsWhole: false, HasRows: false, Columns: [] }))
+            _tables[table] = kept;
+        else if (!_tables.Remove(table))
+            return;
+        await context.Notes.WriteAsync(Note, JsonSerializer.Serialize(_tables), cancellation);
+        Report();
+    }
+
+    /// <summary>Forgets the released data of the tables that a copy has covered.</summary>
+    public async Task CopiedAsync(IEnumerable<string> tables, CancellationToken cancellation)
+    {
+        foreach (var table in tables.Intersect(Released.Keys).ToList())
+            await SetAsync(table, null, cancellation);
+    }
+
+    /// <summary>The released truncates of collections that are still gone, so that no copy empties them.</summary>
+    public List<ChangeEntry> TruncatesOf(IEnumerable<string> gone, JournalPosition position) =>
+    [
+        .. from truncate in gone.Select(table => Released.GetValueOrDefault(table)?.Truncate).OfType<SkippedTruncate>()
+           let record = new ReadRecord(0, position.Offset, DateTimeOffset.UtcNow, null, truncate.Value, [])
+           select new ChangeEntry(truncate.Table, truncate.Table.Topic, record),
+    ];
+
+    /// <summary>From a source of documents, a truncate stands for a dropped or renamed collection.</summary>
+    /// <exception cref="TableRefusedException">The user must decide.</exception>
+    public async Task<bool> FollowsTruncateAsync(JournalTable table, ReadRecord record, CancellationToken cancellation)
+    {
+        var name = table.FullName;
+        if (context.Source?.HasDocuments != true)
+        {
+            if (Of(name) is { HasRows: true } && context.Deletions.Decide(Loss.KeptData) == Verdict.Ask)
+                throw Refusal(name, $"a truncate of {name} would also delete the dropped rows that the target keeps");
+            await SetAsync(name, Of(name) is { } kept ? kept with { HasRows = false } : null, cancellation);
+            return true;
+        }
+        var verdict = context.Deletions.Decide(Loss.DroppedDefinition);
+        if (verdict == Verdict.Ask)
+            throw Refusal(name, $"the source has dropped or renamed {name}, which would empty its table in the target");
+        if (verdict == Verdict.Keep)
+            await KeepAsync(name, new() { HasRows = true, Truncate = new(table, record.Value) }, cancellation);
+        return verdict == Verdict.Delete;
+    }
+
+    public void Report()
+    {
+        var findings = _tables.Select(it => FindingOf(it.Key, it.Value)).ToList();
+        context.Withdraw(finding => finding.Name == FindingName && !findings.Contains(finding));
+        findings.ForEach(context.Found);
+    }
+
+    private TableRefusedException Refusal(string table, string problem) =>
+        new(table, problem) { Remedy = $"save what you need of it, and {Consent}" };
+
+    private Finding FindingOf(string table, KeptTable kept)
+    {
+        var problem = $"the target keeps {kept.Describe(table)}, which the source has dropped"
+            + (kept is { IsWhole: false, HasRows: true } ? ". No copy deletes rows of this table" : "")
+            + (kept is { IsWhole: false, Columns: not [] } ? ". A row can lose such a value when it is updated" : "");
+        return new(FindingName, problem, $"none is needed. Otherwise {Consent}") { Severity = Severity.Hint };
+    }
+}
