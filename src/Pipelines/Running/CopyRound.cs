@@ -132,7 +132,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
-            KeepsExtraRows = table => _parts.Deletions.Decide(Loss.ExtraRows) != Verdict.Delete
+            KeepsExtraRows = table => _parts.Deletions.Decide(Removal.ExtraRows) != Verdict.Delete
                 || _parts.Kept?.Of(table)?.HasRows == true,
         };
 

@@ -4,7 +4,7 @@ using Millrace.Connect.Config;
 namespace Millrace.Pipelines.Targets;
 
 /// <summary>What a step of a pipeline would remove from its target.</summary>
-internal enum Loss
+internal enum Removal
 {
     /// <summary>A table or column that the source has dropped.</summary>
     DroppedDefinition,
@@ -65,15 +65,15 @@ internal sealed record DeletionRule
         Defaults = sink.Context.Compatibility,
     };
 
-    public Verdict Decide(Loss loss) => loss switch
+    public Verdict Decide(Removal removal) => removal switch
     {
-        Loss.DroppedDefinition or Loss.DroppedPartition when KeepsDropped => Verdict.Keep,
-        Loss.KeptData when KeepsDropped => Verdict.Ask,
-        Loss.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
-        Loss.DroppedPartition or Loss.KeptData =>
+        Removal.DroppedDefinition or Removal.DroppedPartition when KeepsDropped => Verdict.Keep,
+        Removal.KeptData when KeepsDropped => Verdict.Ask,
+        Removal.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
+        Removal.DroppedPartition or Removal.KeptData =>
             OfDrop(byDefault: Defaults.StopsAtDroppedPartition && !PredatesDrops ? Verdict.Ask : Verdict.Keep),
-        Loss.RenamedTable when !PredatesDrops => Decide(Loss.ExtraRows),
-        Loss.ExtraRows when !SkipsDeletes => Verdict.Delete,
+        Removal.RenamedTable when !PredatesDrops => Decide(Removal.ExtraRows),
+        Removal.ExtraRows when !SkipsDeletes => Verdict.Delete,
         _ => Verdict.Keep,
     };
 

@@ -46,7 +46,7 @@ internal sealed class KeptData(TargetContext context)
     public string Consent => $"run 'millrace pipeline alter {context.Config.Name} --allow-drops', which deletes all "
         + "that the source has dropped so far, and follows later drops";
 
-    private bool IsReleased => context.Deletions.Decide(Loss.KeptData) == Verdict.Delete;
+    private bool IsReleased => context.Deletions.Decide(Removal.KeptData) == Verdict.Delete;
 
     public async Task<KeptData> ReadAsync(CancellationToken cancellation)
     {
@@ -103,12 +103,12 @@ internal sealed class KeptData(TargetContext context)
         var name = table.FullName;
         if (context.Source?.HasDocuments != true)
         {
-            if (Of(name) is { HasRows: true } && context.Deletions.Decide(Loss.KeptData) == Verdict.Ask)
+            if (Of(name) is { HasRows: true } && context.Deletions.Decide(Removal.KeptData) == Verdict.Ask)
                 throw Refusal(name, $"a truncate of {name} would also delete the dropped rows that the target keeps");
             await SetAsync(name, Of(name) is { } kept ? kept with { HasRows = false } : null, cancellation);
             return true;
         }
-        var verdict = context.Deletions.Decide(Loss.DroppedDefinition);
+        var verdict = context.Deletions.Decide(Removal.DroppedDefinition);
         if (verdict == Verdict.Ask)
             throw Refusal(name, $"the source has dropped or renamed {name}, which would empty its table in the target");
         if (verdict == Verdict.Keep)
