@@ -25,6 +25,9 @@ internal sealed class NodeMetadata(int nodeId)
     /// <summary>The voters; null until the node has joined a cluster, and on a single node.</summary>
     public VoterList? Voters { get; set; }
 
+    /// <summary>Calls back with whether the node has published all that was committed before the call.</summary>
+    public Action<Action<bool>> CatchUp { get; set; } = done => done(true);
+
     public ClusterImage Image => _state.Image;
 
     /// <summary>The offset in the metadata log that follows the image's last record.</summary>

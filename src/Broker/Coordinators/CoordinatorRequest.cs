@@ -11,6 +11,9 @@ internal class CoordinatorRequest(Action<IMessage> answer) : PendingReply
 {
     /// <summary>Delivers the response. Called once, from any thread, with no lock held.</summary>
     public Action<IMessage> Answer { get; } = answer;
+
+    /// <summary>Whether the result has one of the <see cref="FatalErrors"/> outside its response.</summary>
+    public bool IsRefused { get; init; }
 }
 
 /// <summary>A client's request to the group coordinator.</summary>

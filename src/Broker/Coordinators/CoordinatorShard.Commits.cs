@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Coordinators;
 using Millrace.Protocol;
+using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Coordinators;
 
@@ -39,10 +40,24 @@ internal sealed partial class CoordinatorShard<TCore>
     {
         Invariant.That(due.IsEmpty || !_lock.IsHeldByCurrentThread);
         foreach (var reply in due.Replies)
-            ((CoordinatorRequest)reply.Token).Answer(reply.Response);
+        {
+            var request = (CoordinatorRequest)reply.Token;
+            if (request.IsRefused || FatalErrors.AreIn(reply.Response))
+                Refuse(request, reply.Response);
+            else
+                request.Answer(reply.Response);
+        }
+
         foreach (var message in due.Messages)
             send(this, message);
     }
+
+    private void Refuse(CoordinatorRequest request, IMessage response) => partition.ConfirmLeader(epoch, error =>
+    {
+        if (error != ErrorCode.None)
+            TCore.Fail(response, ErrorCode.NotCoordinator);
+        request.Answer(response);
+    });
 
     /// <summary>
     /// Whether records may still be committed after their wait ended with the error. A leader may stand back for a

@@ -23,6 +23,7 @@ namespace Millrace.Broker.Coordinators;
 /// because each failed attempt costs a reload.
 /// 7. Messages are sent after all earlier decisions are committed, however long that takes.
 /// 8. A closed shard never serves again.
+/// 9. One of the <see cref="FatalErrors"/> is sent only after the cluster has confirmed the shard's epoch.
 /// </summary>
 /// <param name="send">Routes the core's messages.</param>
 internal sealed partial class CoordinatorShard<TCore>(

@@ -43,7 +43,11 @@ internal sealed class TransactionCoordinators(ShardSetup setup, BrokerSettings s
                 outcome.ErrorCode = core.AddPartitions(requester, partitions, version, now, effects);
             else
                 core.VerifyPartitions(requester, partitions, errors);
-            effects.Reply(new CoordinatorRequest(_ => Answer(outcome.ErrorCode)), outcome, afterCommit: true);
+            var request = new CoordinatorRequest(_ => Answer(outcome.ErrorCode))
+            {
+                IsRefused = Array.Exists(errors, FatalErrors.Include),
+            };
+            effects.Reply(request, outcome, afterCommit: true);
         });
         if (isServed != true)
             Answer(ErrorFor(requester.TransactionalId));

@@ -28,6 +28,7 @@ internal sealed class Fetch : IRecyclable
     private FetchSetup _setup = null!;
     private FetchSession? _session;
     private FetchResponse? _response;
+    private DelayedReply? _confirming; // set while the response waits for the leaders that it doubts
     private int _maxBytes;
     private int _epoch;
     private bool _isFull;
@@ -100,7 +101,13 @@ internal sealed class Fetch : IRecyclable
     }
 
     /// <summary>Sends the response. The fetch must not be used afterwards.</summary>
-    public void Reply() => _pending.Reply(_response!);
+    public void Reply()
+    {
+        if (_confirming is { } confirming)
+            confirming.Seal();
+        else
+            _pending.Reply(_response!);
+    }
 
     public void Clear()
     {
@@ -111,7 +118,7 @@ internal sealed class Fetch : IRecyclable
         if (_session is { Id: 0 } session)
             session.Recycle();
         (_pending, _request, _setup, _session, _response) = (null!, null!, null!, null, null);
-        (_isFull, _isToKeep) = (false, false);
+        (_isFull, _isToKeep, _confirming) = (false, false, null);
     }
 
     public void Recycle()
@@ -230,6 +237,8 @@ internal sealed class Fetch : IRecyclable
                 NameLeader(partition, topic.Partitions[^1], response);
             else if (found.Error == ErrorCode.TopicAuthorizationFailed)
                 FetchAccess.Of(_pending, _request).AuditDenial(_pending.Header, partition.NameIn(Topics));
+            else if (found.Error == ErrorCode.OffsetOutOfRange && !IsFollower)
+                ConfirmEnd(partition, topic.Partitions[^1], response);
             partition.MarkSent(found);
             partition.HasGot = !_isFull && found.Slice.Length > 0;
         }
@@ -240,6 +249,16 @@ internal sealed class Fetch : IRecyclable
             session.MoveBehind();
         response.SessionId = session.Id;
         return response;
+    }
+
+    /// <summary>A consumer that has read further at this leader's successor must not reset its position.</summary>
+    private void ConfirmEnd(FetchPartition partition, FetchResponse.PartitionData answer, FetchResponse response)
+    {
+        if (partition.Replica is not { IsLeader: true } leader
+            || (leader.IsOpen && partition.Wanted.FetchOffset < leader.Log.LogStartOffset.Value))
+            return;
+        _confirming ??= new DelayedReply(_pending, response);
+        leader.ConfirmLeader(leader.LeaderEpoch, _confirming.Await(error => answer.ErrorCode = error).OnCommitted);
     }
 
     private void CountSent(Partition replica, int bytes)

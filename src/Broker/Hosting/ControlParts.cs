@@ -114,6 +114,7 @@ internal sealed class ControlParts : IDisposable
         var (membership, copy, session) = _quorum!.Value;
         var (cluster, _, loop) = _machine.Cluster!;
         var log = (QuorumMetadataLog)_log;
+        Metadata.CatchUp = new MetadataBarrier(loop, log, queue).CatchUp;
         var known = new KnownCluster(
             membership, host.StoredClusterId ?? (_settings[BrokerConfigs.ClusterId] is { Length: > 0 } id ? id : null));
         _directory = new MemberDirectory(cluster, _directories, copy, known, _machine.Log);

@@ -15,4 +15,8 @@ internal interface ILeaderWatch
 
     /// <summary>Sends the partition's <see cref="Partition.Proposal"/> to the controller soon.</summary>
     void Propose(Partition leader);
+
+    /// <summary>Calls back, on any thread, with whether the replicas have the roles that the cluster gave them before
+    /// this call.</summary>
+    void CatchUp(Action<bool> done);
 }

@@ -90,6 +90,19 @@ internal sealed partial class Partition
         : IsLeader ? ErrorCode.None
         : ErrorCode.NotLeaderOrFollower;
 
+    /// <summary>
+    /// Checks with the cluster that this replica still leads, before an error that a client does not retry. A deposed
+    /// leader may not know it yet, and lacks what the client has done at its successor.
+    /// </summary>
+    /// <param name="done">Gets None or NOT_LEADER_OR_FOLLOWER, on any thread.</param>
+    public void ConfirmLeader(LeaderEpoch epoch, Action<ErrorCode> done)
+    {
+        if (Leaders is null || _leader is { IsSole: true })
+            done(ErrorCode.None);
+        else
+            Leaders.CatchUp(known => done(known && Leads(epoch) ? ErrorCode.None : ErrorCode.NotLeaderOrFollower));
+    }
+
     /// <summary>Checks a request's leader epoch against the current one (KIP-320); -1 skips the check.</summary>
     public ErrorCode CheckLeaderEpoch(int currentLeaderEpoch) =>
         currentLeaderEpoch == LeaderEpoch.None.Value || currentLeaderEpoch == LeaderEpoch.Value ? ErrorCode.None

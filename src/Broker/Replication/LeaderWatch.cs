@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Millrace.Broker.Cluster;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Model;
 
@@ -10,7 +11,8 @@ namespace Millrace.Broker.Replication;
 /// 1. A timer is set exactly while a partition is watched.
 /// 2. A pause of this process does not count as the followers' lag.
 /// </summary>
-internal sealed class LeaderWatch(ILoop loop, IsrProposals proposals, long maxLagMs) : ILeaderWatch
+internal sealed class LeaderWatch(ILoop loop, IsrProposals proposals, NodeMetadata metadata, long maxLagMs)
+    : ILeaderWatch
 {
     private const long TickMs = 100;
     private const long MaxElapsedMs = 5 * TickMs;
@@ -28,6 +30,8 @@ internal sealed class LeaderWatch(ILoop loop, IsrProposals proposals, long maxLa
     }
 
     public void Propose(Partition leader) => proposals.Add(leader);
+
+    public void CatchUp(Action<bool> done) => metadata.CatchUp(done);
 
     private void Start()
     {

@@ -35,7 +35,7 @@ internal sealed class Replicator(
 
     public ILeaderWatch Leaders { get; } = new LeaderWatch(
         loops.Background, new IsrProposals(loops.Background, controller, setup.Metadata, setup.NodeId, setup.Log),
-        settings[ReplicationConfigs.LagTimeMaxMs]);
+        setup.Metadata, settings[ReplicationConfigs.LagTimeMaxMs]);
 
     public void OnAssigned(Partition replica, PartitionImage before)
     {

@@ -1,3 +1,4 @@
+using Millrace.Core.Coordinators;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
@@ -7,7 +8,7 @@ namespace Millrace.Core.Groups;
 /// <summary>Turns responses into errors when their records could not be stored.</summary>
 internal static class GroupErrors
 {
-    /// <summary>Sets the error on a response; partitions that already failed keep their own error.</summary>
+    /// <summary>Sets the error on a response; partitions that are denied or invalid keep their own error.</summary>
     public static void Fail(IMessage response, ErrorCode error)
     {
         switch (response)
@@ -74,7 +75,7 @@ internal static class GroupErrors
     {
         foreach (var topic in response.Topics)
             foreach (var partition in topic.Partitions)
-                if (partition.ErrorCode == ErrorCode.None)
+                if (partition.ErrorCode == ErrorCode.None || FatalErrors.EndCommit(partition.ErrorCode))
                     partition.ErrorCode = error;
     }
 
@@ -82,7 +83,7 @@ internal static class GroupErrors
     {
         foreach (var topic in response.Topics)
             foreach (var partition in topic.Partitions)
-                if (partition.ErrorCode == ErrorCode.None)
+                if (partition.ErrorCode == ErrorCode.None || FatalErrors.EndCommit(partition.ErrorCode))
                     partition.ErrorCode = error;
     }
 }

@@ -61,13 +61,16 @@ internal abstract class Client(World world, string name)
     /// As in Kafka, a deposed leader or coordinator that does not know it yet answers reads from its old state. Such
     /// responses prove nothing, so the client drops them.
     /// </summary>
-    private async Task<TResponse?> Ask<TResponse>(int node, ApiKey key, short version, IMessage request)
+    protected async Task<TResponse?> Ask<TResponse>(int node, ApiKey key, short version, IMessage request)
         where TResponse : class, IMessage, new()
     {
         var mayBeStale = key is ApiKey.OffsetFetch or ApiKey.ConsumerGroupHeartbeat or ApiKey.ShareFetch;
         var wasDeposed = mayBeStale && World.IsDeposed(node);
         var response = new TResponse();
+        var refusals = RefusalCheck.Begin(World, node, request);
         var isAnswered = await Router.To(node).Send(key, version, request, response);
+        if (isAnswered)
+            refusals?.End(response, version);
         return isAnswered && !wasDeposed && !(mayBeStale && World.IsDeposed(node)) ? response : null;
     }
 }

@@ -66,6 +66,9 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
         WriteNext(_append);
     }
 
+    /// <inheritdoc cref="QuorumFollower.ReadEnd"/>
+    public void ReadEnd(Action<Offset?> done) => store.Run(() => Follower.ReadEnd(done));
+
     public void CatchUp(Action done) => Follower.ReadEnd(end =>
     {
         _catchingUp.Add((end ?? Offset.Zero, store.Clock.Steady + CatchUpMs, done));

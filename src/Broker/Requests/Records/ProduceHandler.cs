@@ -3,6 +3,7 @@ using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Authorization;
+using Millrace.Core.Coordinators;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Transactions;
@@ -285,7 +286,10 @@ internal sealed class ProduceHandler(LocalReplicas topics, TransactionVerifier v
             return;
         }
 
-        delayed?.Forget();
+        if (listener is not null && FatalErrors.Include(result.Error))
+            partition.ConfirmLeader(partition.LeaderEpoch, listener.OnCommitted);
+        else
+            delayed?.Forget();
         if (result.Error == ErrorCode.NotEnoughReplicas && batch.Schemas is { NeedsSchemas: true })
         {
             (waiting ??= []).Add(batch);
@@ -372,7 +376,7 @@ internal sealed class ProduceHandler(LocalReplicas topics, TransactionVerifier v
         _ => (error, null),
     };
 
-    /// <summary>Sets the error of a partition whose appended records were not committed.</summary>
+    /// <summary>Sets the error of a partition whose records were not committed, or whose leader is in doubt.</summary>
     private static void Fail(object answer, ErrorCode error)
     {
         var partition = (ProduceResponse.PartitionProduceResponse)answer;

@@ -128,6 +128,8 @@ public sealed class ElectedCoordinatorTests : ILeaderWatch
     {
     }
 
+    void ILeaderWatch.CatchUp(Action<bool> done) => done(true);
+
     private PartitionImage Led(int leader) => new(leader, new LeaderEpoch(_epoch), [1, 2], [1, 2]);
 
     private void Elect()
