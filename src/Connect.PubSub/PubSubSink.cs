@@ -22,6 +22,8 @@ public sealed class PubSubSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => false;
 
+    public Relay RelayOf(ConnectorConfig config) => new();
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var topic = new PubSubTopic(config);

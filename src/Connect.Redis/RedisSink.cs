@@ -49,6 +49,9 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
     public bool IsKeyed(ConnectorConfig config) =>
         new RedisSettings(config).Mode is not (RedisMode.Invalidate or RedisMode.Stream);
 
+    public Relay? RelayOf(ConnectorConfig config) =>
+        new RedisSettings(config).Mode == RedisMode.Stream ? new Relay { SendsTombstones = false } : null;
+
     public TargetKey KeyOf(ConnectorConfig config) =>
         new(RedisProperties.Keyspace, new RedisSettings(config).Keys.Fields);
 

@@ -38,5 +38,13 @@ public sealed record ReadRecord(
     public string? DecodeError { get; init; }
 
     /// <summary>The value of the last header with this name; null if there is none.</summary>
-    public byte[]? Header(string name) => Headers.LastOrDefault(header => header.Key == name).Value;
+    public byte[]? Header(string name)
+    {
+        for (var i = Headers.Count - 1; i >= 0; i--)
+        {
+            if (Headers[i].Key == name)
+                return Headers[i].Value;
+        }
+        return null;
+    }
 }

@@ -47,6 +47,12 @@ public sealed class HttpSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => false;
 
+    public Relay RelayOf(ConnectorConfig config) => new()
+    {
+        SendsTombstones = config[HttpProperties.BehaviorOnNullValues] == "delete",
+        ResourceOf = new RequestFormat(config).ResourceOf,
+    };
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var api = new HttpApi(config);

@@ -74,6 +74,18 @@ internal sealed partial class RequestFormat
     public Route RouteOf(SinkRecord record) => new(record.IsTombstone ? HttpMethod.Delete : _method,
         _url.Fill(record, ValueOf), _headerValues.Fill(record, ValueOf), _group.Fill(record, ValueOf));
 
+    /// <summary>Identifies what a PUT or PATCH of a record's own URL overwrites; null for other requests.</summary>
+    /// <exception cref="SinkRecordException">The record has no usable value for a variable.</exception>
+    public Value ResourceOf(SinkRecord record)
+    {
+        if (_method == HttpMethod.Post || !IsPerRecord)
+            return default;
+
+        // A PUT replaces the whole resource. The patches of different keys can add to one.
+        var url = Value.Of(_url.Fill(record, ValueOf));
+        return _method == HttpMethod.Put ? url : Value.OfItems([url, record.Key]);
+    }
+
     /// <exception cref="FormatException">The value does not fit its schema.</exception>
     public ReadOnlyMemory<byte> BodyOf(SinkRecord record)
     {

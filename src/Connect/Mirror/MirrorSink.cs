@@ -84,6 +84,10 @@ public sealed class MirrorSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => false;
 
+    public Relay RelayOf(ConnectorConfig config) => new();
+
+    public bool TakesMigrations(ConnectorConfig config) => true;
+
     public Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation) =>
         MirrorClusters.PreflightAsync(config, MirrorClusters.Target,
             target => new TargetTopics(target, config).EnsureLogAsync(validatesOnly: true, cancellation));

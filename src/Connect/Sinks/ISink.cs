@@ -35,6 +35,9 @@ public interface ISink
     /// <summary>Whether the target keeps only the last record of each key.</summary>
     bool IsKeyed(ConnectorConfig config);
 
+    /// <summary>Null if the target stores the records itself, by key or as a history.</summary>
+    Relay? RelayOf(ConnectorConfig config) => null;
+
     /// <summary>What identifies a row in a keyed target, after the transforms.</summary>
     TargetKey KeyOf(ConnectorConfig config) => TargetKey.Whole;
 
@@ -81,6 +84,9 @@ public interface ISink
 
     /// <summary>Whether a task applies the records that are <see cref="SinkRecord.IsMigration"/>.</summary>
     bool FollowsMigrations(ConnectorConfig config) => false;
+
+    /// <summary>Whether a task gets those records. One that writes every record would take them for changes.</summary>
+    bool TakesMigrations(ConnectorConfig config) => IsKeyed(config) || FollowsMigrations(config);
 
     /// <summary>Whether an exception of the sink's driver may go away by itself.</summary>
     bool IsTransient(Exception error) => false;

@@ -28,6 +28,9 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Receives the number of records that each write has delivered.</summary>
     public Action<int>? Written { get; init; }
 
+    /// <summary>Receives the records of each write, for a caller that counts them once they are durable.</summary>
+    public PendingRecords? Pending { get; init; }
+
     /// <summary>Whether failures of converters and transforms are handled together, not one after another.</summary>
     public bool Tolerates { get; init; }
 
@@ -85,7 +88,8 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Returns the target's refusal of one of the records; null if they are written.</summary>
     private async Task<Exception?> TryWriteAsync(ArraySegment<SinkItem> items, CancellationToken cancellation)
     {
-        var (records, ends, rejected) = (new List<SinkRecord>(items.Count), new Dictionary<TopicPartition, long>(), 0);
+        var (records, ends) = (new List<SinkRecord>(items.Count), new Dictionary<TopicPartition, long>());
+        var rejected = new HashSet<(TopicPartition, long)>();
         for (var i = 0; i < items.Count; i++)
         {
             if (items[i].Record is { } record)
@@ -96,7 +100,8 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         SinkRange[] ranges = [.. ends.Select(end => new SinkRange(end.Key, next![end.Key], end.Value))];
         var batch = new SinkBatch(records, ranges, refusal =>
         {
-            Interlocked.Increment(ref rejected);
+            lock (rejected)
+                rejected.Add((refusal.Record!.Partition, refusal.Record.Offset));
             return RefuseAsync(refusal.Record!, refusal);
         })
         {
@@ -113,6 +118,12 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         {
             return refusal;
         }
+        catch (ConnectorException)
+        {
+            Pending?.Add(Taken()); // The last flush says which of them the target had taken before it failed.
+            throw;
+        }
+        Pending?.Add(Taken());
         IsMidTransaction = batch.IsPartial;
         await CheckConflicts(batch, cancellation);
         foreach (var range in ranges)
@@ -120,8 +131,11 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
             Invariant.That(next![range.Partition] == range.From);
             next[range.Partition] = range.To;
         }
-        Written?.Invoke(records.Count - rejected);
+        Written?.Invoke(records.Count - rejected.Count);
         return null;
+
+        List<SinkRecord> Taken() => rejected.Count == 0 ? records
+            : records.FindAll(record => !rejected.Contains((record.Partition, record.Offset)));
     }
 
     private Task RefuseAsync(SinkRecord record, Exception refusal) =>

@@ -17,6 +17,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
     private readonly SinkPipeline _pipeline = new(context.Config, context.Log, sink);
     private readonly DeadLetterLog _letters = new(router, context.Config, deadLetterTopic);
     private readonly RowGuards _guards = new(sink, context, router, new(sink, context.Config, router));
+    private readonly Relay? _relay = sink.RelayOf(context.Config);
     private long _total;
     private long _superseded;
     private long _failed;
@@ -47,7 +48,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
             .OrderBy(stored => (stored.Origin, stored.Original.Offset))
             .Select(stored => _pipeline.Convert(stored.Origin, stored.Original)).ToArray();
         _total += items.Length;
-        if (sink.IsKeyed(context.Config))
+        if (sink.IsKeyed(context.Config) || _relay is not null)
             await SupersedeAsync(items, cancellation);
         using var letters = new DeadLetterWriter(router, context.Config, context.Task, context.Log)
         {
@@ -80,6 +81,8 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         await using var reader = await sink.OpenReaderAsync(context.Config, cancellation);
         var places = Enumerable.Range(0, items.Length).Where(i => items[i].Record is not null).ToList();
         var byKey = places.ToLookup(i => (items[i].Record!.Topic, KeyOf(items[i].Record!)));
+        var replacedBy = _relay is null ? OfSameKey
+            : await new RelayedLetters(_relay, context, _pipeline).IndexAsync(items, places, router, cancellation);
         var truncates = places.FindAll(i => items[i].Record!.Kind == ChangeKind.Truncate);
         var firsts = places.GroupBy(i => items[i].Partition)
             .ToDictionary(same => same.Key, same => items[same.First()].To);
@@ -90,8 +93,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         {
             if (_pipeline.Convert(id, raw).Record is not { Kind: not ChangeKind.Skip } record)
                 continue;
-            var affected = record.Kind == ChangeKind.Truncate ? places
-                : KeyOf(record) is { IsNull: false } key ? byKey[(record.Topic, key)].Concat(truncates) : truncates;
+            var affected = record.Kind == ChangeKind.Truncate ? places : replacedBy(record).Concat(truncates);
             foreach (var i in affected.Where(i => items[i].Partition == id && items[i].To <= raw.Offset
                 && items[i].Record!.Topic == record.Topic))
             {
@@ -102,9 +104,14 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         }
         foreach (var (i, (record, isFilled)) in later)
         {
-            items[i] = items[i] with { Record = isFilled ? record : null };
+            var filled = !isFilled ? null
+                : _relay is null ? record : RelayedLetters.Completed(record, items[i].Record!);
+            items[i] = items[i] with { Record = filled };
             _superseded += isFilled ? 0 : 1;
         }
+
+        IEnumerable<int> OfSameKey(SinkRecord record) =>
+            KeyOf(record) is { IsNull: false } key ? byKey[(record.Topic, key)] : [];
 
         Value KeyOf(SinkRecord record)
         {

@@ -6,6 +6,7 @@ using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -78,6 +79,7 @@ internal sealed class SinkPipeline(
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, log, found);
     private readonly ChangeReader _reader = new(config[SinkProperties.Placeholder]);
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
+    private readonly bool _dropsMigrations = sink?.TakesMigrations(config) == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly bool _keepsFlaggedRows = config[SinkProperties.FlattenedDeletes] is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
@@ -142,6 +144,8 @@ internal sealed class SinkPipeline(
             stage = "VALUE_CONVERTER";
             var value = Read(_values, topic, raw.ValueBytes, raw);
             read = value.Value.Struct;
+            if (_dropsMigrations && raw.Header(Migration.Header) is not null)
+                return new(partition, raw.Offset + 1);
             value.Value = WithNotes(value.Value, raw.Headers);
             var isMarked = value.Value.Struct != read;
             stage = "HEADER_CONVERTER";

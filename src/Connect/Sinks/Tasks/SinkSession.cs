@@ -30,6 +30,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     private readonly Dictionary<TopicPartition, long> _committed = [];
     private readonly HashSet<string> _truncated = [];
     private readonly VersionConflicts _conflicts = new(router);
+    private readonly PendingRecords _pending = new(sink.RelayOf(context.Config)?.SendsTombstones ?? true);
     private List<TopicPartition> _grown = [];
     private Task _committing = Task.CompletedTask;
     private long _committedAt;
@@ -43,6 +44,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     /// <summary>Called when the target has taken a batch, or there is nothing to write.</summary>
     public required Action Succeeded { get; init; }
 
+    /// <summary>Receives the number of records that the target has acknowledged.</summary>
     public required Action<int> Written { get; init; }
 
     public required Action<int> Rejected { get; init; }
@@ -123,7 +125,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             Confirm = () => ConfirmAsync(abort),
             Check = batch => Guards.CheckAsync(task, Topics, batch, abort),
             CheckConflicts = _conflicts.CheckAsync,
-            Written = Written,
+            Pending = _pending,
             Tolerates = context.Config.ToleratesErrors,
         };
         for (var isFinal = false; !isFinal;)
@@ -163,6 +165,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         var hasAdvanced = false;
         foreach (var (id, flushed) in await task.FlushAsync(isFinal, cancellation) ?? _written)
         {
+            if (_pending.Acknowledge(id, flushed) is > 0 and var count)
+                Written(count);
+
             // A stage of a grown topic ends only when its offsets are committed.
             var offset = _grown.Contains(id) ? flushed : _conflicts.Settled(id, flushed);
             if (_durable.TryGetValue(id, out var before) && offset > before)

@@ -1,10 +1,9 @@
-using Millrace.Client.Routing;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
-namespace Millrace.Pipelines.Topics;
+namespace Millrace.Client.Routing;
 
-internal static class TopicSettings
+public static class TopicSettings
 {
     private const sbyte TopicResource = 2;
 

@@ -1,0 +1,13 @@
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Sinks;
+
+/// <summary>Describes a sink that passes records on to a receiver, which applies them in their order of arrival.
+/// </summary>
+public sealed record Relay
+{
+    public bool SendsTombstones { get; init; } = true;
+
+    /// <summary>Identifies what a record overwrites at the receiver; null if the sink does not know.</summary>
+    public Func<SinkRecord, Value>? ResourceOf { get; init; }
+}
