@@ -34,6 +34,7 @@ internal sealed class Feed : IDisposable
         foreach (var input in Inputs)
         {
             var name = input.Relation.Name;
+            input.FutureTimes.FollowsClock = from.FollowClock.Contains(name);
             _readings.Add(new Reading(
                 open(input.Relation.Topic!, from.Offsets.GetValueOrDefault(name) ?? [], IsBounded,
                     until?.Offsets.GetValueOrDefault(name)),
@@ -96,6 +97,11 @@ internal sealed class Feed : IDisposable
             .Select(it => $"waiting for topic {it.Relation.Topic}, which does not exist"))
         .FirstOrDefault(wait => wait is not null);
 
+    /// <summary>Says that a watermark is ahead of the clock; null if none is.</summary>
+    public string? Warning => Watermarks.Where(it => it.Value > Now + Times.Second)
+        .Select(it => $"the watermark of \"{it.Key}\" is ahead of the clock, so rows of the present time are late. "
+            + "Correct the producers' clocks, or watermark a column such as least(time, _timestamp)").FirstOrDefault();
+
     private bool CanFetchNoMore => _transactions.Values.All(it => it.IsFetched || it.IsFull)
         && Inputs.All(input => input.IsDescribed) && Partitions.All(it => it.Next >= it.End || it.IsFull);
 
@@ -104,7 +110,8 @@ internal sealed class Feed : IDisposable
     public Positions Positions() => _restored with
     {
         Offsets = Each(_restored.Offsets, partition => partition.Position),
-        Times = Each(_restored.Times, partition => partition.MaxTime),
+        Times = Each(_restored.Times, partition => partition.Time),
+        FollowClock = [.. Inputs.Where(input => input.FutureTimes.FollowsClock).Select(input => input.Relation.Name)],
         Transactions = _transactions.Select(
             it => KeyValuePair.Create(it.Key, new Dictionary<int, long> { [0] = it.Value.Position }))
             .UnionBy(_restored.Transactions, it => it.Key).ToDictionary(),
@@ -159,7 +166,7 @@ internal sealed class Feed : IDisposable
                 idle.Add(relation.Name);
             if (all.Count == 0)
                 continue;
-            var time = active.Count > 0 ? active.Min(it => it.MaxTime) : all.Max(it => it.MaxTime);
+            var time = active.Count > 0 ? active.Min(it => it.Time) : all.Max(it => it.Time);
             var idleFor = active.Count > 0 ? 0 : input.Clock - all.Max(it => it.ActiveAt) - relation.IdleTimeout;
             if (time > long.MinValue)
                 Raise(relation.Name, time - relation.Watermark!.Delay + idleFor);

@@ -58,6 +58,12 @@ internal sealed class InputPartition(Input input, int index)
 
     public long MaxTime { get; set; } = long.MinValue;
 
+    /// <summary>The highest time within the limits of <see cref="FutureTimes"/>.</summary>
+    public long MaxLimitedTime { get; set; } = long.MinValue;
+
+    /// <summary>The time from which the watermark is derived.</summary>
+    public long Time => input.FutureTimes.AreLimited ? MaxLimitedTime : MaxTime;
+
     /// <summary>The <see cref="Input.Clock"/> when a row was last released.</summary>
     public long ActiveAt { get; set; }
 
@@ -79,6 +85,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     private readonly RowDecoder _decoder = new(source.Relation, source.Needs);
     private readonly bool _holds = source.Relation.Kind != ObjectKind.Stream || source.Relation.IsDebezium;
     private readonly int _time = source.Relation.Watermark?.Column ?? -1;
+    private readonly int _recordTime = Source.RecordTimeOf(source.Relation);
     private readonly DeclarationCheck _check = new(source, message => feed.Warn(message));
     private Datum[] _row = new Datum[Source.WidthOf(source.Relation)];
     private InputPartition _partition = null!;
@@ -88,6 +95,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     public Feed Feed => feed;
 
     public Relation Relation => source.Relation;
+
+    public FutureTimes FutureTimes { get; } = new(source.Relation);
 
     /// <summary>Null if the query has one thread.</summary>
     public DecodeAhead? Ahead => feed.Shards is not { Parallelism: var parallelism } shards ? null : field ??= new(
@@ -129,13 +138,15 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         _takenAt = feed.Now;
         foreach (var (index, end) in fetched.Ends)
         {
+            var time = restored.Times.GetValueOrDefault(Relation.Name)?.GetValueOrDefault(index, long.MinValue)
+                ?? long.MinValue;
             if (!Partitions.TryGetValue(index, out var partition))
                 Partitions[index] = partition = new InputPartition(this, index)
                 {
                     Next = fetched.Data.FirstOrDefault(data => data.Partition == index)?.Range.Next
                         ?? fetched.Next[index],
-                    MaxTime = restored.Times.GetValueOrDefault(Relation.Name)?.GetValueOrDefault(index, long.MinValue)
-                        ?? long.MinValue,
+                    MaxTime = time,
+                    MaxLimitedTime = time,
                     ActiveAt = Clock,
                     FirstEnd = isFirst ? end : 0,
                 };
@@ -176,7 +187,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         }
         var transaction = inTransaction is not { } place || Relation.TransactionTopic == "" ? null
             : feed.TransactionsOf(this, Relation.TransactionTopic ?? $"{place.Server}.transaction")
-                .Arrive(place, _partition, held.Offset, held.Row[Source.RecordTimeOf(Relation)].Long);
+                .Arrive(place, _partition, held.Offset, held.Row[_recordTime].Long);
         var bytes = RecordDecoding.SizeOf(held);
         _partition.Held.Enqueue(held with { Transaction = transaction, Bytes = bytes });
         _partition.HeldBytes += bytes;
@@ -214,6 +225,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         if (held.Kind == ChangeKind.Put && _time >= 0 && !held.Row[_time].IsNull)
         {
             partition.MaxTime = Math.Max(partition.MaxTime, held.Row[_time].Long);
+            partition.MaxLimitedTime = Math.Max(partition.MaxLimitedTime,
+                FutureTimes.Limit(held.Row[_time].Long, held.Row[_recordTime].Long, feed.Now));
             partition.ActiveAt = Clock;
         }
         if (held.Kind != ChangeKind.None)

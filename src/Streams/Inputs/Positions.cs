@@ -17,6 +17,9 @@ internal sealed record Positions
     /// <summary>The highest event time of each partition, by relation.</summary>
     public Dictionary<string, Dictionary<int, long>> Times { get; init; } = [];
 
+    /// <summary>The relations for which <see cref="FutureTimes.FollowsClock"/> holds.</summary>
+    public IReadOnlyList<string> FollowClock { get; init; } = [];
+
     public Dictionary<string, long> Watermarks { get; init; } = [];
 
     /// <summary>Whether the view writes its topic, which one that replaces another does only after the swap.</summary>

@@ -69,6 +69,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>The watermark of each relation that has one. They rise only just before a flush.</summary>
     public Dictionary<string, long> Watermarks { get; private init; } = [];
 
+    /// <summary>Whether an operator depends on them. Each reads its watermark when it is created.</summary>
+    public bool ReadsWatermarks { get; private set; }
+
     /// <summary>The time at which a query that runs once ends; null for a continuous query.</summary>
     public long? BatchTime { get; init; }
 
@@ -133,8 +136,12 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     public void Check() => cancellation.ThrowIfCancellationRequested();
 
     /// <summary>The time below which rows are late.</summary>
-    public long Now(TimeBound? bound) => bound?.Relations.Min(name => Watermarks.GetValueOrDefault(name, long.MinValue))
-        is > long.MinValue and var lowest ? long.CreateSaturating((Int128)lowest - bound!.Lag) : long.MinValue;
+    public long Now(TimeBound? bound)
+    {
+        ReadsWatermarks |= bound is not null;
+        return bound?.Relations.Min(name => Watermarks.GetValueOrDefault(name, long.MinValue))
+            is > long.MinValue and var lowest ? long.CreateSaturating((Int128)lowest - bound!.Lag) : long.MinValue;
+    }
 
     /// <summary>
     /// Reports a row of a node whose expression failed. A row that can be retracted is among the

@@ -55,6 +55,9 @@ internal sealed class Execution : IDisposable
 
     public LastingFailures Failures => _context.Failures;
 
+    /// <summary>The feed's warning, if the plan depends on a watermark.</summary>
+    public string? WatermarkWarning => _context.ReadsWatermarks ? Feed.Warning : null;
+
     /// <summary>If set, only these relations have watermarks, and those rise no higher than these values.</summary>
     public Dictionary<string, long>? Ceilings { get; set; }
 

@@ -41,6 +41,7 @@ internal sealed class Subscription(
             node => node is ScanNode or ProjectNode or FilterNode or ModelNode);
         execution.Read(open, isStateless && !statement.HasSnapshot ? start : new Positions(), start, host.Time);
         log.Current = () => execution.Feed.Place;
+        string? warned = null;
         for (var reported = -1L; ;)
         {
             var feed = execution.Feed;
@@ -53,6 +54,8 @@ internal sealed class Subscription(
             execution.Flush();
             store.Evict();
             CheckInputs();
+            if (execution.WatermarkWarning is { } warning && warning != warned)
+                log.Warn(warned = warning);
 
             // The snapshot of an updating result is one epoch.
             if (feed.IsBounded && !feed.IsDone && !plan.Root.IsAppendOnly)

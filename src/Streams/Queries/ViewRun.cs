@@ -251,7 +251,7 @@ internal sealed class ViewRun : IDisposable
     {
         if (!_writer.IsLive && positions.Rebuilds is not null)
             return "it is being rebuilt after an upgrade, so its rows may be out of date";
-        return DroppedTopics.WarningOf(_view, _execution.StaleRows, _execution.Failures);
+        return DroppedTopics.WarningOf(_view, _execution.StaleRows, _execution.Failures) ?? _execution.WatermarkWarning;
     }
 
     private Positions CatchUp(Positions start, Positions until)

@@ -1,0 +1,40 @@
+using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Inputs;
+
+/// <summary>
+/// Keeps a row from the future from making the other rows late: it advances the watermark only to the time at which
+/// its record was written, so a replay limits it alike. Times that never follow the clock are simulated or in another
+/// zone, and count as they are. Owned by one input.
+/// </summary>
+internal sealed class FutureTimes(Relation relation)
+{
+    /// <summary>A row follows the clock if its time is this close to that of its record.</summary>
+    private const long MaxAhead = 60 * Times.Second, MaxBehind = 3600 * Times.Second;
+
+    /// <summary>Without an idle timeout the clock has no effect. ksqlDB's stream time has no limit either.</summary>
+    private readonly bool _isGuarded = relation is { IdleTimeout: > 0, Layout: null };
+    private long _futureRows;
+
+    /// <summary>Whether any row has followed the clock. A view stores it with its positions.</summary>
+    public bool FollowsClock { get; set; }
+
+    /// <summary>Whether the limited times count. A single row does not show that the times are simulated.</summary>
+    public bool AreLimited => FollowsClock || _futureRows < 2;
+
+    /// <summary>Returns the time to which a row may advance the watermark.</summary>
+    /// <param name="recordTime">Not positive if the record has no timestamp.</param>
+    /// <param name="now">Counts too, because a producer's wrong clock also sets its records' timestamps.</param>
+    public long Limit(long time, long recordTime, long now)
+    {
+        if (!_isGuarded || recordTime <= 0)
+            return time;
+        var written = Math.Min(recordTime + Times.Millisecond, now);
+        if (time > written + MaxAhead)
+            _futureRows++;
+        else if (time >= written - MaxBehind)
+            FollowsClock = true;
+        return Math.Min(time, written);
+    }
+}
