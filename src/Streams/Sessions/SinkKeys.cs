@@ -27,7 +27,7 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
                 + $"\"{view.Name}\", whose key is ({string.Join(", ", _viewKey)})");
             return null;
         }
-        if (fields.Count == 0 || _viewKey.ToHashSet().SetEquals(fields))
+        if (fields.Count == 0 || _viewKey.ToHashSet().SetEquals(fields) || ContainsViewKey(key, fields))
             return null;
         if (await ObstacleAsync(fields, cancellation) is not { } obstacle)
             return fields;
@@ -55,6 +55,13 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
             session.Notice($"rows of \"{view.Name}\" with the same ({string.Join(", ", fields)}) become one in the "
                 + $"target; to keep them apart, use the table's key, ({string.Join(", ", _viewKey)})");
     }
+
+    /// <summary>A sink that takes its key from the value and never deletes needs no further column in a deletion.
+    /// </summary>
+    private bool ContainsViewKey(SinkKey key, IReadOnlyList<string> fields) =>
+        (key.IsFromValue ? key.SettingForDeletions is not null : key.MayExceedKey && _viewKey.Count > 0)
+        && _viewKey.TrueForAll(fields.Contains)
+        && fields.Except(_viewKey).All(name => view.Columns.Any(column => column.Name == name));
 
     private void CheckDeletions(SinkKey key)
     {

@@ -32,7 +32,11 @@ public sealed record SqlCaller(string? User)
 /// <param name="IsFromValue">Whether the fields are read from the value, which a tombstone lacks.</param>
 /// <param name="SettingForDeletions">The setting with which the sink would apply deletions; null if it does.</param>
 public sealed record SinkKey(
-    string Property, IReadOnlyList<string>? Fields, bool IsFromValue, string? SettingForDeletions);
+    string Property, IReadOnlyList<string>? Fields, bool IsFromValue, string? SettingForDeletions)
+{
+    /// <summary>Whether the sink finds rows by the record's key if the fields name further columns.</summary>
+    public bool MayExceedKey { get; init; }
+}
 
 /// <summary>Creates and deletes the connectors behind sinks and sources.</summary>
 public interface ISqlConnectors

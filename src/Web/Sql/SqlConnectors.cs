@@ -30,7 +30,10 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
             if (all.Plugins.Of(config.Given) is not SinkPlugin { Sink: var sink } || !sink.IsKeyed(config))
                 return null;
             var key = sink.KeyOf(config).BeforeTransforms(config);
-            return new SinkKey(key.Property, key.Fields, key.IsFromValue, key.SettingForDeletions);
+            return new SinkKey(key.Property, key.Fields, key.IsFromValue, key.SettingForDeletions)
+            {
+                MayExceedKey = key.MayExceedKey,
+            };
         }
         catch (ConfigException)
         {
