@@ -13,7 +13,9 @@ internal static class ViewKeys
     /// <param name="view">The view as it is without a chosen key.</param>
     /// <param name="replaced">The definition whose topic it takes over; null for a new view.</param>
     /// <param name="mayChange">Whether the replaced key is kept only if it still identifies the rows.</param>
-    public static ViewKey? Choose(Relation view, Relation? replaced, Catalog catalog, bool mayChange = false)
+    /// <param name="infersSmallest">Whether a new key leaves out the columns that its others determine.</param>
+    public static ViewKey? Choose(
+        Relation view, Relation? replaced, Catalog catalog, bool mayChange = false, bool infersSmallest = true)
     {
         var declared = Declared(view);
         if (view is not { Plan: { } plan, Key: not null, Layout: null })
@@ -21,8 +23,20 @@ internal static class ViewKeys
         var proven = new DependencyAnalysis().Of(plan.Root);
         var assumed = new DependencyAnalysis(table => catalog.Entries[table.Name].UniqueKeys).Of(plan.Root);
         var key = declared ?? Kept(replaced, view, assumed)
-            ?? (replaced is null || mayChange ? Smallest(view, proven, assumed) : null);
+            ?? (infersSmallest && (replaced is null || mayChange) ? Smallest(view, proven, assumed) : null);
         return key is null || plan.Key?.SequenceEqual(key) == true ? null : new ViewKey(key, !proven.IsKey(key));
+    }
+
+    /// <summary>Says how to get the whole GROUP BY in place of a smaller inferred key; null if it is none.</summary>
+    /// <param name="view">The view as it is without a chosen key.</param>
+    public static string? NoticeOf(Relation view, ViewKey key)
+    {
+        var isGrouped = view.Plan!.Root.Nodes.Any(node => node is AggregateNode);
+        return !isGrouped || view.HasCopies || Declared(view) is not null ? null
+            : $"the key of \"{view.Name}\" is ({NamesOf(key.Columns)}), which determines the other grouped columns; to "
+                + $"have them in its records' keys too, create it WITH (key = {SqlText.Quote(NamesOf(view.Key!))})";
+
+        string NamesOf(IEnumerable<int> columns) => string.Join(", ", columns.Select(it => view.Columns[it].Name));
     }
 
     /// <summary>Whether some columns of a view's key identify its rows, whatever its tables hold.</summary>

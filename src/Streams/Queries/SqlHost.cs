@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Schemas.Lookup;
 using Millrace.Streams.Operators;
@@ -41,6 +42,9 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
 
     /// <summary>The databases behind the server's CDC connectors; null in a program without connectors.</summary>
     public ICaptures? Captures { get; init; }
+
+    /// <summary>Decides only for new objects. The catalog stores what each has got.</summary>
+    public Compatibility Compatibility { get; init; } = Compatibility.Current;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -20,8 +20,12 @@ internal sealed class ViewDefinitions(SessionContext session)
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
         await session.Permissions.RequireReadAsync([.. read.Where(it => it.Topic is not null)], cancellation);
-        if (ViewKeys.Choose(relation, replacement?.Before, catalog, replacement?.MayReshape == true) is { } key)
+        if (ViewKeys.Choose(relation, replacement?.Before, catalog, replacement?.MayReshape == true,
+            session.Engine.Host.Compatibility.InfersSmallestViewKey) is { } key)
         {
+            var isNewStatement = old is null && undo.Count == 0 && entry.ImportedFrom is null && !session.IsRehearsal;
+            if (isNewStatement && ViewKeys.NoticeOf(relation, key) is { } notice)
+                session.Inform(notice);
             entry = entry with { Key = key };
             relation = catalog.Define(statement, entry);
         }

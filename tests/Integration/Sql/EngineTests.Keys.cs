@@ -19,6 +19,21 @@ public sealed partial class EngineTests
         $"keyed by {key}", (await _sql.RunAsync($"CREATE MATERIALIZED VIEW v AS SELECT {query}; EXPLAIN v"))[^2]);
 
     [Fact]
+    public async Task ANoticeSaysHowToKeepTheWholeGroupByAsTheKey()
+    {
+        const string Query = "SELECT id, customer, sum(cents) FROM orders GROUP BY id, customer";
+        const string Option = "WITH (key = 'id, customer')";
+        Assert.DoesNotContain("WITH (key", _sql.TakeLog());
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW small AS {Query}");
+        Assert.Contains(Option, _sql.TakeLog());
+
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW whole {Option} AS {Query}; FLUSH");
+        Assert.DoesNotContain("WITH (key", _sql.TakeLog());
+        Assert.Contains(await SqlClient.ReadAsync(_broker.BootstrapServers, "whole"),
+            record => record.Key.AsSpan().SequenceEqual("""{"id":1,"customer":7}"""u8));
+    }
+
+    [Fact]
     public async Task AReplacementKeepsAKeyThatIsWiderThanNecessary() => Assert.Contains(
         "Output: updating, keyed by (id, cents)", await _sql.RunAsync("""
             CREATE MATERIALIZED VIEW v WITH (key = 'id, cents') AS SELECT DISTINCT id, cents FROM orders;
