@@ -51,6 +51,9 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     internal IReadOnlyList<string> SourceNames =>
         field ??= [.. entries.Values.Where(entry => entry.Capture is not null).Select(entry => entry.Name)];
 
+    internal bool HasOutdatedImports =>
+        SourceNames.Any(name => entries[name].Capture!.Imports?.Any(it => it.Problem is not null) == true);
+
     /// <summary>The entries by their <see cref="CatalogEntry.OtherNames"/>.</summary>
     internal ILookup<string, CatalogEntry> ByOtherName => field ??= entries.Values
         .SelectMany(entry => entry.OtherNames ?? [], (entry, name) => (entry, name))

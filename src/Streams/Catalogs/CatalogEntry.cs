@@ -299,6 +299,13 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 
     /// <summary>Each version of the enums that its columns have, oldest first.</summary>
     public IReadOnlyList<SourceType>? Types { get; init; }
+
+    /// <summary>What the last comparison with the database has found for each imported definition.</summary>
+    public IReadOnlyList<ImportState>? Imports { get; init; }
+
+    /// <summary>Whether its tables have only their names in public, because of the setting compatibility.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasFlatNames { get; init; }
 }
 
 /// <param name="State">The SQLSTATE of its error.</param>

@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -8,6 +9,9 @@ namespace Millrace.Streams.Importing;
 /// <param name="Quoted">The name with its schema, as SQL.</param>
 internal sealed record DatabaseObject(string Oid, ObjectKind Kind, string Schema, string Name, string Quoted)
 {
+    /// <summary>Changes with its definition, but not when something that it uses is renamed.</summary>
+    public string? Version { get; init; }
+
     public string Key => SchemaNames.Key(Schema, Name);
 
     public override string ToString() => $"{Kind.Keywords().ToLowerInvariant()} {Quoted}";
@@ -32,9 +36,13 @@ internal sealed class DatabaseObjects(
         + "AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = o.tableoid AND objid = o.oid AND deptype = 'e')";
 
     /// <summary>With this search path, the server writes each name with its schema.</summary>
-    private const string Names = $"""
+    private const string Settings = """
         SET default_transaction_read_only = on; SET search_path = pg_catalog; SET IntervalStyle = postgres;
         SET jit = off;
+        """;
+
+    private const string Names = $"""
+        {Settings}
         SELECT id, kind, nspname, name, format('%I.%I', nspname, name) FROM (
           SELECT oid, CASE relkind WHEN 'v' THEN 'View' WHEN 'm' THEN 'MaterializedView' ELSE 'Table' END,
             relnamespace, relname FROM pg_class o WHERE relkind IN ('v', 'm', 'r', 'p', 'f') AND {IsUsers}
@@ -60,8 +68,32 @@ internal sealed class DatabaseObjects(
 
     private List<DatabaseObject> _all = [];
 
-    public async Task ListAsync() => _all = (await QueryAsync(Names))
-        .ConvertAll(row => new DatabaseObject(row[0], Enum.Parse<ObjectKind>(row[1]), row[2], row[3], row[4]));
+    public async Task ListAsync() => _all = (await QueryAsync(Names)).ConvertAll(ObjectOf);
+
+    /// <summary>The objects of any schema with some names, and their versions. It locks no table.</summary>
+    public async Task<List<DatabaseObject>> VersionsAsync(IEnumerable<string> names)
+    {
+        var wanted = string.Join(", ", names.Distinct().Select(name =>
+            $"convert_from(decode('{Convert.ToHexString(Encoding.UTF8.GetBytes(name))}', 'hex'), 'UTF8')::name"));
+        var rows = await QueryAsync($"""
+            {Settings}
+            SELECT id, kind, nspname, name, format('%I.%I', nspname, name), concat(id, ' ', version) FROM (
+              SELECT c.oid, 'View', relnamespace, relname, concat(r.xmin, ' ',
+                  (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid))
+                FROM pg_class c JOIN pg_rewrite r ON ev_class = c.oid AND ev_type = '1'
+              UNION ALL SELECT oid, 'Table', relnamespace, relname,
+                  (SELECT sum(oid::bigint)::text FROM pg_attrdef WHERE adrelid = c.oid)
+                FROM pg_class c WHERE relkind IN ('r', 'p')
+              UNION ALL SELECT oid, 'Function', pronamespace, proname, xmin::text
+                FROM pg_proc WHERE prokind IN ('f', 'a')
+            ) objects (id, kind, namespace, name, version) JOIN pg_namespace n ON n.oid = namespace
+            WHERE name IN ({wanted}) ORDER BY id
+            """);
+        return rows.ConvertAll(row => ObjectOf(row) with { Version = row[5] });
+    }
+
+    public async Task<string> QueryOfAsync(DatabaseObject view) =>
+        (await QueryAsync($"SELECT pg_get_viewdef({view.Oid}::oid, true)"))[0][0].TrimEnd(';');
 
     /// <exception cref="SqlException">The database has no such view.</exception>
     public DatabaseObject RequireView(Name name)
@@ -141,6 +173,9 @@ internal sealed class DatabaseObjects(
             """);
         return _all.FindAll(it => it.Kind == ObjectKind.Table && heirs.Exists(row => row[0] == it.Oid));
     }
+
+    private static DatabaseObject ObjectOf(string[] row) =>
+        new(row[0], Enum.Parse<ObjectKind>(row[1]), row[2], row[3], row[4]);
 
     private async Task<List<string[]>> QueryAsync(string sql) =>
         (await database.QueryAsync(sql, cancellation)).ConvertAll(row => Array.ConvertAll(row, value => value ?? ""));

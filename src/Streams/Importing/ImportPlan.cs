@@ -63,6 +63,18 @@ internal sealed partial class ImportPlan(
             };
     }
 
+    /// <summary>Returns the catalog with the database's present definitions of some imported views.</summary>
+    /// <exception cref="SqlException">One of them cannot be computed here.</exception>
+    public async Task<Catalog> WithPresentAsync(IEnumerable<CatalogEntry> views)
+    {
+        foreach (var name in views.Select(view => new Name(view.LocalName, default) { Schema = view.Schema }))
+        {
+            if (database.Find(name with { IsQualified = true }, []) is [{ Kind: not ObjectKind.Table } view])
+                await AddAsync(view);
+        }
+        return Catalog;
+    }
+
     private static T Located<T>(string sql, Func<T> read)
     {
         try
@@ -215,7 +227,7 @@ internal sealed partial class ImportPlan(
         if (old is not null && old.ImportedFrom != source.Name)
             throw NameInUse(entry.Name);
         if (old?.Sql == entry.Sql && TargetsOf(old).SetEquals(TargetsOf(entry))
-            && Catalog.RelationOf(old).Problem is null)
+            && Catalog.RelationOf(old).Problem is null && OutdatedImports.ProblemOf(old, before) is null)
             return;
 
         // Text and character varying are one type here.

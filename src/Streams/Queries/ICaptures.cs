@@ -35,7 +35,10 @@ public enum SourceGoal
     /// <summary>Also the migrations that the log does not show, which is slow.</summary>
     Definitions,
 
-    /// <summary>Those migrations only if the database's catalog has changed, and also the tables' topics.</summary>
+    /// <summary>Those migrations only if the database's catalog has changed.</summary>
+    Names,
+
+    /// <summary>The same, and also the tables' topics.</summary>
     Flush,
 }
 

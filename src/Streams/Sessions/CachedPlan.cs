@@ -68,7 +68,7 @@ internal sealed class CachedPlan(
         var statuses = session.Engine.Supervisor.Changed;
         if (statuses == _quiet.Statuses && time.GetElapsedTime(_quiet.At) < QuietTime)
             return true;
-        if (query.Plan.Meaning.Differences.Count > 0
+        if (query.Plan.Meaning.Differences.Count > 0 || session.Health.ImportWarningOf(query.Plan) is not null
             || Inputs.Any(input => planned.IsInDoubt(input) || session.Health.IsInDoubt(input, catalog)))
             return false;
         _quiet = (statuses, time.GetTimestamp());

@@ -45,17 +45,24 @@ internal sealed class QueryHealth(SessionContext session)
         ? TableWarningOf(input) is not null
         : WarningOf(input, StatusOf(catalog.Entries[input.Name], input)) is not null;
 
+    /// <summary>The warning of the imported views and functions that a query computes itself; null for none.</summary>
+    public string? ImportWarningOf(QueryPlan plan) => OutdatedImports.WarningOf(
+        plan.Uses.Except(plan.Inputs.Select(input => input.Name)), session.Engine.Catalog.Current);
+
     /// <summary>Returns an action that reports each input of a plan whose rows have become doubtful.</summary>
     /// <param name="interval">The least time between two checks.</param>
     public Action WatchInputs(QueryPlan plan, Catalog catalog, TimeSpan interval)
     {
         var reported = plan.Inputs.Where(input => IsInDoubt(input, catalog)).Select(input => input.Name).ToHashSet();
+        var reportedImport = ImportWarningOf(plan);
         var checkedAt = session.Engine.Host.Time.GetTimestamp();
         return () =>
         {
             if (session.Engine.Host.Time.GetElapsedTime(checkedAt) < interval)
                 return;
             checkedAt = session.Engine.Host.Time.GetTimestamp();
+            if (ImportWarningOf(plan) is { } outdated && outdated != reportedImport)
+                session.Notice(reportedImport = outdated);
             foreach (var input in plan.Inputs)
             {
                 if (!IsInDoubt(input, catalog))
@@ -76,6 +83,8 @@ internal sealed class QueryHealth(SessionContext session)
     {
         foreach (var difference in plan.Meaning.Differences)
             session.Notice($"the result can differ from the source's: {difference}");
+        if (ImportWarningOf(plan) is { } outdated)
+            session.Notice(outdated);
         if (!session.TimeZone.IsUtc && plan.Meaning.UsedZone is { } zone && zone.Name != session.TimeZone.Name)
             session.Notice($"the query is stored with the time zone {zone.Name}, not the session's; use AT TIME ZONE");
         foreach (var input in plan.Inputs)
@@ -144,6 +153,12 @@ internal sealed class QueryHealth(SessionContext session)
     private QueryStatus StatusOf(CatalogEntry entry, Relation query, HashSet<string>? seen = null)
     {
         var status = session.Engine.Supervisor.StatusOf(entry);
+        if (OutdatedImports.WarningOf([entry.Name], session.Engine.Catalog.Current) is { } outdated)
+            return status with
+            {
+                Warning = status.Warning is null ? outdated : $"{status.Warning}; {outdated}",
+                Message = status.Message ?? outdated,
+            };
         if (status is { Warning: not null } or { State: QueryState.Failed or QueryState.Retrying or QueryState.Paused })
             return status;
         if (InheritedWarningOf(query, seen ?? []) is { } inherited)

@@ -30,6 +30,8 @@ internal sealed class SourceAlterations(SessionContext session)
             session.Notice(line);
         if (statement.Verb == SourceVerb.Refresh || (names.Count > 0 && !isDryRun))
             await session.Sources.AwaitTablesAsync(source, SourceGoal.Definitions, cancellation);
+        if (statement.Verb == SourceVerb.Refresh)
+            await session.Sources.CheckImportsAsync(source, cancellation);
         return new SqlResult("ALTER SOURCE");
 
         async Task StoreAsync(string? definition)

@@ -89,12 +89,16 @@ internal sealed class SourceStatements(SessionContext session)
         where option.Name.Text != "password"
         select $"{option.Name.Text} = {SqlText.Quote(option.Name.Text == "url" ? "..." : option.Value)}");
 
-    private static CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture) =>
+    private CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture) =>
         draft with
         {
             Id = CatalogEntry.NewId(),
             Sql = TextOf(statement, capture.Database),
-            Capture = capture.Capture with { Aliases = AliasesOf(statement, capture.Tables) },
+            Capture = capture.Capture with
+            {
+                Aliases = AliasesOf(statement, capture.Tables),
+                HasFlatNames = !session.Engine.Host.Compatibility.KeepsSourceSchemas,
+            },
         };
 
     private static Catalog With(Catalog catalog, CreateSource statement, CatalogEntry source, PlannedCapture capture)

@@ -1,4 +1,5 @@
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Importing;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
@@ -26,6 +27,7 @@ internal sealed class SourceWaits(SessionContext session)
         {
             if (!await AwaitTablesAsync(source, SourceGoal.Flush, cancellation))
                 continue;
+            await CheckImportsAsync(source, cancellation);
             var latest = session.Engine.Catalog.Current;
             var tables = latest.Entries.Values.Where(it => it.CapturedTable is not null && it.Input == source.Name);
             await AwaitMarkersAsync(tables.Select(it => latest.RelationOf(it)), cancellation);
@@ -65,6 +67,21 @@ internal sealed class SourceWaits(SessionContext session)
         return false;
     }
 
+    /// <inheritdoc cref="ImportCheck"/>
+    public async Task CheckImportsAsync(CatalogEntry source, CancellationToken cancellation)
+    {
+        try
+        {
+            if (Captures is { } captures)
+                await new ImportCheck(session.Engine.Catalog, captures, source).RunAsync(cancellation);
+        }
+        catch (SqlException e)
+        {
+            var delay = new SourceDelay("the imported definitions cannot be compared with the database", e.Message);
+            session.Notice(WarningOf(delay, source.Name, source.Owner));
+        }
+    }
+
     /// <summary>Waits until the topics of some relations have what their databases have committed so far.</summary>
     public async Task AwaitTopicsAsync(IEnumerable<Relation> relations, CancellationToken cancellation)
     {
@@ -94,6 +111,8 @@ internal sealed class SourceWaits(SessionContext session)
                 statement.At, "Views here are written in PostgreSQL's dialect, which that database does not have.");
         var goal = statement is VerifyView ? SourceGoal.Definitions : SourceGoal.Rows;
         await AwaitTablesAsync(source, goal, cancellation);
+        if (statement is VerifyView)
+            await new ImportCheck(session.Engine.Catalog, Captures, source).RunAsync(cancellation);
         return await Captures.OpenDatabaseAsync(source, cancellation);
     }
 

@@ -55,6 +55,14 @@ public sealed class SqlEngine : IAsyncDisposable
         return relation?.Topic ?? relation?.OutputTopic;
     }
 
+    /// <summary>Whether a topic's view depends on an import that its database has changed. It does no I/O.</summary>
+    public bool HasOutdatedImport(string topic)
+    {
+        var catalog = Catalog.Current;
+        var writers = catalog.Entries.Values.Where(it => it.IsContinuous && TopicOf(it.Name) == topic);
+        return OutdatedImports.ProblemIn(writers.Select(it => it.Name), catalog) is not null;
+    }
+
     /// <summary>An object that reads a topic of a source connector; null if there is none.</summary>
     public async Task<string?> ReaderOfAsync(string connector, CancellationToken cancellation)
     {

@@ -1,4 +1,5 @@
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Importing;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Planning;
@@ -26,10 +27,12 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
         catalog = session.Engine.Catalog.Current;
         var entry = catalog.Require(statement.Name);
         await session.Lifecycle.AwaitViewAsync(entry, catalog, cancellation);
-        var view = new VerifiedView(catalog, entry);
+        var stored = new VerifiedView(catalog, entry);
+        var present = await WithPresentImportsAsync(database, stored, catalog, cancellation);
+        var view = new VerifiedView(present, present.Entries[entry.Name]);
         RequireTrustedText(view, catalog.Entries[source]);
 
-        using var moment = await BeginAsync(database, view, cancellation);
+        using var moment = await BeginAsync(database, [.. view.Tables.Union(stored.Tables)], cancellation);
         RequireCurrent(moment.Relations.GetValueOrDefault(entry.StoreId), catalog.FingerprintOf(entry));
         using var store = session.Engine.Host.TemporaryStore();
         var columns = catalog.RelationOf(entry).Columns;
@@ -40,7 +43,7 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
         moment.Dispose(); // The database can take long, and an open moment keeps what later epochs replace.
         try
         {
-            await DeclareAsync(database, view, catalog, cancellation);
+            await DeclareAsync(database, view, present, cancellation);
             while (await database.QueryAsync($"FETCH {FetchedRows} FROM verified", cancellation) is [_, ..] fetched)
                 fetched.ForEach(row => comparison.Add([.. row.Zip(columns, ValueOf)], -1));
         }
@@ -56,6 +59,45 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
     private static Datum ValueOf(string? text, Column column) =>
         text is null ? default : SqlText.Parse(text, column.Type);
 
+    /// <summary>Returns a catalog in which a view's imported parts have the database's present definitions.</summary>
+    /// <exception cref="SqlException">They have changed so that the rows cannot be compared.</exception>
+    private async Task<Catalog> WithPresentImportsAsync(
+        ISourceDatabase database, VerifiedView view, Catalog catalog, CancellationToken cancellation)
+    {
+        var entry = view.Parts[0];
+        if (OutdatedImports.ProblemIn([entry.Name], catalog) is not { } problem)
+            return catalog;
+        session.Notice($"{problem}. {OutdatedImports.Remedy}");
+        if (OutdatedViewsIn(view) is not [_, ..] outdated)
+            return catalog;
+        var source = catalog.Entries[entry.Source!];
+        var objects = new DatabaseObjects(database, source.Capture?.Facts?.SearchPath ?? [], cancellation);
+        await objects.ListAsync();
+        try
+        {
+            var plan = new ImportPlan(objects, catalog, source, named: []) { User = session.Caller.User };
+            var present = await plan.WithPresentAsync(outdated);
+            await database.QueryAsync("RESET search_path", cancellation);
+            var now = present.Entries[entry.Name];
+            if (present.RelationOf(now) is { Problem: null } relation
+                && ColumnsOf(relation).SequenceEqual(ColumnsOf(catalog.RelationOf(entry)))
+                && OutdatedViewsIn(new VerifiedView(present, now)) is [])
+                return present;
+        }
+        catch (SqlException e) when (e.State != SqlState.ConnectionFailure)
+        {
+            problem += $", and {e.Message}";
+        }
+        throw new SqlException(SqlState.AssertFailure, $"\"{statement.Name}\" differs: {problem}");
+
+        // The database runs its own functions, and reads its own tables.
+        List<CatalogEntry> OutdatedViewsIn(VerifiedView some) => some.Parts.FindAll(part =>
+            part.Kind != ObjectKind.Function && !CompletedTables.IsOne(part)
+            && OutdatedImports.ProblemOf(part, catalog) is not null);
+
+        static IEnumerable<string> ColumnsOf(Relation some) => some.Columns.Select(it => $"{it.Name} {it.Type}");
+    }
+
     /// <summary>The text runs with the connector's login, so no other user may have written a part of it.</summary>
     private void RequireTrustedText(VerifiedView view, CatalogEntry source)
     {
@@ -68,11 +110,12 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
             };
     }
 
-    private async Task<Moment> BeginAsync(ISourceDatabase database, VerifiedView view, CancellationToken cancellation)
+    private async Task<Moment> BeginAsync(
+        ISourceDatabase database, List<CatalogEntry> tables, CancellationToken cancellation)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            if (await database.BeginAsync(view.Tables, cancellation) is { } moment)
+            if (await database.BeginAsync(tables, cancellation) is { } moment)
                 return moment;
         }
         throw Undecided("its tables keep changing, and the source could not stop at the database's snapshot",

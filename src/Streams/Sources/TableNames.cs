@@ -20,9 +20,12 @@ internal sealed class TableNames(Catalog before, CatalogEntry source)
 {
     private readonly HashSet<string> _taken = [.. before.ByOtherName.Select(it => it.Key)];
 
+    /// <inheritdoc cref="SourceCapture.HasFlatNames"/>
+    private bool IsFlat => source.Capture!.HasFlatNames;
+
     /// <summary>What other products call a schema is the whole database.</summary>
-    private bool HasSchemas =>
-        source is { Rules: >= CatalogEntry.SourceRules, Capture.Facts.Product: "postgresql" or "sqlserver" };
+    private bool HasSchemas => !IsFlat
+        && source is { Rules: >= CatalogEntry.SourceRules, Capture.Facts.Product: "postgresql" or "sqlserver" };
 
     /// <summary>The other names of a table that an earlier release has declared.</summary>
     public static IReadOnlyList<string>? WithQualified(CatalogEntry entry, CapturedTable table) =>
@@ -30,7 +33,7 @@ internal sealed class TableNames(Catalog before, CatalogEntry source)
             ? [name] : null;
 
     /// <summary>Orders tables by their claim to a plain name: the default schema, and then the search path.</summary>
-    public int RankOf(CapturedTable table) => IsDefault(SchemaOf(table)) ? -1
+    public int RankOf(CapturedTable table) => IsDefault(SchemaOf(table)) ? -1 : IsFlat ? 0
         : (source.Capture!.Facts?.SearchPath ?? []).TakeWhile(schema => schema != SchemaOf(table)).Count();
 
     /// <exception cref="SqlException">Another object has the name.</exception>
@@ -50,7 +53,7 @@ internal sealed class TableNames(Catalog before, CatalogEntry source)
             {
                 Hint = $"Drop the relation, or choose another name, as in FOR TABLES ({table.FullName} AS name).",
             };
-        string[] wanted = alias is not null || schema == SchemaNames.Public ? []
+        string[] wanted = IsFlat || alias is not null || schema == SchemaNames.Public ? []
             : [$"{schema}.{table.Name}", $"{schema.ToLowerInvariant()}.{table.Name}", table.Name, joined];
         var others = wanted.Where(it => it != name.Key && !catalog.Entries.ContainsKey(it) && _taken.Add(it)).ToList();
         return name with { Others = others.Count > 0 ? others : null };

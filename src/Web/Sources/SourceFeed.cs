@@ -10,6 +10,7 @@ using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Importing;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
@@ -30,7 +31,9 @@ internal sealed class SourceFeed(
     /// <summary>Errors that last longer count as a stop.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan ZoneInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ZoneInterval = TimeSpan.FromSeconds(30), ImportInterval = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMinutes(1);
 
     private IReadOnlyDictionary<string, string> _secrets = new Dictionary<string, string>();
     private volatile string? _journal;
@@ -84,7 +87,9 @@ internal sealed class SourceFeed(
         };
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var running = run.RunAsync(policy, _ => Task.CompletedTask, ended.Token);
-        var following = FollowZoneAsync(source, ended.Token);
+        var following = Task.WhenAll(
+            PollAsync(ZoneInterval, token => ReadZoneAsync(source, token), ended.Token),
+            PollAsync(ImportInterval, CheckImportsAsync, ended.Token));
         await WatchAsync(source, run.Progress, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ended.CancelAsync();
         await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -148,17 +153,21 @@ internal sealed class SourceFeed(
         engine.Sources.Lags[entry.Id] = lag;
     }
 
-    /// <summary>No log shows a change of the database's time zone. The pipeline reports outages.</summary>
-    private async Task FollowZoneAsync(FedSource source, CancellationToken cancellation)
+    /// <summary>No log shows a change of the time zone, a view or a function. The pipeline reports outages.</summary>
+    private static async Task PollAsync(
+        TimeSpan interval, Func<CancellationToken, Task> read, CancellationToken cancellation)
     {
         while (true)
         {
-            await Task.Delay(ZoneInterval, cancellation);
+            await Task.Delay(interval, cancellation);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            timeout.CancelAfter(ZoneInterval);
-            await ReadZoneAsync(source, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            timeout.CancelAfter(PollTimeout);
+            await read(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private Task CheckImportsAsync(CancellationToken cancellation) =>
+        new ImportCheck(engine.Catalog, engine.Host.Captures!, entry).RunAsync(cancellation);
 
     private async Task ReadZoneAsync(FedSource source, CancellationToken cancellation)
     {

@@ -77,6 +77,7 @@ public sealed class SqlHosting(
                     Registry = new(settings.Registry, Context.OwnRegistry is { } open ? () => open(null) : null),
                     SourceOf = SourceOf,
                     ConnectorOf = ConnectorOf,
+                    Compatibility = Context.Compatibility,
                     Captures = Captures,
                     Feed = Captures.FeedAsync,
                 }));
@@ -108,6 +109,9 @@ public sealed class SqlHosting(
     public Task<string?> ReaderOfAsync(string connector, CancellationToken cancellation) =>
         node.HasTopic(CatalogTopic.Name) ? Engine.ReaderOfAsync(connector, cancellation)
         : Task.FromResult<string?>(null);
+
+    /// <inheritdoc cref="SqlEngine.HasOutdatedImport"/>
+    public bool HasOutdatedImport(string topic) => IsStarted && EngineHasOutdatedImport(topic);
 
     public ValueTask DisposeAsync()
     {
@@ -151,6 +155,9 @@ public sealed class SqlHosting(
         lock (_lock)
             _ = _isStopped ? null : Engine;
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool EngineHasOutdatedImport(string topic) => Engine.HasOutdatedImport(topic);
 
     /// <summary>Of connectors that share a prefix, one counts only if they all encode values alike.</summary>
     private TopicSource? SourceOf(string topic)

@@ -148,6 +148,7 @@ public sealed class ImportTests(Servers servers)
         {
             Assert.Equal(await _postgres.RunAsync($"TABLE {view}"), await _sql.RunAsync($"FLUSH; TABLE {view}"));
             await _sql.RunAsync($"VERIFY VIEW {view}");
+            Assert.DoesNotContain("Import the view again", _sql.Notices);
         }
     }
 }
