@@ -99,9 +99,8 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(sink, cancellation);
-        var reader =
-            new PipelineSettings(sink.Given).FollowsObjects ? ObjectReaders.Of(database, scheme, capture) : null;
-        var objects = await ObjectPlan.OfAsync(reader, sink.Name, cancellation);
+        var objects = await ObjectPlan.OfAsync(ObjectReaders.Of(database, scheme, capture), sink.Name,
+            new PipelineSettings(sink.Given).FollowsObjects, cancellation);
         return objects.AddTo(
             await new TargetPlanner(database, adopts) { Objects = objects.Before }.PlanAsync(tables, cancellation));
     }
@@ -146,11 +145,14 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         return await TargetWriter.ReadCheckpointAsync(database, cancellation);
     }
 
-    async Task<string?> ITargetFactory.WithheldAsync(ConnectorConfig config, CancellationToken cancellation)
+    async Task<TargetRelease> ITargetFactory.ReleaseAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);
-        return !await new PipelineStore(database).ExistsAsync(cancellation) ? null
-            : (await ObjectLedger.ReadAsync(new StoredTexts(database, prefix: ""), cancellation)).Withheld;
+        var store = new PipelineStore(database);
+        if (!await store.ExistsAsync(cancellation))
+            return TargetRelease.Complete;
+        await store.ClaimAsync(cancellation);
+        return await ObjectRelease.RunAsync(database, new StoredTexts(database, prefix: ""), cancellation);
     }
 
     async Task ITargetFactory.ForgetAsync(ConnectorConfig config, CancellationToken cancellation)

@@ -35,6 +35,8 @@ internal sealed class MongoCutover : ICutoverSession
         }
     }
 
+    public bool IsOfDefinition(ICutoverStep step, Difference difference) => step is DefinitionStep;
+
     public ValueTask DisposeAsync()
     {
         _source?.Dispose();

@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Connect.Mongo.Cutover;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Sinks;
@@ -79,7 +80,10 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
     {
         setup.Order.Progress.Index(repair.Table.FullName);
         foreach (var command in await Copier.IndexingAsync(repair.Table, repair.Collection, [], cancellation))
+        {
             await RunAsync(repair.Table, command, cancellation);
+            await new OwnDefinitions(setup.Context.Notes).AddIndexAsync(BsonDocument.Parse(command), cancellation);
+        }
     }
 
     private async Task RunAsync(JournalTable table, string command, CancellationToken cancellation)

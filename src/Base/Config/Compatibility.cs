@@ -19,7 +19,8 @@ public sealed record Compatibility(string Name)
             KeepsSourceSchemas = false,
             CopyDeletesExtraRows = false,
             StopsAtDroppedPartition = false,
-            CutoverRequiresObjectPrivileges = false,
+            CutoverRequiresEqualObjects = false,
+            CopiesViewsAndRoutines = false,
             StatusFailsWhileRetrying = false,
             DeletionReturnsWarnings = false,
             AppliesPostgresVariables = false,
@@ -41,8 +42,11 @@ public sealed record Compatibility(string Name)
     /// <summary>Whether a target that is not relational stops at a dropped partition, or keeps its rows.</summary>
     public bool StopsAtDroppedPartition { get; private init; } = true;
 
-    /// <summary>Whether a cutover fails if the source's login may not read the views, triggers and routines.</summary>
-    public bool CutoverRequiresObjectPrivileges { get; private init; } = true;
+    /// <summary>Whether a cutover fails for objects that differ or cannot be read, instead of warning.</summary>
+    public bool CutoverRequiresEqualObjects { get; private init; } = true;
+
+    /// <summary>Whether a relational target gets the views, triggers and routines that no table needs.</summary>
+    public bool CopiesViewsAndRoutines { get; private init; } = true;
 
     /// <summary>Whether <c>pipeline status</c> exits with 1 while the pipeline retries.</summary>
     public bool StatusFailsWhileRetrying { get; private init; } = true;

@@ -1,4 +1,6 @@
+using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Objects;
+using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Target;
@@ -7,7 +9,7 @@ using Millrace.Pipelines.Cutover;
 namespace Millrace.Connect.Jdbc.Cutover;
 
 /// <summary>The steps of a relational target, for every pair of products. It owns the session.</summary>
-internal sealed class JdbcCutover(Database database, CutoverContext context) : ICutoverSession
+internal sealed partial class JdbcCutover(Database database, CutoverContext context) : ICutoverSession
 {
     public IReadOnlyList<ICutoverStep> Steps { get; } =
     [
@@ -28,15 +30,31 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         // All other objects.
         new ObjectStep(database, context, new StoredTexts(database, prefix: "")),
         new PostgresServerStep(database, context),
+        new PostgresLogins(database, context),
         new ServerObjects(database, context),
 
         // The counters.
         new CounterStep(database, context),
+
+        // What later shows that the cutover was a rehearsal.
+        new RehearsalStep(database, context),
     ];
+
+    public bool IsOfDefinition(ICutoverStep step, Difference difference) => (step, difference.Kind) switch
+    {
+        (_, Kinds.Setting or Kinds.Rights or Kinds.Membership) => false,
+        (ObjectStep or ServerObjects, _) => true,
+        (TableStep, Kinds.Column) => difference.Detail != Difference.Missing && !Counter().IsMatch(difference.Detail),
+        (TableStep or TranslationStep, not (Kinds.Table or Kinds.Identity or Kinds.Sequence)) => true,
+        _ => false,
+    };
 
     public ValueTask DisposeAsync() => database.DisposeAsync();
 
     private static SuspensionStep SuspensionOf(Database database, CutoverContext context) => new(database,
         context.Tables.Select(table => table.Table.Names).Select(new Writing.Tables(database, _ => { }).NameOf),
         context.Target.Found);
+
+    [GeneratedRegex(@"AUTO_INCREMENT|nextval\(")]
+    private static partial Regex Counter();
 }

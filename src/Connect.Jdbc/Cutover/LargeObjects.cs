@@ -5,14 +5,12 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Target;
 using Millrace.Connect.Migrations;
 using Millrace.Pipelines.Cutover;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Cutover;
 
 /// <summary>
 /// Copies PostgreSQL's large objects with their OIDs. Digests show which differ. The target stores which ones came
-/// from the source, and without --adopt no other is replaced. Those that only a table outside the pipeline refers to
-/// stay out.
+/// from the source, and no other is replaced. Those that only a table outside the pipeline refers to stay out.
 /// </summary>
 internal sealed class LargeObjects(Database database, CutoverContext context) : ICutoverStep
 {
@@ -75,7 +73,8 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
     /// <summary>The way back must know the shared objects before the application can delete one.</summary>
     public async Task DeactivateAsync(CancellationToken cancellation)
     {
-        if (!HasSource || !IsPossible || await PresentAsync(cancellation) is not ([], var foreign)
+        if (!HasSource || !IsPossible || context.LeftAtTurn is null
+            || await PresentAsync(cancellation) is not ([], var foreign)
             || await WantedAsync(cancellation) is not { Count: > 0 } wanted)
             return;
         var taken = await DifferingAsync(Readable(wanted).Intersect(foreign), cancellation);
@@ -93,7 +92,8 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
         foreach (var gone in replaces ? copied.Except(wanted.Keys).Chunk(CopiedAtOnce) : [])
             await UnlinkAsync(gone, cancellation);
         var kept = replaces ? [] : copied;
-        await _store.WriteOriginAsync(Kind, string.Join(',', wanted.Keys.Except(foreign).Union(kept)), cancellation);
+        var ours = Readable(wanted).Except(foreign).Union(kept).Union(copied.Intersect(wanted.Keys));
+        await _store.WriteOriginAsync(Kind, string.Join(',', ours), cancellation);
         var due = Readable(wanted).Except(foreign).Except(kept).ToHashSet();
         var differing = await DifferingAsync(due, cancellation);
         foreach (var some in differing.Chunk(CopiedAtOnce))
@@ -145,8 +145,7 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
     {
         var stored = (await _store.ReadOriginsAsync([Kind], cancellation)).GetValueOrDefault(Kind, "");
         List<uint> copied = [.. stored.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(Oid)];
-        var adopts = new PipelineSettings(context.Target.Config.Given).Adopts;
-        var present = adopts ? [] : await database.QueryAsync(List, cancellation);
+        var present = await database.QueryAsync(List, cancellation);
         return (copied, [.. present.Select(row => Oid(row[0])).Except(copied)]);
     }
 

@@ -7,20 +7,9 @@ using Millrace.Pipelines.Cutover;
 
 namespace Millrace.Connect.Jdbc.Cutover;
 
-/// <summary>Compares what two PostgreSQL servers give an application's sessions: settings and roles.</summary>
+/// <summary>Compares the memberships in the roles of two PostgreSQL servers.</summary>
 internal sealed class PostgresServerStep(Database database, CutoverContext context) : ICutoverStep
 {
-    /// <summary>Each name, its default, and who sets that. A default is unknown if the login has its own.</summary>
-    private const string Settings = """
-        SELECT name, regexp_replace(reset_val, '^(Etc/)?(UTC|GMT)$', 'UTC'), CASE WHEN by_database THEN 'database' END
-        FROM pg_settings, LATERAL (
-          SELECT bool_or(setdatabase <> 0 AND setrole = 0) AS by_database, bool_or(rolname = session_user) AS by_login
-          FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole
-            LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) item
-          WHERE (setdatabase = 0 OR datname = current_database()) AND split_part(item, '=', 1) = name) given
-        WHERE name IN ('TimeZone', 'default_text_search_config') AND by_login IS NOT TRUE
-        """;
-
     /// <summary>The members of the roles that this database uses, without the server's administrators.</summary>
     private const string Members = """
         SELECT DISTINCT r.rolname, m.rolname
@@ -38,20 +27,7 @@ internal sealed class PostgresServerStep(Database database, CutoverContext conte
     public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation) =>
         context.Tables is [{ Creation.Product: TypeMapping.Postgres }, ..]
         && database.Settings.Url.Product == Product.Postgres
-            ? [.. await SettingsAsync(cancellation), .. await MembershipsAsync(cancellation)] : [];
-
-    /// <summary>The database's own settings are objects, which the cutover copies.</summary>
-    private async Task<IEnumerable<Difference>> SettingsAsync(CancellationToken cancellation)
-    {
-        var wanted = await context.View.QueryAsync(PostgresDefinitions.Session, Settings, cancellation);
-        var present = await database.QueryAsync(Settings, cancellation);
-        var alter = $"ALTER DATABASE {Dialect.Quote(database.Settings.Url.Database)} SET";
-        return from theirs in wanted
-               join own in present on theirs[0] equals own[0]
-               where theirs[2] != "database" && theirs[1] != own[1]
-               select new Difference(Kinds.Setting, own[0]!, $"the source has '{theirs[1]}', and the target '{own[1]}'")
-               { Statement = $"{alter} {own[0]} = {Dialect.Literal(theirs[1]!)}" };
-    }
+            ? [.. await MembershipsAsync(cancellation)] : [];
 
     private async Task<IEnumerable<Difference>> MembershipsAsync(CancellationToken cancellation)
     {

@@ -51,6 +51,12 @@ internal static class BlockerQuery
               WHERE attrelid = relation) lists (part, list), aclexplode(list)))
         """;
 
+    /// <summary>The key and the definition of each function with a name, which is given as a literal.</summary>
+    public static string Overloads(string name) => $"""
+        SELECT format('function %s.%s(%s)', nspname, proname, oidvectortypes(proargtypes)), pg_get_functiondef(p.oid)
+        FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE proname = {name} AND prokind = 'f'
+        """;
+
     /// <param name="table">A literal with the table's quoted name.</param>
     /// <param name="column">A literal, or NULL if the table is dropped together with its triggers and policies.</param>
     public static string Of(string table, string column) => $"""

@@ -13,6 +13,7 @@ namespace Millrace.Connect.Jdbc.Objects;
 /// pg_dump cannot see the open transaction, so their statements come from the catalog. Owned by one session.
 /// 1. The user's objects are created again at once, or else the DDL is refused.
 /// 2. One from the source that no longer fits waits for later DDL of the transaction, and then for its new version.
+/// 3. A function that a table needs does not replace the user's.
 /// </summary>
 /// <param name="altered">Receives the further statements that have run.</param>
 internal sealed partial class Blockers(Database database, IOriginStore store, Action<string> altered)
@@ -25,6 +26,8 @@ internal sealed partial class Blockers(Database database, IOriginStore store, Ac
     /// <summary>Returns the database's refusal; null if the statement has run.</summary>
     public async Task<DbException?> TryAsync(string sql, CancellationToken cancellation)
     {
+        if (database.IsInTransaction && TablesFunction().Match(sql) is { Success: true } function)
+            return await TryFunctionAsync(SqlNames.Split(function.Groups["name"].Value)[^1], sql, cancellation);
         var refusal = await database.TryAsync(sql, cancellation);
         if (!database.IsInTransaction || Change().Match(sql) is not { Success: true, Groups: var change })
             return refusal;
@@ -40,6 +43,37 @@ internal sealed partial class Blockers(Database database, IOriginStore store, Ac
             altered(create);
         }
         return refusal;
+    }
+
+    /// <summary>Only the server knows which overload a statement replaces, so it is run and perhaps undone.</summary>
+    private async Task<DbException?> TryFunctionAsync(string name, string sql, CancellationToken cancellation)
+    {
+        try
+        {
+            await database.AtomicallyAsync(CreateAsync, cancellation);
+            return null;
+        }
+        catch (UndoneException undone)
+        {
+            return undone.Refusal;
+        }
+
+        async Task CreateAsync()
+        {
+            var before = await OverloadsAsync();
+            if (await database.TryAsync(sql, cancellation) is { } refusal)
+                throw new UndoneException(refusal);
+            var changed = (await OverloadsAsync()).Except(before).Select(it => it.Key).ToList();
+            var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+            if (changed.Find(key => before.ContainsKey(key) && !ledger.Objects.ContainsKey(key)) is { } own)
+                throw new UndoneException(new PostgresException($"it would replace the target's own {own}",
+                    "ERROR", "ERROR", PostgresErrorCodes.DuplicateFunction));
+            await ObjectLedger.NoteMigratedAsync(database, store, changed, cancellation);
+        }
+
+        async Task<Dictionary<string, string?>> OverloadsAsync() => (await new TargetDefinitions(database)
+            .QueryAsync(BlockerQuery.Overloads(database.Dialect.Literal(name)), cancellation))
+            .ToDictionary(row => row[0]!, row => row[1]);
     }
 
     private async Task<List<Blocker>> FindAsync(string table, string column, CancellationToken cancellation)
@@ -63,6 +97,8 @@ internal sealed partial class Blockers(Database database, IOriginStore store, Ac
         {
             return undone.Refusal;
         }
+        await ObjectLedger.NoteMigratedAsync(
+            database, store, [.. blockers.Select(it => it.Key).Where(ledger.Objects.ContainsKey)], cancellation);
         statements.ForEach(altered);
         _waiting.AddRange(waiting);
         return null;
@@ -92,6 +128,10 @@ internal sealed partial class Blockers(Database database, IOriginStore store, Ac
     [GeneratedRegex($@"\A(DROP TABLE (IF EXISTS )?(?<table>{SqlNames.Qualified})|ALTER TABLE (ONLY )?"
         + $"(?<table>{SqlNames.Qualified}) (DROP|ALTER) COLUMN (IF EXISTS )?(?<column>{SqlNames.One}))")]
     private static partial Regex Change();
+
+    /// <summary>The layout of pg_get_functiondef, which pg_dump's statements do not have.</summary>
+    [GeneratedRegex($@"\A(DO .*?)?CREATE OR REPLACE FUNCTION (?<name>{SqlNames.Qualified})\(.*\n RETURNS ")]
+    private static partial Regex TablesFunction();
 
     /// <param name="Key">As in the ledger.</param>
     /// <param name="StandIn">For a restrictive policy, the statement for one that hides all rows.</param>

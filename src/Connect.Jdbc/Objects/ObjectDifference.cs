@@ -11,12 +11,16 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
     public const string FindingName = "object_not_copied";
 
     private const int MaxShownChars = 200;
+    private const string UsersOwn = "the pipeline has not created the target's, and so leaves it";
 
     /// <summary>The source's objects that the target lacks, or has otherwise.</summary>
     public IEnumerable<DatabaseObject> Unequal => catalogs.Wanted.Values.Where(Differs);
 
     public static Finding Warning(string problem, string fix) =>
         new(FindingName, problem, fix) { Severity = Severity.Hint };
+
+    public static IEnumerable<Finding> OfUnseen(Difference? unseen) => unseen is null ? [] :
+        [Warning(unseen.Detail, $"in the source, run {unseen.Statement}; or give the cutover --accept {unseen.Name}")];
 
     public bool Differs(DatabaseObject wanted) => !wanted.IsIgnored && PresentOf(wanted) switch
     {
@@ -29,6 +33,22 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
 
     public bool IsOurs(DatabaseObject present) => ledger.Objects.ContainsKey(present.Key) || present.IsFormerType;
 
+    /// <summary>Whether the user has another object in its place, or in that of its parent.</summary>
+    public bool IsTaken(DatabaseObject wanted)
+    {
+        if (catalogs.Wanted.GetValueOrDefault(wanted.Parent ?? "") is { } parent && IsTaken(parent))
+            return true;
+        if (PresentOf(wanted) is not { } present || !Differs(wanted))
+            return false;
+
+        // Migrations keep the indexes and constraints that came from the source equal, but may not validate them.
+        return present is { IsOfTables: true, Kind: Kinds.Index or Kinds.Constraint }
+            ? Validated(wanted) != Validated(present)
+            : ledger.IsUsers(present);
+
+        static string Validated(DatabaseObject it) => it.Definition.Replace(" NOT VALID", "", StringComparison.Ordinal);
+    }
+
     /// <summary>Whether it has come from the source, which has dropped it since.</summary>
     public bool IsStale(DatabaseObject present) =>
         IsExtra(present) && IsOurs(present) && present.Drop is not null && catalogs.Unseen is null;
@@ -40,7 +60,7 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
             (it.Parent, it.Kind, it.Definition) == (wanted.Parent, wanted.Kind, wanted.Definition) && IsExtra(it));
 
     /// <summary>Why no statement is tried for an object; null if one is.</summary>
-    public string? ObstacleOf(DatabaseObject wanted) => wanted.Obstacle
+    public string? ObstacleOf(DatabaseObject wanted) => (IsTaken(wanted) ? UsersOwn : ExclusionOf(wanted))
         ?? wanted.Roles.Where(catalogs.MissingRoles.ContainsKey).Select(role => $"it needs the role {role}")
             .FirstOrDefault();
 
@@ -63,6 +83,8 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
             if (obstacle is not null)
                 blocked.Add(wanted.Key);
             var lacksParent = AwaitedBy(wanted).Any(it => it.Key == wanted.Parent);
+            if (catalogs.Wanted.GetValueOrDefault(wanted.Parent ?? "") is { } parent && IsTaken(parent))
+                continue;
             if (!lacksParent || (wanted.Phase == ObjectPhase.Activation && obstacle is null))
                 differences.Add(OfWanted(wanted, obstacle));
         }
@@ -75,15 +97,32 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
     /// <summary>What the user must do before the target can have all objects.</summary>
     public IEnumerable<Finding> Warnings(string pipeline)
     {
-        if (catalogs.Unseen is { } unseen)
-            yield return Warning(unseen.Detail, $"in the source, run {unseen.Statement};");
+        foreach (var warning in OfUnseen(catalogs.Unseen))
+            yield return warning;
         if (MissingRoles().Where(role => role.ChangesBehavior).ToList() is [_, ..] roles)
             yield return Warning($"the target lacks the roles {NameList.Of(roles.Select(role => role.Name))}",
                 $"in the target, run {string.Join(' ', roles.Select(role => $"{role.Statement};"))}");
-        foreach (var same in Unequal.Where(it => it.Obstacle is not null).GroupBy(it => it.Obstacle))
+        foreach (var same in Unequal.GroupBy(ExclusionOf).Where(it => it.Key is not null))
             yield return Warning(
                 $"not copied: {NameList.Of(same.Select(it => $"{it.Kind} {it.Name}").Distinct())}: {same.Key}",
                 $"the rows are not affected. To see all that differs, run 'millrace pipeline diff {pipeline}'");
+    }
+
+    /// <summary>Names the user's objects that are in the place of the source's.</summary>
+    public IEnumerable<Finding> Conflicts()
+    {
+        var taken = Unequal.Where(it => !it.IsOfTables && !it.IsCosmetic && PresentOf(it) is not null && IsTaken(it));
+        if (NameList.Of(taken.Select(it => $"{it.Kind} {it.Name}")) is { Length: > 0 } names)
+            yield return Warning($"the target keeps its own {names}, although the source has another definition",
+                "the rows are not affected. To get the source's object, drop the target's");
+    }
+
+    private string? ExclusionOf(DatabaseObject wanted)
+    {
+        var isLeftOut = !catalogs.CreatesPrograms && wanted is { IsReprinted: true, Kind: not Kinds.Policy }
+            && PresentOf(wanted) is null && !catalogs.NeededByTables.Contains(wanted.Key)
+            && !ledger.TurnedOff.Contains(wanted.Key);
+        return isLeftOut ? "the setting compatibility leaves it to you" : wanted.Obstacle;
     }
 
     private static bool HaveSameOrder(DatabaseObject wanted, DatabaseObject present)

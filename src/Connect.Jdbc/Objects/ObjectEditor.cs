@@ -7,7 +7,7 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Connect.Jdbc.Objects;
 
 /// <summary>Runs the statements for objects, and keeps the refusals that no later attempt has removed.</summary>
-internal sealed class ObjectEditor(Database database, TargetContext context)
+internal sealed class ObjectEditor(Database database, StepRunner runner)
 {
     private const string SaveSession = "SET @mode = @@sql_mode, @zone = @@time_zone, "
         + "@client = @@character_set_client, @connection = @@collation_connection";
@@ -15,7 +15,10 @@ internal sealed class ObjectEditor(Database database, TargetContext context)
     private const string RestoreSession = "SET sql_mode = @mode, time_zone = @zone, "
         + "character_set_client = @client, collation_connection = @connection";
 
-    private readonly StepRunner _runner = new(database, context.Log, context.Found, context.Altered);
+    public ObjectEditor(Database database, TargetContext context)
+        : this(database, new StepRunner(database, context.Log, context.Found, context.Altered))
+    {
+    }
 
     /// <summary>Sentences, by the objects' keys.</summary>
     public Dictionary<string, string> Refusals { get; } = [];
@@ -29,10 +32,10 @@ internal sealed class ObjectEditor(Database database, TargetContext context)
     /// <param name="isUrgent">Whether rows wait meanwhile, so that a lock is not worth a long wait.</param>
     public async Task BeginAsync(bool isUrgent, CancellationToken cancellation)
     {
-        await _runner.BeginAsync(cancellation);
+        await runner.BeginAsync(cancellation);
         if (database.HasTransactionalDdl)
-            await database.QueryAsync((isUrgent ? "SET LOCAL lock_timeout = '500ms'; " : "")
-                + "SELECT pg_advisory_xact_lock(hashtext('millrace objects'))", cancellation);
+            await database.QueryAsync((isUrgent ? "SET LOCAL lock_timeout = '500ms'; " : "") + ObjectLedger.Lock,
+                cancellation);
     }
 
     /// <summary>Returns whether a statement has run. PostgreSQL runs several wholly or not at all.</summary>
@@ -42,7 +45,7 @@ internal sealed class ObjectEditor(Database database, TargetContext context)
             return false;
         var step = new MigrationStep(sql);
         var refusal = subject.Session is { } session ? await TryUnderAsync(session, step, cancellation)
-            : await _runner.TryAsync(step, cancellation);
+            : await runner.TryAsync(step, cancellation);
         if (refusal is not null)
         {
             Refusals[subject.Key] = $"{subject.Kind} {subject.Name}: {StepRunner.Refusal(step, refusal)}";
@@ -57,7 +60,7 @@ internal sealed class ObjectEditor(Database database, TargetContext context)
     private async Task<DbException?> TryUnderAsync(string session, MigrationStep step, CancellationToken cancellation)
     {
         var refusal = await database.TryAsync($"{SaveSession}; SET {session}", cancellation)
-            ?? await _runner.TryAsync(step, cancellation);
+            ?? await runner.TryAsync(step, cancellation);
         await database.QueryAsync(RestoreSession, cancellation);
         return refusal;
     }

@@ -88,6 +88,15 @@ internal sealed class ObjectFollower(
         return reading is not null && await ApplyAsync(reading, phase, cancellation);
     }
 
+    /// <summary>Ends a first copy. A second reading notes how the new objects are printed, before users change them.
+    /// </summary>
+    public async Task CompleteAsync(Action advanced, CancellationToken cancellation)
+    {
+        await ReconcileAsync(ObjectPhase.Following, advanced, cancellation);
+        if ((await ObjectLedger.ReadAsync(store, cancellation)).AwaitsReading)
+            await ReconcileAsync(ObjectPhase.Following, advanced, cancellation);
+    }
+
     /// <summary>Ends the polling, without waiting for a server. The next call begins it again.</summary>
     public void Dispose()
     {
@@ -148,7 +157,8 @@ internal sealed class ObjectFollower(
         {
             if (await TryReconcileAsync(editor, reading.Ledger, catalogs, phase, cancellation) is not { } ledger)
                 return false;
-            warnings.AddRange(new ObjectDifference(catalogs, ledger).Warnings(database.Settings.Connector));
+            var difference = new ObjectDifference(catalogs, ledger);
+            warnings.AddRange(difference.Warnings(database.Settings.Connector).Concat(difference.Conflicts()));
             warnings.AddRange(editor.Refusals.Values.Select(refusal => ObjectDifference.Warning(
                 refusal, "the rows are not affected. Remove the cause, and the pipeline tries again")));
             isFinished = warnings.Count == 0 && !ledger.AwaitsReading;

@@ -7,16 +7,17 @@ namespace Millrace.Connect.Jdbc.Objects;
 /// <param name="Before">The statements that precede the tables.</param>
 internal sealed record ObjectPlan(List<string> Before, List<string> After, List<Finding> Warnings)
 {
-    public static async Task<ObjectPlan> OfAsync(ObjectReader? reader, string pipeline, CancellationToken cancellation)
+    public static async Task<ObjectPlan> OfAsync(
+        ObjectReader? reader, string pipeline, bool followsObjects, CancellationToken cancellation)
     {
-        if (reader is not { CanCopy: true })
+        if (reader is null)
             return new([], [], []);
         try
         {
             await using (var session = await reader.OpenSourceAsync(cancellation))
             {
-                if ((await reader.FingerprintAsync(session, cancellation)).Length == 0)
-                    return new([], [], []);
+                if (!followsObjects || !reader.CanCopy || await reader.FingerprintAsync(session, cancellation) == "")
+                    return new([], [], [.. ObjectDifference.OfUnseen(await reader.UnseenAsync(session, cancellation))]);
             }
             var difference = new ObjectDifference(await reader.ReadAsync(cancellation), new([], IsActive: false));
             var statements = difference.Unequal

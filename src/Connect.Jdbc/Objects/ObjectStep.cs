@@ -19,9 +19,12 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         if (_reader is null)
             return [];
         var catalogs = await ReadAsync(_reader, cancellation);
-        return _reader.CanCopy
-            ? new ObjectDifference(catalogs, await ObjectLedger.ReadAsync(store, cancellation)).All()
-            : [.. Untranslated(catalogs)];
+        if (!_reader.CanCopy)
+            return [.. Untranslated(catalogs)];
+        var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+        if (catalogs.OnlyNamed is null)
+            ledger.NoteRead(catalogs);
+        return new ObjectDifference(catalogs, ledger).All();
     }
 
     public Task PrepareAsync(CancellationToken cancellation) => ReconcileAsync(ObjectPhase.Cutover, cancellation);
@@ -46,6 +49,11 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         var following = ledger with { IsActive = false, CompletedAt = null };
 
         // The way back must know the shared objects before the application can drop one.
+        foreach (var wanted in catalogs.Wanted.Values.Where(it => it.Obstacle is null && context.IsOriginal(it.Name)))
+        {
+            if (catalogs.Present.TryGetValue(wanted.Key, out var present))
+                following.NoteOriginal(wanted, present);
+        }
         if (catalogs.OnlyNamed is null)
             following.NoteRead(catalogs);
         var passive = new Reconciliation(database, editor, store, catalogs, following) { Phase = ObjectPhase.Cutover };
@@ -107,7 +115,7 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         {
             await using var source = await _reader.OpenSourceAsync(cancellation);
             ledger = ledger with { CompletedAt = await _reader.FingerprintAsync(source, cancellation) };
-            outdated = await EmptyAsync(catalogs, editor, cancellation);
+            outdated = await EmptyAsync(catalogs, ledger, editor, cancellation);
         }
         await new Reconciliation(database, editor, store, catalogs, ledger) { Phase = phase }.RunAsync(cancellation);
         if (outdated.Find(editor.Refusals.ContainsKey) is { } key)
@@ -119,16 +127,21 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
     }
 
     /// <summary>
-    /// Empties the materialized views, so that each is refreshed or else stays a difference. Returns the keys of the
-    /// contents that remain, which no difference would show to be outdated.
+    /// Empties the pipeline's materialized views, so that each is refreshed or else stays a difference. Returns the
+    /// keys of the contents that remain, which no difference would show to be outdated.
     /// </summary>
     private static async Task<List<string>> EmptyAsync(
-        ObjectCatalogs catalogs, ObjectEditor editor, CancellationToken cancellation)
+        ObjectCatalogs catalogs, ObjectLedger ledger, ObjectEditor editor, CancellationToken cancellation)
     {
-        var remaining = new List<string>();
+        if (catalogs.OnlyNamed is null)
+            ledger.NoteRead(catalogs);
+        var (remaining, difference) = (new List<string>(), new ObjectDifference(catalogs, ledger));
         foreach (var contents in catalogs.Wanted.Values.Where(it => it is { Kind: Kinds.Contents, Obstacle: null }))
         {
-            if (catalogs.Present.Remove(contents.Key) && !await editor.TryAsync(contents, contents.Drop, cancellation))
+            if (difference.IsTaken(contents) || !catalogs.Present.Remove(contents.Key))
+                continue;
+            var isOurs = ledger.Objects.ContainsKey(contents.Parent ?? "");
+            if (!isOurs || !await editor.TryAsync(contents, contents.Drop, cancellation))
                 remaining.Add(contents.Key);
         }
         return remaining;

@@ -7,7 +7,7 @@ namespace Millrace.Connect.Jdbc.Objects;
 
 /// <summary>
 /// Gives a target the source's objects up to a phase. It begins in the editor's transaction, and ends it. Single use.
-/// 1. What only the user has made is dropped only together with its creation, and nothing with CASCADE.
+/// 1. What the user has made is dropped only to be created as it was, and nothing with CASCADE.
 /// 2. The catalogs and the ledger follow each statement that has run.
 /// </summary>
 internal sealed class Reconciliation(
@@ -45,21 +45,54 @@ internal sealed class Reconciliation(
     }
 
     /// <summary>Only removes what would act on copied rows. The transaction stays open.</summary>
-    public Task DeactivateAsync(CancellationToken cancellation) => DropAllAsync(
-        it => it.Phase == ObjectPhase.Activation && (_difference.IsOurs(it) || catalogs.Wanted.ContainsKey(it.Key)),
-        cancellation);
+    public Task DeactivateAsync(CancellationToken cancellation)
+    {
+        var acting = catalogs.Present.Values.Where(MustTurnOff).ToList();
+        ledger.TurnedOff.UnionWith(acting.Where(ledger.IsUsers).Select(it => it.Key));
+        var keys = acting.Select(it => it.Key).ToHashSet();
+        return DropAllAsync(it => keys.Contains(it.Key), cancellation);
+    }
 
     public async Task CommitAsync(CancellationToken cancellation)
     {
-        var withheld = NameList.Of(
-            _difference.Unequal.Where(it => it.Phase == ObjectPhase.Activation).Select(it => $"{it.Kind} {it.Name}"));
-        await (ledger with { Withheld = withheld.Length == 0 ? null : withheld }).WriteAsync(store, cancellation);
+        var inactive = _difference.Unequal.Where(it => it.Phase == ObjectPhase.Activation && !_difference.IsTaken(it))
+            .ToLookup(IsRestoredAtDeletion);
+        var withheld = NameList.Of(inactive[false].Select(it => $"{it.Kind} {it.Name}"));
+        var stored = ledger with
+        {
+            Withheld = withheld.Length == 0 ? null : withheld,
+            Restorations = catalogs.OnlyNamed is not null ? ledger.Restorations
+                : [.. inactive[true].Select(it => new Restoration(it.Kind, it.Name, it.Create!, it.Session))],
+        };
+        await stored.WriteAsync(store, cancellation);
         if (database.IsInTransaction)
             await database.EndAsync(cancellation);
         _committed = editor.Statements;
     }
 
     private static bool IsView(DatabaseObject it) => it.Kind is Kinds.View or Kinds.MaterializedView;
+
+    /// <summary>The user's own ordinary triggers are suspended, or do not fire in the pipeline's session.</summary>
+    private bool MustTurnOff(DatabaseObject present)
+    {
+        if (present.Phase != ObjectPhase.Activation)
+            return false;
+        var isOrdinaryTrigger = present.Kind == Kinds.EnabledTrigger
+            && present.Definition.Contains(" ENABLE TRIGGER ", StringComparison.Ordinal);
+        return catalogs.Wanted.GetValueOrDefault(present.Key) is { } wanted
+            ? !_difference.IsTaken(wanted) && !(isOrdinaryTrigger && ledger.IsUsers(present))
+            : _difference.IsOurs(present);
+    }
+
+    /// <summary>A deletion enables triggers, but adds no object: the user's script may be about to create it.</summary>
+    private bool IsRestoredAtDeletion(DatabaseObject wanted)
+    {
+        var isTriggerState = wanted is { Kind: Kinds.EnabledTrigger } or { Kind: Kinds.Trigger, Drop: null };
+        return wanted.Create is not null && _difference.ObstacleOf(wanted) is null
+            && !_difference.AwaitedBy(wanted).Any() && (isTriggerState || ledger.TurnedOff.Contains(wanted.Key));
+    }
+
+    private bool IsUsersProgram(DatabaseObject present) => present.IsReprinted && ledger.IsUsers(present);
 
     private async Task PassAsync(CancellationToken cancellation)
     {
@@ -103,6 +136,8 @@ internal sealed class Reconciliation(
         {
             // What takes a view's name must be there before the views above it can be replaced.
             var above = IsView(present) ? DependentsOf(present).FindAll(it => it.IsReprinted) : [];
+            if (above.Exists(it => it.Parent == present.Key && IsUsersProgram(it)))
+                continue; // The user's trigger or rule would go with its view.
             List<DatabaseObject> all = above.TrueForAll(IsReplaceable) ? [present, .. above] : [present];
             var drops = string.Join("; ", all.Select(it => it.Drop).Reverse());
             if (catalogs.Present.ContainsKey(present.Key) && present.Drop is not null
@@ -149,6 +184,8 @@ internal sealed class Reconciliation(
         var dependents = DependentsOf(present).FindAll(it => !it.IsIgnored);
         if (dependents.Exists(it => it.Create is null || it.Kind is Kinds.Sequence or Kinds.Extension))
             return false;
+        if (dependents.Exists(it => it.Kind == Kinds.MaterializedView && IsUsersProgram(it)))
+            return false;
         var drops = dependents.Prepend(present).Reverse().Select(it => it.Drop).OfType<string>();
         var bare = string.Join(";\n", drops.Append(wanted.Create));
         var restored = dependents.Where(it => catalogs.Wanted.ContainsKey(it.Key) || !_difference.IsOurs(it))
@@ -168,7 +205,7 @@ internal sealed class Reconciliation(
         return true;
 
         DatabaseObject? SuccessorOf(DatabaseObject it) =>
-            catalogs.Wanted.GetValueOrDefault(it.Key) is { } next && IsDue(next) ? next : null;
+            catalogs.Wanted.GetValueOrDefault(it.Key) is { } next && IsDue(next) && !IsUsersProgram(it) ? next : null;
     }
 
     private List<DatabaseObject> DependentsOf(DatabaseObject present)

@@ -12,6 +12,7 @@ namespace Millrace.Connect.Jdbc.Target;
 internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) : ITarget
 {
     private readonly TargetObjects _objects = new(target);
+    private readonly Rehearsal _rehearsal = new(target.Database);
 
     public JournalPosition? Durable => target.Durable;
 
@@ -45,9 +46,18 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
         ApplyAsync(async token =>
         {
+            if (_rehearsal.IsOpen)
+            {
+                await _objects.WriteAsync(changes, target.WriteAsync(changes, token), token);
+                await _rehearsal.SaveAsync(token);
+                changes = [];
+            }
             await _objects.WriteAsync(changes, target.CommitAsync(changes, position, state, token), token);
             await _objects.AfterCommitAsync(position, token);
         }, cancellation);
+
+    public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
+        sessions.GetAsync(_rehearsal.TryBeginAsync, cancellation);
 
     public void Prepare(IReadOnlyList<JournalEntry> entries) => target.Prepare(entries);
 

@@ -66,14 +66,15 @@ internal sealed class TargetObjects : IDisposable
     public Task BeforeCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         IsCopying = true;
-        return ReconcileAsync(ObjectPhase.BeforeTables, order, cancellation);
+        return _follower?.ReconcileAsync(
+            ObjectPhase.BeforeTables, () => order.Progress.Advance(table: "", 0), cancellation) ?? Task.CompletedTask;
     }
 
     /// <summary>A first copy ends with all objects. After a later one, the rows do not wait for them.</summary>
     public async Task AfterCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
-        if (order.Incomplete.IsSupersetOf(order.Current))
-            await ReconcileAsync(ObjectPhase.Following, order, cancellation);
+        if (_follower is not null && order.Incomplete.IsSupersetOf(order.Current))
+            await _follower.CompleteAsync(() => order.Progress.Advance(table: "", 0), cancellation);
         foreach (var table in order.Tables.Select(it => it.Table.Names))
         {
             await Statistics.AnalyzeAsync(Database, _target.NameOf(table), cancellation);
@@ -82,8 +83,4 @@ internal sealed class TargetObjects : IDisposable
     }
 
     public void Dispose() => _follower?.Dispose();
-
-    private Task ReconcileAsync(ObjectPhase phase, CopyOrder order, CancellationToken cancellation) =>
-        _follower?.ReconcileAsync(phase, () => order.Progress.Advance(table: "", 0), cancellation)
-        ?? Task.CompletedTask;
 }

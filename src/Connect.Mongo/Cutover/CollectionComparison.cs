@@ -21,20 +21,37 @@ internal sealed class CollectionComparison(CollectionPair pair)
 
     private readonly ListedCollection _source = pair.Source;
 
+    /// <summary>What tells one version of an index from another, whether it is passive or not.</summary>
+    public static BsonDocument DefinitionOf(BsonDocument index) => Shape(index).Add("name", index["name"]);
+
+    /// <summary>The definitions that both databases have.</summary>
+    public IEnumerable<BsonDocument> Shared()
+    {
+        return pair.Present is { } present ? All(present).Intersect(All(_source)).Where(it => it.ElementCount > 0) : [];
+
+        static BsonDocument[] All(ListedCollection it) =>
+        [
+            it.Only(OfView), it.Only(Validator), ExpiryIn(it.Options),
+            .. it.Indexes.Select(DefinitionOf), .. it.Indexes.Select(ExpiryIn),
+        ];
+    }
+
     public IEnumerable<CollectionChange> Find()
     {
         var kind = _source.Type;
         var fixedOptions = kind == ListedCollection.View ? OfView : AtCreation;
         var creation = pair.Create(_source.Only(fixedOptions));
         if (pair.Present is not { } present)
-            return [new(Of(kind, "", Difference.Missing, Prepare), creation)];
+            return [new(Of(kind, "", Difference.Missing, Prepare), creation) { Created = _source.Only(OfView) }];
         if (present.Type != kind)
             return [new(Of(kind, "", $"the target has a {present.Type} of this name", None), pair.Drop)];
         if (present.Only(fixedOptions) == _source.Only(fixedOptions))
             return [.. Options(present), .. Indexes(present)];
         var detail = Detail(present, fixedOptions);
-        return kind == ListedCollection.View ? [new(Of(kind, "", detail, Prepare), pair.Drop, creation)]
-            : [new(Of(kind, "", $"{detail}. If you drop it there, it is copied again", None), pair.Drop)];
+        if (kind != ListedCollection.View)
+            return [new(Of(kind, "", $"{detail}. If you drop it there, it is copied again", None), pair.Drop)];
+        var replacement = new CollectionChange(Of(kind, "", detail, Prepare), pair.Drop, creation);
+        return [replacement with { Removed = present.Only(OfView), Created = _source.Only(OfView) }];
     }
 
     /// <summary>What makes the target's collection passive. What only the target has stays.</summary>
@@ -43,9 +60,11 @@ internal sealed class CollectionComparison(CollectionPair pair)
         if (pair.Present is not { Type: ListedCollection.Plain } present)
             yield break;
         if (_source.Options.Contains(Validator) && present.Options.Contains(Validator) && LevelOf(present) != "off")
-            yield return new(Of(Validator, Validator, Off, Activate), pair.Modify([new(Level, "off")]));
+            yield return new(Of(Validator, Validator, Off, Activate), pair.Modify([new(Level, "off")]))
+            { Removed = Unless(_source.Only(Validator), present.Only(Validator)) };
         if (_source.Options.Contains(Expiry) && present.Options.Contains(Expiry))
-            yield return new(Of("expiry", Expiry, Off, Activate), pair.Modify([new(Expiry, "off")]));
+            yield return new(Of("expiry", Expiry, Off, Activate), pair.Modify([new(Expiry, "off")]))
+            { Removed = Unless(ExpiryIn(_source.Options), ExpiryIn(present.Options)) };
         foreach (var index in present.Indexes.Where(it => Acts(it) && Twin(_source, it) is { } twin && Acts(twin)))
         {
             // No command removes an index's expiry, but the longest one is 68 years.
@@ -57,6 +76,7 @@ internal sealed class CollectionComparison(CollectionPair pair)
             yield return new(Of(index, Off, Activate), commands)
             {
                 Fallback = [pair.DropIndex(index), pair.CreateIndex(Passive(index))],
+                Removed = ExpiryOf(index) == ExpiryOf(Twin(_source, index)!) ? null : ExpiryIn(index),
             };
         }
     }
@@ -70,21 +90,26 @@ internal sealed class CollectionComparison(CollectionPair pair)
     private static long? ExpiryOf(BsonDocument index) =>
         index.GetValue(Expiry, int.MaxValue).ToInt64() is < int.MaxValue and var seconds ? seconds : null;
 
+    private static BsonDocument ExpiryIn(BsonDocument options) =>
+        ExpiryOf(options) is { } seconds ? new() { [Expiry] = seconds, ["key"] = options.GetValue("key", "") } : [];
+
+    /// <summary>An activation restores a definition that the source has too, so turning it off loses nothing.</summary>
+    private static BsonDocument? Unless(BsonDocument wanted, BsonDocument present) =>
+        wanted == present ? null : present;
+
     private static bool Acts(BsonDocument index) => IsUnique(index) || ExpiryOf(index) is not null;
 
     private static IEnumerable<BsonElement> Passive(BsonDocument index) =>
         index.Where(option => option.Name is not (Unique or Expiry or "prepareUnique"));
 
     /// <summary>The index that has the same entries, under any name. Numbers of different types can be equal.</summary>
-    private static BsonDocument? Twin(ListedCollection collection, BsonDocument index)
-    {
-        return collection.Indexes.OrderBy(other => other["name"] != index["name"])
+    private static BsonDocument? Twin(ListedCollection collection, BsonDocument index) =>
+        collection.Indexes.OrderBy(other => other["name"] != index["name"])
             .FirstOrDefault(other => Shape(other).CompareTo(Shape(index)) == 0);
 
-        static BsonDocument Shape(BsonDocument index) => new(Passive(index)
-            .Where(option => option.Name is not ("v" or "ns" or "name" or "background" or "hidden"))
-            .OrderBy(option => option.Name, StringComparer.Ordinal));
-    }
+    private static BsonDocument Shape(BsonDocument index) => new(Passive(index)
+        .Where(option => option.Name is not ("v" or "ns" or "name" or "background" or "hidden"))
+        .OrderBy(option => option.Name, StringComparer.Ordinal));
 
     private IEnumerable<CollectionChange> Options(ListedCollection present)
     {
@@ -92,11 +117,13 @@ internal sealed class CollectionComparison(CollectionPair pair)
             yield return new(Of("cap", "capped", $"{Detail(present, Cap)}. No pipeline can write a capped one", None));
         if (ExpiryOf(present.Options) != ExpiryOf(_source.Options))
             yield return new(Of("expiry", Expiry, Detail(present, Expiry), IfSourceHas(Expiry, Activate)),
-                pair.Modify([new(Expiry, _source.Options.GetValue(Expiry, "off"))]));
+                pair.Modify([new(Expiry, _source.Options.GetValue(Expiry, "off"))]))
+            { Removed = ExpiryIn(present.Options), Created = ExpiryIn(_source.Options) };
         var validator = _source.Options.GetValue(Validator, new BsonDocument());
         if (present.Options.GetValue(Validator, new BsonDocument()) != validator)
             yield return new(Of(Validator, Validator, Detail(present, Validator), IfSourceHas(Validator, Prepare)),
-                pair.Modify([new(Validator, validator), new(Level, "off")]));
+                pair.Modify([new(Validator, validator), new(Level, "off")]))
+            { Removed = present.Only(Validator), Created = _source.Only(Validator) };
         else if (_source.Options.Contains(Validator)
             && (LevelOf(present), ActionOf(present)) != (LevelOf(_source), ActionOf(_source)))
             yield return new(Of(Validator, Validator, Off, Activate),
@@ -117,13 +144,15 @@ internal sealed class CollectionComparison(CollectionPair pair)
                 if ((IsUnique(twin), ExpiryOf(twin)) != (IsUnique(index), ExpiryOf(index)))
                     yield return Activation(index, twin);
             }
-            else if (others.RemoveAll(other => other["name"] == index["name"]) > 0)
+            else if (others.Find(other => other["name"] == index["name"]) is { } namesake)
             {
-                yield return new(Of(index, "the target's has other options", Prepare), pair.DropIndex(index), creation);
+                others.Remove(namesake);
+                yield return new(Of(index, "the target's has other options", Prepare), pair.DropIndex(index), creation)
+                { Removed = DefinitionOf(namesake), Created = DefinitionOf(index) };
             }
             else
             {
-                yield return new(Of(index, Difference.Missing, Prepare), creation);
+                yield return new(Of(index, Difference.Missing, Prepare), creation) { Created = DefinitionOf(index) };
             }
         }
         foreach (var index in others)
@@ -142,6 +171,8 @@ internal sealed class CollectionComparison(CollectionPair pair)
         return new(Of(index, "its uniqueness or expiry is off until the cutover", Activate), [.. commands])
         {
             Fallback = rebuild,
+            Removed = Unless(ExpiryIn(index), ExpiryIn(twin)),
+            Created = ExpiryIn(index),
         };
     }
 

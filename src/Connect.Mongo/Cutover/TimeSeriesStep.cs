@@ -53,6 +53,17 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
         }
     }
 
+    /// <summary>The way back may replace only the documents that the new database has got.</summary>
+    public async Task DeactivateAsync(CancellationToken cancellation)
+    {
+        foreach (var pair in databases.Context.LeftAtTurn is null ? [] : await ReadAsync(cancellation))
+        {
+            var isCopied = databases.Context.IsOriginal(pair.FullName);
+            var count = isCopied ? await CountAsync(databases.Target, pair.Name, cancellation) : 0;
+            await Context.Notes.WriteAsync(NoteOf(pair), $"{count}", cancellation);
+        }
+    }
+
     /// <summary>The note has the number of copied documents.</summary>
     private static string NoteOf(CollectionPair pair) => $"{Kind} {pair.Name}";
 
@@ -65,7 +76,7 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
     /// <summary>Further documents are the user's, or those of an application that has moved already.</summary>
     private async Task<bool> MayReplaceAsync(CollectionPair pair, CancellationToken cancellation)
     {
-        if (Context.IsActive && pair.Present is not null)
+        if (pair.Present is { } present && (Context.IsActive || present.Type != ListedCollection.TimeSeries))
             return false;
         var isKnown = long.TryParse(await Context.Notes.ReadAsync(NoteOf(pair), cancellation), out var copied);
         return (!isKnown && new PipelineSettings(Context.Config.Given).Adopts)

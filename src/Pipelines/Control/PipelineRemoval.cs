@@ -14,10 +14,15 @@ namespace Millrace.Pipelines.Control;
 /// </summary>
 internal sealed class PipelineRemoval(IConnectors connectors)
 {
+    private const string WithoutCutover = "the target has had no cutover, so it lacks";
+
     private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>What stays in the databases.</summary>
     public List<string> Warnings { get; } = [];
+
+    /// <summary>Whether a warning says that the deletion has left some of its work undone.</summary>
+    public static bool IsLeftover(string warning) => !warning.StartsWith(WithoutCutover, StringComparison.Ordinal);
 
     /// <summary>Deletes a pipeline whose capture stays.</summary>
     public async Task DeleteReaderAsync(string pipeline, string capture)
@@ -114,9 +119,11 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         var plugin = (SinkPlugin)connectors.Plugins.Of(sink.Given);
         if (plugin.Sink is ITargetFactory target)
         {
-            if (await target.WithheldAsync(sink, cancellation) is { } withheld)
-                Warnings.Add($"the target stays passive, so it lacks: {withheld}. Before an application writes to it, "
-                    + "restore those, or repeat replicate with --adopt and run a cutover");
+            var release = await target.ReleaseAsync(sink, cancellation);
+            Warnings.AddRange(release.Refusals);
+            if (release.Withheld is { } withheld)
+                Warnings.Add($"{WithoutCutover}: {withheld}. Before an application writes to it, "
+                    + "add those, or repeat replicate with --adopt and run a cutover");
             await target.ForgetAsync(sink, cancellation);
         }
         else if (capture is not null)

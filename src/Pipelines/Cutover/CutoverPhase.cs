@@ -10,15 +10,23 @@ internal sealed class CutoverPhase : IAsyncDisposable
 
     private ICopyView? _view;
     private ICutoverSession? _session;
+    private IReadOnlyList<Difference>? _leftAtTurn;
+    private bool _toleratesDefinitions;
 
     public IReadOnlyList<ViewTable> Tables => _view?.Tables ?? [];
 
     private IEnumerable<ICutoverStep> Steps => _session?.Steps ?? [];
 
+    /// <param name="isTurn">Whether the pipeline is the way back of the report's cutover, and is about to begin.
+    /// </param>
     public static async Task<CutoverPhase> OpenAsync(
-        OpenPipeline pipeline, CutoverReport report, CancellationToken cancellation)
+        OpenPipeline pipeline, CutoverReport report, CancellationToken cancellation, bool isTurn = false)
     {
-        var phase = new CutoverPhase();
+        var phase = new CutoverPhase
+        {
+            _leftAtTurn = isTurn ? report.Left : null,
+            _toleratesDefinitions = !pipeline.Connectors.Plugins.Context.Compatibility.CutoverRequiresEqualObjects,
+        };
         try
         {
             await phase.ConnectAsync(pipeline, report, cancellation);
@@ -39,11 +47,13 @@ internal sealed class CutoverPhase : IAsyncDisposable
             // Two steps may see one object, but one step may also have several differences under one name.
             var earlier = found.Select(KeyOf).ToHashSet();
             var own = await step.DifferencesAsync(cancellation);
-            found.AddRange(own.Where(difference => !earlier.Contains(KeyOf(difference))));
+            found.AddRange(own.Where(difference => !earlier.Contains(KeyOf(difference))).Select(
+                it => it with { IsTolerated = _toleratesDefinitions && _session?.IsOfDefinition(step, it) == true }));
         }
         return found;
 
-        static Difference KeyOf(Difference difference) => difference with { Detail = "", Statement = null };
+        static Difference KeyOf(Difference difference) =>
+            difference with { Detail = "", Statement = null, IsTolerated = false };
     }
 
     public async Task RunAsync(Func<ICutoverStep, Task> call)
@@ -90,7 +100,12 @@ internal sealed class CutoverPhase : IAsyncDisposable
             IsActive = await pipeline.MayBeInUseAsync(cancellation),
         };
         var tables = await _view.DescribeAsync(_view.Tables, cancellation);
-        _session = await target.OpenCutoverAsync(
-            new CutoverContext(reporting, _view, tables) { Report = line => report.Add(line) }, cancellation);
+        var context = new CutoverContext(reporting, _view, tables)
+        {
+            Report = line => report.Add(line),
+            Accepted = report.Accepted,
+            LeftAtTurn = _leftAtTurn,
+        };
+        _session = await target.OpenCutoverAsync(context, cancellation);
     }
 }

@@ -19,6 +19,8 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     /// <summary>The differences of the last judgement that no later phase removes.</summary>
     private List<Difference> _left = [];
 
+    public IReadOnlyList<string> Accepted => request.Accept;
+
     public IReadOnlyList<string> Lines => _lines;
 
     public IReadOnlyList<Difference> Left => _left;
@@ -56,7 +58,7 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         [difference.Name, NameList.Argument(difference.Name).Trim('"')];
 
     private bool IsObstacle(Difference difference) =>
-        difference.ChangesBehavior && !_accepted.Overlaps(NamesOf(difference));
+        difference.ChangesBehavior && !difference.IsTolerated && !_accepted.Overlaps(NamesOf(difference));
 
     private IEnumerable<string> Judgement()
     {
@@ -64,7 +66,12 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
             yield return $"warning: --accept {name} matches no difference";
         foreach (var difference in _left.OrderBy(IsObstacle))
         {
-            var label = IsObstacle(difference) ? "differs" : difference.ChangesBehavior ? "accepted" : "note";
+            var label = difference switch
+            {
+                _ when IsObstacle(difference) => "differs",
+                { ChangesBehavior: false } => "note",
+                _ => difference.IsTolerated ? "warning" : "accepted",
+            };
             yield return $"{label}: {difference}";
             foreach (var line in IsObstacle(difference) ? difference.Statement?.Split('\n') ?? [] : [])
                 yield return $"    {line}";

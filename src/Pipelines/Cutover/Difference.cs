@@ -19,6 +19,9 @@ public sealed record Difference(string Kind, string Name, string Detail)
     /// <summary>What would remove the difference in the target; null if no statement is known.</summary>
     public string? Statement { get; init; }
 
+    /// <summary>Whether the setting compatibility makes it a warning.</summary>
+    internal bool IsTolerated { get; init; }
+
     public override string ToString() => $"{Kind} {Name}: {Detail.ReplaceLineEndings(" ")}";
 }
 

@@ -18,6 +18,9 @@ internal interface ICutoverTarget
 internal interface ICutoverSession : IAsyncDisposable
 {
     IReadOnlyList<ICutoverStep> Steps { get; }
+
+    /// <summary>Whether a step's difference is only of a definition, and not of rows, counters or logins.</summary>
+    bool IsOfDefinition(ICutoverStep step, Difference difference);
 }
 
 /// <summary>What one phase of a cutover works with.</summary>
@@ -28,4 +31,19 @@ internal sealed record CutoverContext(TargetContext Target, ICopyView View, IRea
 {
     /// <summary>Receives a line for the report, such as "sequences advanced: 3".</summary>
     public Action<string> Report { get; init; } = _ => { };
+
+    /// <summary>The names of the differences that the user has accepted.</summary>
+    public IReadOnlyList<string> Accepted { get; init; } = [];
+
+    /// <summary>While an old database becomes a target: the differences that its cutover has left. Else null.</summary>
+    public IReadOnlyList<Difference>? LeftAtTurn { get; init; }
+
+    /// <summary>
+    /// Whether the target is an old database whose object of this name was just found equal in the new one. A name
+    /// may begin with its database, which differs between the directions.
+    /// </summary>
+    public bool IsOriginal(string name) =>
+        LeftAtTurn?.All(it => !HaveSameEnd(it.Name, name)) == true;
+
+    private static bool HaveSameEnd(string one, string other) => one.Split('.', 2)[^1] == other.Split('.', 2)[^1];
 }

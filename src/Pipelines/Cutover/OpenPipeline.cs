@@ -70,9 +70,15 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
     public Task<CutoverMark?> ReadMarkAsync(CancellationToken cancellation) => _state.MarkOfAsync(Name, cancellation);
 
     /// <summary>Whether the target was called safe, and no later change has shown that to be a rehearsal.</summary>
-    public async Task<bool> MayBeInUseAsync(CancellationToken cancellation) =>
-        await ReadMarkAsync(cancellation) is { } mark ? mark.IsSafe
-        : await CutoverMark.IsStillSafeAsync(Context.Notes, ChangedAtMs, cancellation);
+    public async Task<bool> MayBeInUseAsync(CancellationToken cancellation)
+    {
+        var isStillSafe = await CutoverMark.IsStillSafeAsync(Context.Notes, ChangedAtMs, cancellation);
+        if (await ReadMarkAsync(cancellation) is not { } mark)
+            return isStillSafe;
+        var wasRehearsal = mark.Stage == CutoverStage.Activated && !isStillSafe
+            && Reports.Run.Findings.Any(finding => finding.Name == CutoverMark.Rehearsed);
+        return mark.IsSafe && !wasRehearsal;
+    }
 
     public async Task SetSafeAsync(bool isSafe, CancellationToken cancellation)
     {

@@ -154,7 +154,8 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
 
         // Making the old database passive may be a migration, so only rows count after it.
         var reversing = await _reversal.TurnAsync(await Activation.HoldAsync(cancellation), cancellation);
-        if (request.Accept.Count > 0 && await _reversal.FindTriggerAsync(cancellation) is { } trigger)
+        if (_report.Left.Any(it => it.ChangesBehavior)
+            && await _reversal.FindTriggerAsync(cancellation) is { } trigger)
             return $"on the way back, {trigger.Problem}. Drop it in the old database, or leave out --reverse";
         if ((await writes.CountAsync(cancellation)).Rows != quiet.Rows)
             return Written;

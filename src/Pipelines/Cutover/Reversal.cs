@@ -31,7 +31,7 @@ internal sealed class Reversal(OpenPipeline pipeline, string name, CutoverReport
         await using var target = await factory.OpenTargetAsync(opposite.Context with { IsActive = true }, cancellation)
             ?? throw new InvalidOperationException($"the target of pipeline {name} keeps no position");
         await target.ClaimAsync(cancellation);
-        await using var phase = await CutoverPhase.OpenAsync(opposite, report, cancellation);
+        await using var phase = await CutoverPhase.OpenAsync(opposite, report, cancellation, isTurn: true);
         await phase.DeactivateAsync(cancellation);
         var position = await opposite.CapturedAsync(cancellation);
         var state = phase.Tables.Aggregate(

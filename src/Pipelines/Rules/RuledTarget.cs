@@ -44,6 +44,9 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => target.ClaimAsync(cancellation);
 
+    public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
+        target.MayWriteWhileActiveAsync(cancellation);
+
     public void Prepare(IReadOnlyList<JournalEntry> entries) => target.Prepare(entries);
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);

@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
 
@@ -68,7 +69,7 @@ internal sealed class TargetCursor(
     {
         if (changes.Count == 0)
             return;
-        RequirePassive(changes);
+        await RequireWritableAsync(changes, cancellation);
         progress.Await("the target to take changes");
         await parts.Target.WriteAsync(changes, cancellation);
         progress.Count(changes);
@@ -76,7 +77,7 @@ internal sealed class TargetCursor(
 
     public async Task CommitAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
-        RequirePassive(changes);
+        await RequireWritableAsync(changes, cancellation);
         var isNew = !ReferenceEquals(State, Stored);
         progress.Await("the target to commit");
         await parts.Target.CommitAsync(changes, Position, isNew ? StoredJson.Write(State) : null, cancellation);
@@ -98,9 +99,19 @@ internal sealed class TargetCursor(
     }
 
     /// <summary>Each copy commits its order before it changes a table.</summary>
-    private void RequirePassive(IReadOnlyList<ChangeEntry> changes)
+    private async ValueTask RequireWritableAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
-        if (parts.Cutover is { } mark && (State.NeedsCopy || changes.Any(change => change.Table is not null)))
+        if (parts.Cutover is not { } mark)
+        {
+            if (Stored is null)
+                progress.Forget(finding => finding.Name == CutoverMark.Rehearsed);
+            return;
+        }
+        if (!State.NeedsCopy && changes.All(change => change.Table is null))
+            return;
+        progress.Await("the target to show who has written it since the cutover");
+        if (State.NeedsCopy || !await parts.Target.MayWriteWhileActiveAsync(cancellation))
             throw mark.RefusalOf(policy.Pipeline);
+        progress.Find(CutoverMark.RehearsalOf(policy.Pipeline));
     }
 }

@@ -28,6 +28,9 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
     /// <summary>Has the time of the target's last change before a cutover called it safe.</summary>
     public const string SafeNote = "safe";
 
+    /// <summary>The name of the warning of a pipeline that has continued after an activation.</summary>
+    public const string Rehearsed = "cutover_rehearsed";
+
     /// <summary>Whether a cutover has called the target safe, so that an application may depend on it.</summary>
     public bool IsSafe { get; init; }
 
@@ -38,6 +41,12 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
     public static async Task<bool> IsStillSafeAsync(
         ITargetNotes notes, long writtenAtMs, CancellationToken cancellation) =>
         long.TryParse(await notes.ReadAsync(SafeNote, cancellation), out var thenMs) && writtenAtMs <= thenMs;
+
+    public static Finding RehearsalOf(string pipeline) => new(Rehearsed,
+        "the source has changed after a cutover. The target stays active, and gets rows until others write it",
+        "switch only after a cutover that follows the source's last write. To make the target passive, run "
+        + $"'millrace pipeline cutover {pipeline} --undo'")
+    { Severity = Severity.Hint };
 
     /// <summary>Why the pipeline stops when it has something to write.</summary>
     public ConnectorException RefusalOf(string pipeline) => Stage is CutoverStage.Reversed or CutoverStage.Standby

@@ -51,6 +51,12 @@ internal interface ITarget : IAsyncDisposable
     Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation);
 
+    /// <summary>
+    /// Asked before each write after an activation: whether only the pipeline has written the target since, and this
+    /// session keeps its triggers from acting. It may open the transaction of that write.
+    /// </summary>
+    Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) => Task.FromResult(false);
+
     /// <summary>Whether the target cannot derive what a migration does to the old rows.</summary>
     bool NeedsRows(Migration migration);
 

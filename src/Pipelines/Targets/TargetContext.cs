@@ -16,9 +16,9 @@ internal interface ITargetFactory
     Task<Checkpoint?> ReadCheckpointAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<Checkpoint?>(null);
 
-    /// <summary>Says what the target lacks for want of a cutover; null if nothing.</summary>
-    Task<string?> WithheldAsync(ConnectorConfig config, CancellationToken cancellation) =>
-        Task.FromResult<string?>(null);
+    /// <summary>Fences a deleted pipeline's sessions, and turns on the triggers that it has turned off.</summary>
+    Task<TargetRelease> ReleaseAsync(ConnectorConfig config, CancellationToken cancellation) =>
+        Task.FromResult(TargetRelease.Complete);
 
     /// <summary>Fences a pipeline's sessions, and removes its checkpoint and what its copies have staged.</summary>
     Task ForgetAsync(ConnectorConfig config, CancellationToken cancellation) => Task.CompletedTask;

@@ -49,8 +49,13 @@ internal static partial class PipelineRoutes
         MapCutover(routes, new CutoverControl(connectors));
         routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
             GuardAsync(async () =>
-                await control.DeleteAsync(name, Flag(request, "keep_capture"), aborted) is [_, ..] warnings
-                    ? Json(new { Warnings = warnings }) : Results.NoContent()));
+            {
+                var warnings = await control.DeleteAsync(name, Flag(request, "keep_capture"), aborted);
+                var returnsWarnings = Flag(request, "warnings") ? warnings.Count > 0
+                    : connectors.Plugins.Context.Compatibility.DeletionReturnsWarnings
+                        && warnings.Any(PipelineRemoval.IsLeftover);
+                return returnsWarnings ? Json(new { Warnings = warnings }) : Results.NoContent();
+            }));
     }
 
     /// <param name="name">The pipeline to change; null for a request that may create one.</param>

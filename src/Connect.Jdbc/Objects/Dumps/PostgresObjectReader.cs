@@ -119,9 +119,11 @@ internal sealed partial class PostgresObjectReader(Database target, SourceScheme
         var replaced = dumps[0].Where(it => it.Type == "DATABASE" || IsOfLogin(it)).Select(it => it.Owner)
             .Concat(owners.Take(1).Select(it => it.Key))
             .Except(ownRoles.Where(role => role[1] == "t").Select(role => role[0])).ToHashSet();
-        return new(
-            new DumpObjects(NamesWith(replaced), theirViews, source.Select.Invoke).Of(dumps[0]),
-            new DumpObjects(NamesWith([]), ownViews, copy.Select.Invoke).Of(dumps[1]))
+
+        // What the user grants to a replaced owner only gives that role its rights back.
+        var present = new DumpObjects(NamesWith([]), ownViews, copy.Select.Invoke).Of(dumps[1])
+            .Select(it => it.Kind == Kinds.Grant && replaced.Overlaps(it.Roles) ? it with { IsCosmetic = true } : it);
+        return new(new DumpObjects(NamesWith(replaced), theirViews, source.Select.Invoke).Of(dumps[0]), present)
         {
             MissingRoles = theirRoles.ExceptBy(ownRoles.Select(role => role[0]), role => role[0]).ToDictionary(
                 role => role[0], role => new Difference(Kinds.Role, role[0], Difference.Missing)

@@ -21,4 +21,6 @@ internal static class Kinds
     public const string Policy = "policy", RowSecurity = "row security", ForcedRowSecurity = "forced row security";
 
     public const string Grant = "grant", Owner = "owner", Role = "role", Membership = "membership", Comment = "comment";
+
+    public const string Rights = "rights";
 }

@@ -24,6 +24,30 @@ internal sealed class ObjectCatalogs(IEnumerable<DatabaseObject> wanted, IEnumer
     /// <summary>What a cutover's report is to say about things that are not compared.</summary>
     public string? Note { get; init; }
 
+    /// <summary>The option --adopt, with which the pipeline takes the objects that equal the source's.</summary>
+    public bool Adopts { get; set; }
+
+    /// <summary>Whether the target gets the views, triggers and routines that no table needs.</summary>
+    public bool CreatesPrograms { get; set; } = true;
+
+    /// <summary>The keys of the source's objects that its tables and their policies depend on.</summary>
+    public HashSet<string> NeededByTables => field ??= FindNeededByTables();
+
+    /// <summary>The roles that the target gives privileges on new objects by itself.</summary>
+    public HashSet<string> DefaultGrantees =>
+        field ??= [.. Present.Values.Where(it => it.Kind == "default privileges").Select(it => it.Roles[0])];
+
+    private HashSet<string> FindNeededByTables()
+    {
+        var needed = new HashSet<string>();
+        foreach (var it in Wanted.Values.Reverse())
+        {
+            if (it.IsOfTables || it.Kind == Kinds.Policy || needed.Contains(it.Key))
+                needed.UnionWith(it.Needs);
+        }
+        return needed;
+    }
+
     /// <summary>No object comes in an earlier phase than what it needs.</summary>
     private static OrderedDictionary<string, DatabaseObject> ByKey(IEnumerable<DatabaseObject> objects)
     {

@@ -6,7 +6,9 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Objects.Model;
 
@@ -45,13 +47,20 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
     /// <summary>Changes with the objects that a pipeline follows. Empty if the source has only tables.</summary>
     public abstract Task<string> FingerprintAsync(ICatalogSession session, CancellationToken cancellation);
 
+    /// <inheritdoc cref="ObjectCatalogs.Unseen"/>
+    public virtual Task<Difference?> UnseenAsync(ICatalogSession session, CancellationToken cancellation) =>
+        Task.FromResult<Difference?>(null);
+
     /// <summary>Without <see cref="CanCopy"/> it returns only the source's objects.</summary>
     /// <exception cref="IOException">A database has failed, or has been migrated meanwhile.</exception>
     public async Task<ObjectCatalogs> ReadAsync(CancellationToken cancellation)
     {
         try
         {
-            return await ReadBothAsync(cancellation);
+            var catalogs = await ReadBothAsync(cancellation);
+            catalogs.Adopts = new PipelineSettings(Settings.Config.Given).Adopts;
+            catalogs.CreatesPrograms = capture.Context.Compatibility.CopiesViewsAndRoutines;
+            return catalogs;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
         {

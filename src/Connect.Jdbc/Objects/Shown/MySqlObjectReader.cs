@@ -22,6 +22,13 @@ internal sealed partial class MySqlObjectReader(Database target, SourceScheme sc
     public override async Task<string> FingerprintAsync(ICatalogSession session, CancellationToken cancellation) =>
         string.Join(' ', (await SourceOf(session, cancellation).ListAsync()).SelectMany(row => row));
 
+    public override async Task<Difference?> UnseenAsync(ICatalogSession session, CancellationToken cancellation)
+    {
+        var source = SourceOf(session, cancellation);
+        await source.OpenAsync();
+        return UnseenOf(source);
+    }
+
     protected override async Task<ObjectCatalogs> ReadBothAsync(CancellationToken cancellation)
     {
         await using var session = await OpenSourceAsync(cancellation);
@@ -130,14 +137,23 @@ internal sealed partial class MySqlObjectReader(Database target, SourceScheme sc
         var servers = new ShownServers(source, copy, pair.Programs);
         return new(wanted, present)
         {
-            OfServer = [.. await servers.SettingsAsync(), .. await servers.MembershipsAsync(grants, pair.Accounts)],
+            OfServer =
+            [
+                .. await servers.SettingsAsync(), .. await servers.MembershipsAsync(grants, pair.Accounts),
+                .. await servers.RightsAsync(pair.Accounts),
+            ],
             Unseen = UnseenOf(source),
             MissingRoles = missing.Select(account =>
                 new Difference(Kinds.Role, StoredPrograms.Bare(account), Difference.Missing)
                 { Statement = $"CREATE USER {pair.Programs.Quoted(account)} IDENTIFIED BY '...'" })
                 .ToDictionary(role => role.Name),
-            Note = seesGrants ? null : "not copied and not compared: the grants of other accounts, which the source's "
-                + "login sees only with SELECT on mysql.*",
+            Note = (seesGrants, obstacle) switch
+            {
+                (false, _) => "not copied and not compared: the grants of other accounts, which the source's login "
+                    + "sees only with SELECT on mysql.*",
+                (_, not null) => $"not compared: what the application's accounts may do, because {obstacle}",
+                _ => source.IsMariaDb || copy.IsMariaDb ? "not compared: rights that come from MariaDB's roles" : null,
+            },
         };
     }
 

@@ -125,6 +125,12 @@ internal sealed partial class ShownDatabase(
         return [.. ofTables.Concat(ofRoutines).Where(grant => grant.Account != Login)];
     }
 
+    /// <summary>The privileges that each account has on all databases, and perhaps on the whole of this one.</summary>
+    public async Task<ILookup<string, string>> WidePrivilegesAsync(bool onlyGlobal) => (await RowsAsync(
+        "SELECT grantee, privilege_type FROM information_schema.user_privileges" + (onlyGlobal ? ""
+            : " UNION SELECT grantee, privilege_type FROM information_schema.schema_privileges "
+                + $"WHERE {_name} LIKE table_schema"))).ToLookup(row => row[0], row => row[1]);
+
     /// <summary>Those of MySQL 8 and later, if the login may read them.</summary>
     public async Task<List<ShownMembership>> MembershipsAsync()
     {

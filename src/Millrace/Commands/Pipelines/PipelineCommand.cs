@@ -100,8 +100,8 @@ internal static class PipelineCommand
         var keep = Flag("--keep-capture", "Leave the source connector and its topics, for other consumers.");
         return Named("delete", "End a pipeline, and remove its slot, publication and topics unless another pipeline "
             + "shares them. The target keeps its tables.",
-            (call, name) =>
-                DidAsync(call, HttpMethod.Delete, name, $"?keep_capture={call.Rest.Value(keep)}", "deleted"),
+            (call, name) => DidAsync(
+                call, HttpMethod.Delete, name, $"?warnings=true&keep_capture={call.Rest.Value(keep)}", "deleted"),
             keep);
     }
 
