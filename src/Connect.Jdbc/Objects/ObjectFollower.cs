@@ -155,6 +155,7 @@ internal sealed class ObjectFollower(
         var (warnings, isFinished) = (new List<Finding>(), true);
         if (reading.Catalogs is { } catalogs)
         {
+            catalogs.Adopts = new PipelineSettings(context.Config.Given).Adopts;
             if (await TryReconcileAsync(editor, reading.Ledger, catalogs, phase, cancellation) is not { } ledger)
                 return false;
             var difference = new ObjectDifference(catalogs, ledger);

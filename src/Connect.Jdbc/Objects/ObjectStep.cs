@@ -3,6 +3,7 @@ using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Objects;
 
@@ -76,13 +77,15 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
                 + $"created again once it is dropped: {lost.Obstacle}", "remove the cause, and repeat the command");
     }
 
-    private static async Task<ObjectCatalogs> ReadAsync(ObjectReader reader, CancellationToken cancellation)
+    private async Task<ObjectCatalogs> ReadAsync(ObjectReader reader, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await reader.ReadAsync(cancellation);
+                var catalogs = await reader.ReadAsync(cancellation);
+                catalogs.Adopts = new PipelineSettings(context.Target.Config.Given).Adopts;
+                return catalogs;
             }
             catch (IOException) when (attempt < ReadAttempts)
             {

@@ -46,6 +46,37 @@ public sealed class CollectionCutoverTests
         Assert.Equal(await ContentsAsync(target), await ContentsAsync(source));
     }
 
+    [Fact]
+    public async Task OnlyThePipelinesOwnDefinitionsAreReplaced()
+    {
+        await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
+        await using var server = await MillraceServer.Start();
+        var (source, target) = (mongo.Database.Client.GetDatabase("shop"), mongo.Database);
+        await RunAsync(source, "{insert: 'users', documents: [{_id: 1}]}", Index("copied", "old"));
+        var url = $"mongodb://127.0.0.1:{mongo.Port}";
+        await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy", "--no-topics");
+        await RunAsync(target, Definitions("mine", seconds: 9000));
+        var before = await ContentsAsync(target);
+        await RunAsync(source, Definitions("theirs", seconds: 60));
+        await RunAsync(source, "{dropIndexes: 'users', index: 'copied'}", Index("copied", "new"));
+
+        var accepted = (await server.RunAsync(1, "pipeline", "cutover", "shop")).Split("--accept ")[^1].Split('\'')[0];
+        await server.RunAsync(0, "pipeline", "cutover", "shop", "--accept", accepted);
+
+        Assert.Equal(["shop.users.i", "shop.users.t", "shop.users.validator", "shop.v"], accepted.Split(',').Order());
+        Assert.Equal(before.Replace("old", "new"), await ContentsAsync(target));
+
+        static string Index(string name, string field, string options = "") =>
+            $$"""{createIndexes: 'users', indexes: [{name: '{{name}}', key: { {{field}}: 1} {{options}} }]}""";
+
+        static string[] Definitions(string field, int seconds) =>
+        [
+            Index("i", field), Index("t", "seen", $", expireAfterSeconds: {seconds}"),
+            $$"""{create: 'v', viewOn: 'users', pipeline: [{$unset: '{{field}}'}]}""",
+            $$"""{collMod: 'users', validator: { {{field}}: null} }""",
+        ];
+    }
+
     private static async Task RunAsync(IMongoDatabase database, params string[] commands)
     {
         foreach (var command in commands)

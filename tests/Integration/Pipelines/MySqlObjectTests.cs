@@ -57,6 +57,13 @@ public sealed class MySqlObjectTests
         await pipeline.UntilEqualAsync(withDdl: false);
         Assert.Contains("tidy|DISABLED|+09:00", await target.LinesAsync(Programs));
 
+        await target.RunAsync("CREATE USER IF NOT EXISTS old; CREATE VIEW mine AS SELECT 'own' AS v");
+        await source.RunAsync("CREATE VIEW mine AS SELECT 'source' AS v");
+        var refusal = await pipeline.CommandAsync(1, "cutover");
+        Assert.Contains("differs: view mart.mine", refusal);
+        Assert.Equal(["own"], await target.LinesAsync("SELECT v FROM mine"));
+        await target.RunAsync("DROP VIEW mine", refusal.Split("differs: rights old@%")[1].Split('\n')[1]);
+
         Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover"));
         await pipeline.CommandAsync(0, "cutover", "--undo");
         await source.RunAsync("CALL place(3)");

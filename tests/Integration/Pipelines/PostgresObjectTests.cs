@@ -92,7 +92,7 @@ public sealed class PostgresObjectTests(PipelineServers servers) : IClassFixture
         await pipeline.Target.RunAsync($"SET LOCAL ROLE {_name}_web; TABLE mine",
             "DROP VIEW mine; ALTER INDEX k_pkey RENAME TO other; ALTER TABLE k ALTER hits SET DEFAULT 7");
 
-        Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover"));
+        Assert.Contains("It is safe to switch", await pipeline.CommandAsync(0, "cutover", "--accept", _name));
         Assert.Equal(await DumpAsync(_name), await DumpAsync($"{_name}_copy"));
         Assert.Equal(["2", "2024-01-02"],
             await pipeline.Target.LinesAsync("TABLE mv; SELECT '2024-01-01 23:30Z'::timestamptz::date"));
@@ -100,7 +100,9 @@ public sealed class PostgresObjectTests(PipelineServers servers) : IClassFixture
         await pipeline.CommandAsync(0, "cutover", "--undo");
         await MigrateAsync(pipeline, "INSERT INTO k DEFAULT VALUES; INSERT INTO n VALUES (3, 'c')");
         await pipeline.UntilEqualAsync(withDdl: false);
-        Assert.Contains("enabled trigger public.k.hit", await pipeline.CommandAsync(0, "delete"));
+        Assert.Contains("rule public.k.told", await pipeline.CommandAsync(0, "delete"));
+        const string States = "SELECT tgrelid::regclass, tgenabled FROM pg_trigger WHERE tgname = 'hit'";
+        Assert.Equal(await pipeline.Source.LinesAsync(States), await pipeline.Target.LinesAsync(States));
     }
 
     [Fact]

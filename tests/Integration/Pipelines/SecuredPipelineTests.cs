@@ -34,7 +34,7 @@ public sealed class SecuredPipelineTests
         Assert.Contains("give the right password", await ReplicateAsync(2, authority, "wrong"));
         await ReplicateAsync(0, authority, $"new{Password}");
 
-        await postgres.SqlAsync("shop", "INSERT INTO a (up) VALUES (1)");
+        await postgres.SqlAsync("shop", "INSERT INTO a (up) VALUES (1); GRANT loader TO app");
         await server.RunAsync(0, "pipeline", "cutover", "shop");
         await server.RunAsync(0, "pipeline", "delete", "shop");
         Assert.Equal("2 3", await postgres.ScalarAsync<string>(

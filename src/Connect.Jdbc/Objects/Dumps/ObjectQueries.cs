@@ -36,6 +36,10 @@ internal static class ObjectQueries
         FROM pg_roles r
         """;
 
+    /// <summary>Each owner of a relation, with each role that has its rights.</summary>
+    public const string OwnersMembers = "SELECT pg_get_userbyid(relowner), rolname "
+        + "FROM (SELECT DISTINCT relowner FROM pg_class) owners JOIN pg_roles ON pg_has_role(oid, relowner, 'USAGE')";
+
     public const string Populated =
         "SELECT tableoid || ':' || oid FROM pg_class WHERE relkind = 'm' AND relispopulated";
 

@@ -109,6 +109,7 @@ internal sealed partial class PostgresObjectReader(Database target, SourceScheme
     {
         var (theirRoles, ownRoles) =
             (await source.Catalog.RowsAsync(ObjectQueries.Roles), await copy.Catalog.RowsAsync(ObjectQueries.Roles));
+        var members = await source.Catalog.RowsAsync(ObjectQueries.OwnersMembers);
         var theirViews = await source.Catalog.SetAsync(ObjectQueries.Populated);
         var ownViews = await copy.Catalog.SetAsync(ObjectQueries.Populated);
         var dumps = await Task.WhenAll(source.Catalog.DumpAsync(program), copy.Catalog.DumpAsync(program));
@@ -120,9 +121,10 @@ internal sealed partial class PostgresObjectReader(Database target, SourceScheme
             .Concat(owners.Take(1).Select(it => it.Key))
             .Except(ownRoles.Where(role => role[1] == "t").Select(role => role[0])).ToHashSet();
 
-        // What the user grants to a replaced owner only gives that role its rights back.
+        // What the user grants to a replaced owner or its members only gives them their rights back.
+        var former = members.Where(row => replaced.Contains(row[0])).Select(row => row[1]).ToHashSet();
         var present = new DumpObjects(NamesWith([]), ownViews, copy.Select.Invoke).Of(dumps[1])
-            .Select(it => it.Kind == Kinds.Grant && replaced.Overlaps(it.Roles) ? it with { IsCosmetic = true } : it);
+            .Select(it => it.Kind == Kinds.Grant && former.Overlaps(it.Roles) ? it with { IsCosmetic = true } : it);
         return new(new DumpObjects(NamesWith(replaced), theirViews, source.Select.Invoke).Of(dumps[0]), present)
         {
             MissingRoles = theirRoles.ExceptBy(ownRoles.Select(role => role[0]), role => role[0]).ToDictionary(

@@ -8,7 +8,6 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Objects.Model;
 
@@ -58,7 +57,6 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
         try
         {
             var catalogs = await ReadBothAsync(cancellation);
-            catalogs.Adopts = new PipelineSettings(Settings.Config.Given).Adopts;
             catalogs.CreatesPrograms = capture.Context.Compatibility.CopiesViewsAndRoutines;
             return catalogs;
         }

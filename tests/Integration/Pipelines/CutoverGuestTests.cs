@@ -1,0 +1,146 @@
+using Millrace.Integration.Migrations;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>A target with its own objects, logins and writers. The role app owns the source, and loader the target.
+/// </summary>
+public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<PipelineServers>
+{
+    private const string Orders = """
+        CREATE TABLE orders (id serial PRIMARY KEY, n int DEFAULT 0); INSERT INTO orders DEFAULT VALUES;
+        CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = NEW.n + 1; RETURN NEW; END';
+        CREATE TRIGGER bump BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION bump()
+        """;
+
+    private readonly string _name = "g" + Guid.NewGuid().ToString("N")[..8];
+
+    [Fact]
+    public async Task TheTargetsOwnObjectsStayInBothDirections()
+    {
+        const string Own = """
+            SELECT f(), * FROM early, edited, kept, lo_get(7); SELECT indexdef FROM pg_indexes WHERE indexname = 'i';
+            SELECT pg_get_triggerdef(oid), tgenabled FROM pg_trigger WHERE tgname = 'bump'
+            """;
+        await using var pipeline = await NewAsync($"""
+            {Early(1)}; CREATE VIEW edited AS SELECT 1 AS e; CREATE INDEX i ON orders (n);
+            ALTER TABLE orders ADD CHECK (f() > 0); CREATE RULE told AS ON DELETE TO orders DO ALSO NOTIFY told;
+            RESET ROLE; GRANT @loader TO @app; ALTER ROLE @loader REPLICATION
+            """);
+        await RunAsync(pipeline.Target, $"SET LOCAL ROLE @loader; {Early(2)}");
+        Assert.Contains("the target keeps its own",
+            await pipeline.ReplicateAsync("--no-topics", "--adopt") + await pipeline.UntilStatusAsync("following"));
+        await RunAsync(pipeline.Target, """
+            SET LOCAL ROLE @loader; CREATE OR REPLACE VIEW edited AS SELECT 2 AS e; DROP INDEX i;
+            CREATE INDEX i ON orders (n, id); DROP TRIGGER bump ON orders;
+            CREATE TRIGGER bump BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION bump()
+            """);
+        var (theirs, own) = (await pipeline.Source.LinesAsync(Own), await pipeline.Target.LinesAsync(Own));
+        Assert.StartsWith("2|2|2|2|", own[0]);
+
+        var accepted = (await pipeline.CommandAsync(1, "cutover")).Split("--accept ")[^1].Split('\'')[0];
+        Assert.Equal("pg_largeobject.taken early edited f kept orders.bump orders.i",
+            string.Join(' ', accepted.Split(',').Order()).Replace("public.", ""));
+        await pipeline.CommandAsync(0, "cutover", "--accept", accepted, "--reverse");
+        var server = await servers.MillraceAsync();
+        await server.RunAsync(1, "pipeline", "cutover", $"{_name}-back");
+        await server.RunAsync(0, "pipeline", "delete", $"{_name}-back");
+
+        Assert.Equal(own, await pipeline.Target.LinesAsync(Own));
+        Assert.Equal(theirs, await pipeline.Source.LinesAsync(Own));
+        Assert.Contains("told", await pipeline.Source.LinesAsync("SELECT rulename FROM pg_rules"));
+
+        static string Early(int n) => $"""
+            CREATE VIEW early AS SELECT {n} AS a; CREATE MATERIALIZED VIEW kept AS SELECT {n} AS k;
+            CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT {n}'; SELECT lo_from_bytea(7, '{n}')
+            """;
+    }
+
+    [Fact]
+    public async Task EachLoginGetsTheStatementsForWhatItLoses()
+    {
+        await using var pipeline = await NewAsync($"""
+            ALTER TABLE orders ENABLE ROW LEVEL SECURITY; RESET ROLE; CREATE ROLE @web LOGIN IN ROLE @app;
+            CREATE ROLE @cdc LOGIN REPLICATION IN ROLE @app;
+            CREATE ROLE @stranger LOGIN; ALTER ROLE @app SET search_path = "$user", 'A, b', public;
+            ALTER ROLE @app IN DATABASE {_name}_copy SET search_path = public;
+            ALTER ROLE @app IN DATABASE {_name} SET statement_timeout = '1h';
+            ALTER DATABASE {_name}_copy SET DateStyle = 'ISO, YMD'
+            """);
+        pipeline.SourceUrl = pipeline.SourceUrl.Replace("_app@", "_cdc@");
+        await pipeline.ReplicateAsync("--no-topics");
+
+        var refusal = (await pipeline.CommandAsync(1, "cutover")).Split("  Fix: remove each")[0];
+        var differences = refusal.Split("differs: ")[1..];
+        Assert.Equal(
+            [
+                "ownership app", "ownership web", "rights app", "rights web", "row security app", "row security web",
+                "setting DateStyle", "setting app.search_path", "setting app.statement_timeout",
+            ],
+            differences.Select(it => it.Split(':')[0].Replace($"{_name}_", "")).Order(StringComparer.Ordinal));
+        await pipeline.Target.RunAsync(
+            refusal.Split('\n').Where(it => it.StartsWith("    ", StringComparison.Ordinal)));
+        await pipeline.CommandAsync(0, "cutover");
+
+        Assert.Equal(await UseAsync(_name), await UseAsync($"{_name}_copy"));
+
+        async Task<object?> UseAsync(string database)
+        {
+            var token = TestContext.Current.CancellationToken;
+            await using var connection = new Npgsql.NpgsqlConnection("Host=127.0.0.1;Pooling=false;"
+                + $"Port={(await servers.PostgresAsync()).Port};Username={_name}_app;Database={database}");
+            await connection.OpenAsync(token);
+            await using var command = new Npgsql.NpgsqlCommand("""
+                BEGIN; ALTER TABLE orders ADD x int; INSERT INTO orders DEFAULT VALUES;
+                SELECT concat(count(*), current_setting('search_path'), current_setting('statement_timeout'),
+                  current_setting('DateStyle')) FROM orders
+                """, connection);
+            return await command.ExecuteScalarAsync(token);
+        }
+    }
+
+    [Fact]
+    public async Task ARehearsalContinuesUntilOthersWriteTheTarget()
+    {
+        await using var pipeline = await NewAsync("""
+            CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM orders; RESET ROLE; GRANT @loader TO @app;
+            GRANT SET ON PARAMETER session_replication_role TO @loader
+            """);
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.CommandAsync(0, "cutover");
+        await RunAsync(pipeline.Source, "INSERT INTO orders DEFAULT VALUES");
+        await RunAsync(pipeline.Source, "ALTER TABLE orders ADD v text; INSERT INTO orders DEFAULT VALUES");
+        await RunAsync(pipeline.Source,
+            "SET LOCAL ROLE @app; CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)");
+        Assert.Contains("The target stays active", await pipeline.CommandAsync(0, "cutover"));
+        Assert.Equal(["3|1"], await pipeline.Target.LinesAsync("SELECT * FROM total, later"));
+
+        Assert.Equal(["1"], await pipeline.Target.LinesAsync(
+            "SELECT WHERE pg_stat_force_next_flush() IS NULL; INSERT INTO orders VALUES (9) RETURNING n"));
+        await pipeline.Source.RunAsync("INSERT INTO orders VALUES (9, 5)");
+        await pipeline.UntilFailedAsync("a second time");
+        Assert.Equal(["1"], await pipeline.Target.LinesAsync("SELECT n FROM orders WHERE id = 9"));
+
+        await pipeline.CommandAsync(0, "cutover", "--undo");
+        await pipeline.UntilEqualAsync(withDdl: false);
+        Assert.DoesNotContain("stays active", await pipeline.UntilStatusAsync("following"));
+    }
+
+    /// <summary>Roles are shared by a server's databases, so @ stands for this test's prefix.</summary>
+    private Task RunAsync(TestDatabase database, string sql) => database.RunAsync(sql.Replace("@", $"{_name}_"));
+
+    private async Task<TestPipeline> NewAsync(string schema)
+    {
+        var postgres = await servers.PostgresAsync();
+        var source = await TestDatabase.CreateAsync(postgres, _name);
+        var target = await TestDatabase.CreateAsync(postgres, $"{_name}_copy");
+        await RunAsync(source, $"""
+            CREATE ROLE @app LOGIN REPLICATION; CREATE ROLE @loader LOGIN; ALTER DATABASE {_name} OWNER TO @app;
+            ALTER DATABASE {_name}_copy OWNER TO @loader; SET LOCAL ROLE @app; {Orders}; {schema}
+            """);
+        return new(await servers.MillraceAsync(), _name, source, target)
+        {
+            SourceUrl = $"postgresql://{_name}_app@127.0.0.1:{postgres.Port}/{_name}",
+            TargetUrl = $"postgresql://{_name}_loader@127.0.0.1:{postgres.Port}/{_name}_copy",
+        };
+    }
+}
