@@ -96,6 +96,11 @@ internal sealed class AzureStore : IObjectStore
             }
         }, cancellation, "BlobNotFound");
 
+    public Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) =>
+        CallAsync<DateTimeOffset?>(
+            async () => (await Blob(key).GetPropertiesAsync(cancellationToken: cancellation)).Value.LastModified,
+            cancellation, "BlobNotFound");
+
     public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
     {
         var blobs = _container.GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, prefix, cancellation);

@@ -41,6 +41,14 @@ internal static class DurableFiles
             throw new IOException($"Cannot sync {path}: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
+    /// <summary>A file's ctime, which a copy cannot preserve; null if it is unknown.</summary>
+    public static DateTimeOffset? ChangeTimeOf(string path)
+    {
+        var fields = new long[32]; // struct statx, with the seconds at byte 96 and the nanoseconds after them
+        return Statx(-100 /* AT_FDCWD */, Terminated(path), 0, 0x80 /* STATX_CTIME */, fields) != 0 ? null
+            : DateTimeOffset.FromUnixTimeSeconds(fields[12]).AddTicks((uint)fields[13] / TimeSpan.NanosecondsPerTick);
+    }
+
     private static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
 
     [DllImport("libc", EntryPoint = "open")]
@@ -48,6 +56,9 @@ internal static class DurableFiles
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int Fsync(SafeFileHandle file);
+
+    [DllImport("libc", EntryPoint = "statx")]
+    private static extern int Statx(int directory, byte[] path, int flags, uint mask, [Out] long[] fields);
 
     [DllImport("libc", EntryPoint = "access")]
     private static extern int Access(byte[] path, int mode);

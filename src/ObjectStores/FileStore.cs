@@ -96,6 +96,9 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
             return file.ReadAtLeast(destination, destination.Count, throwOnEndOfStream: false);
         }), cancellation);
 
+    public Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) =>
+        Run(key, ChangeTimeOf, cancellation);
+
     public Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation) =>
         Run(prefix, _ =>
         {

@@ -113,6 +113,12 @@ public sealed class GcsStore(StorageClient client, string bucket, bool isLimited
             }
         }, cancellation, expected: 404);
 
+    public Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) => CallAsync(async () =>
+    {
+        var options = new GetObjectOptions { RetryOptions = RetryOptions.Never };
+        return (await client.GetObjectAsync(bucket, key, options, cancellation)).TimeCreatedDateTimeOffset;
+    }, cancellation, expected: 404);
+
     public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
     {
         var options = new ListObjectsOptions { PageToken = page, RetryOptions = RetryOptions.Never };

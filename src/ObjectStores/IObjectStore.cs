@@ -45,6 +45,10 @@ public interface IObjectStore : IDisposable
     /// <summary>Lists the objects whose keys start with a text, in the order of their keys' bytes.</summary>
     /// <param name="page">Null for the first page, and then <see cref="ObjectPage.Next"/>.</param>
     Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation);
+
+    /// <summary>When an object came to this place, by the store's clock; null if that is unknown.</summary>
+    Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) =>
+        Task.FromResult<DateTimeOffset?>(null);
 }
 
 /// <param name="Next">The token of the next page; null or empty after the last.</param>

@@ -30,6 +30,9 @@ internal sealed class RetryingStore(IObjectStore store, IStoreContext context) :
         string key, long position, ArraySegment<byte> destination, CancellationToken cancellation) =>
         _policy.RunAsync(token => store.ReadRangeAsync(key, position, destination, token), upload: null, cancellation);
 
+    public Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) =>
+        _policy.RunAsync(token => store.StoredAtAsync(key, token), upload: null, cancellation);
+
     public Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation) =>
         _policy.RunAsync(token => store.ListAsync(prefix, page, limit, token), upload: null, cancellation);
 

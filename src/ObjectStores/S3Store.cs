@@ -81,6 +81,13 @@ public sealed class S3Store : IObjectStore
             }
         }, cancellation);
 
+    public async Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation)
+    {
+        var listed = await CallAsync(client => client.ListObjectsV2Async(
+            new() { BucketName = _settings.Bucket, Prefix = key, MaxKeys = 1 }, cancellation), cancellation);
+        return listed.S3Objects?.Find(it => it.Key == key)?.LastModified?.ToUniversalTime();
+    }
+
     public async Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation)
     {
         var listed = await CallAsync(client => client.ListObjectsV2Async(

@@ -12,10 +12,13 @@ namespace Millrace.Backups.Restoring;
 /// 2. The first node stores a plan, from which every node and every later attempt derives the same metadata and logs.
 /// 3. The cluster gets a new id, and epochs and producer ids above any that the former one can have used.
 /// 4. No uploaded record is destroyed: what the restored topics lack is <see cref="SetAside"/>.
+/// 5. A restore from a copied prefix stops all connectors, unless the user says that it is no rehearsal.
 /// </summary>
 internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, RestoreOptions options)
 {
     private const int MaxAttempts = 5;
+
+    private readonly List<string> _notes = [];
 
     /// <summary>The brokers that get replicas; empty for the default.</summary>
     public int[] Brokers { get; init; } = [];
@@ -26,17 +29,22 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
     /// <summary>Opens a folder of the prefix as a store of its own.</summary>
     public required Func<string, IRemoteStore> OpenFolder { get; init; }
 
+    /// <summary>Returns when the object of a key came to the store; null if that is unknown.</summary>
+    public Func<string, Task<DateTimeOffset?>> StoredAt { get; init; } = _ => Task.FromResult<DateTimeOffset?>(null);
+
     public required ServiceRestore Services { get; init; }
 
     public required Action<string> Progress { get; init; }
 
     public async Task<RestoreReport> RunAsync()
     {
+        _notes.Clear();
         if (!options.IsDryRun)
             target.RequireEmpty();
         var backup = await ChoosePointAsync(await Backup.ReadAsync(store, options.AllowsMissing));
         if (backup.Root.IsSetAside)
             throw new RefusedException($"{store.Objects.Url} has only what a restore set aside. Copy it with --topic.");
+        backup = await LocateAsync(backup);
         var layout = LayoutOf(backup.Root.Restore);
         if (!options.IsDryRun)
             await Takeover.AwaitSilenceAsync(store, backup.Root, Progress);
@@ -45,10 +53,10 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             StoredPartition.RequireIntact(partitions);
         if (!options.AllowsMissing && backup.Root.Restore is null)
             partitions.ForEach(partition => partition.RequireRecentPoint());
-        var root = layout.Fits(backup.Root.Restore) ? backup.Root : Planned(backup, layout, partitions);
-        if (options.StopsConnectors && !root.Restore!.StopsConnectors)
-            throw new RefusedException($"A restore of {store.Objects.Url} has begun without --stop-connectors, and "
-                + "all its attempts must agree. Rehearse on a new copy of the prefix.");
+        var isBegunElsewhere = IsCopy(backup) && backup.Root.Restore is { StopsConnectors: false };
+        var continues = layout.Fits(backup.Root.Restore) && !isBegunElsewhere;
+        var root = continues ? backup.Root : Planned(backup, layout, partitions);
+        RequireSameConnectors(root.Restore!);
         using var aside = new SetAside(backup, OpenFolder, root.Restore!.FormerClusterId);
         if (!options.IsDryRun)
         {
@@ -63,13 +71,50 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         var tables = new RestoredTables(backup, metadata, partitions, Services);
         if (options.IsDryRun)
         {
-            return RestoreReport.OfCluster(backup, backup.Root, partitions, tables)
+            return RestoreReport.OfCluster(backup, backup.Root, partitions, tables).WithNotes(_notes)
                 .WithNotes(await StoredTopic.OffersAsync(backup));
         }
 
         var ranges = await aside.ListAsync(partitions);
         target.Write(metadata, tables.Rows);
-        return RestoreReport.OfCluster(backup, root, partitions, tables).WithSetAside(aside.Url, ranges);
+        return RestoreReport.OfCluster(backup, root, partitions, tables).WithNotes(_notes)
+            .WithSetAside(aside.Url, ranges);
+    }
+
+    private bool IsCopy(Backup backup) => (backup.Root.Point ?? backup.Root.Definitions)!.Place != store.Place;
+
+    /// <summary>The place is stored with the plan, so that other nodes and later attempts decide the same.</summary>
+    private async Task<Backup> LocateAsync(Backup backup)
+    {
+        var root = backup.Root;
+        var place = options.StopsConnectors == false ? store.Place
+            : await new BackupOrigin(store, StoredAt).PlaceOfAsync(root);
+        if (place != store.Place && options.StopsConnectors is null)
+        {
+            var origin = place == BackupStore.Elsewhere ? "seems to be a copy, or the backup of a rehearsal"
+                : $"is a copy of {place}";
+            _notes.Add($"This restore counts as a rehearsal, because {store.Objects.Url} {origin}. "
+                + "A restore that begins with --start-connectors does not.");
+        }
+
+        return backup with
+        {
+            Root = root with
+            {
+                Point = root.Point is { } point ? point with { Place = place } : null,
+                Definitions = root.Definitions! with { Place = place },
+            },
+        };
+    }
+
+    private void RequireSameConnectors(RestorePlan plan)
+    {
+        if (options.StopsConnectors is not { } stops || stops == plan.StopsConnectors)
+            return;
+        var (flag, remedy) = stops ? ("--stop-connectors", "Rehearse on a new copy of the prefix.")
+            : ("--start-connectors", "Leave the flag out, and resume the connectors after the start.");
+        throw new RefusedException(
+            $"A restore of {store.Objects.Url} has begun without {flag}, and all its attempts must agree. {remedy}");
     }
 
     private StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions)
@@ -90,7 +135,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             Restore = new RestorePlan(former, now.Milliseconds, counters, layout.Brokers, layout.Voters)
             {
                 AllowsMissing = options.AllowsMissing,
-                StopsConnectors = options.StopsConnectors,
+                StopsConnectors = options.StopsConnectors ?? IsCopy(backup),
                 EarlierClusterIds = [.. root.ReplacedClusterIds.Except([former])],
             },
         };
@@ -188,4 +233,5 @@ internal enum PointChoice
     Partial,
 }
 
-internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, bool StopsConnectors = false);
+/// <param name="StopsConnectors">Null stops them only if the prefix is a copy.</param>
+internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, bool? StopsConnectors = null);

@@ -16,6 +16,9 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
     public const string Points = "cluster/points/";
     public const string PutBack = "Put it back from the bucket's versions or from a copy of the bucket.";
 
+    /// <summary>The place of a backup that counts as a copy wherever it is.</summary>
+    public const string Elsewhere = "elsewhere";
+
     private const string Roots = "cluster/root/";
     private const int MaxAttempts = 5;
 
@@ -33,6 +36,9 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
     public RemoteObjects Objects => objects;
 
     public MasterKeys? Keys => keys;
+
+    /// <summary>Identifies the prefix, so that a restore can tell it from a copy.</summary>
+    public string Place { get; init; } = objects.Url;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -53,6 +59,9 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
 
         return null;
     }
+
+    /// <summary>The keys of the root's versions that are still kept, oldest first.</summary>
+    public IAsyncEnumerable<string> KeptRootKeysAsync() => RootKeysAsync(KeptRoots).Take(KeptRoots).Reverse();
 
     /// <summary>Stores a changed root as the next version. Returns null if the caller must read it again.</summary>
     public async Task<StoreRoot?> TryCommitAsync(StoreRoot changed)
@@ -83,7 +92,7 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
         var key = $"{folder}{Sortable(number)}-{Random.NewUuid().Low:x16}";
         var bytes = RemoteFormat.Encode(value);
         await objects.PutAsync(key, new RemoteBytes(keys?.Encrypt(key, bytes, Random.Fill) ?? bytes));
-        return new BackupObject(key, number, time, keys?.CurrentId);
+        return new BackupObject(key, number, time, keys?.CurrentId) { Place = Place };
     }
 
     /// <summary>Deletes the objects before the predecessor of one that a root names, which may still have a reader.

@@ -53,6 +53,9 @@ internal sealed record BackupObject(string Key, long Number, DateTimeOffset Time
 {
     /// <summary>The partitions that a partial point leaves out, for messages; otherwise null.</summary>
     public string? LeftOut { get; init; }
+
+    /// <summary>The <see cref="BackupStore.Place"/> of its writer; null in the backups of 0.5.0 and before.</summary>
+    public string? Place { get; init; }
 }
 
 /// <summary>What all nodes and all attempts of one restore must agree on.</summary>

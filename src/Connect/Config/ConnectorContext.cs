@@ -21,6 +21,9 @@ public sealed record ConnectorContext
     /// <summary>Whether the server has a store from which it may be restored.</summary>
     public bool IsBackedUp { get; init; }
 
+    /// <summary>Whether the server rehearses a restore, so that another cluster may own the databases.</summary>
+    public bool IsRehearsal { get; init; }
+
     /// <summary>
     /// Returns for how long a source's database is to keep the changes that were read, because the backup lacks them.
     /// Null unless the backup has every new topic.

@@ -34,7 +34,11 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         (_providers, _store, _log) = (providers, store, host.Log);
         _host = host with { Sources = () => [.. this.Sources().UnionBy(host.Sources(), it => it.Name)] };
         _all = configs.ToImmutableSortedDictionary(config => config.Name,
-            config => new HostedConnector(config.Name, config.Given, _host) { Reread = config.Reread },
+            config => new HostedConnector(config.Name, config.Given, _host)
+            {
+                Reread = config.Reread,
+                Target = host.Plugins.Context.IsRehearsal ? TargetState.Stopped : TargetState.Started,
+            },
             StringComparer.Ordinal);
     }
 

@@ -110,6 +110,11 @@ internal sealed class HostedConnector(
                 return;
             }
 
+            // Even a stopped source watches its slot, and drops it at its limit.
+            if (Target == TargetState.Stopped && host.Plugins.Context.IsRehearsal
+                && host.Plugins.TypeOf(Config().Given) == ConnectorType.Source)
+                return;
+
             var connector = _connector = New();
             foreach (var reason in _resolved?.Unresolved ?? [])
                 host.Log($"connector {Name.As("connector")} uses a reference as plain text: {reason.As("reason")}");

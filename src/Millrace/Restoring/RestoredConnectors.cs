@@ -61,10 +61,11 @@ internal sealed class RestoredConnectors
                 + "declared on the same topic stay right.");
         }
 
-        if (plan.StopsConnectors && stored.Count > 0)
+        if (plan.StopsConnectors)
         {
             Rows.AddRange(stored.Select(connector => Stopped(connector.Key, connector.First())));
-            Notes.Add("All connectors are stopped. Each acts on its real database once you resume it.");
+            Notes.Add("All connectors are stopped, also those of pipelines, SQL and files. Each acts on its real "
+                + $"database once you resume or delete it. {RehearsalMarker.Remedy}");
         }
 
         SinkGroups =

@@ -68,6 +68,8 @@ internal sealed class RestoredDirectory(ServerSettings settings) : IRestoreTarge
         List<IDisk> disks = [.. directories.Opened.Select(directory => new FileDisk(directory.Path))];
         var logDisk = disks[directories.IsMetadataApart ? 1 : 0];
         new RestoredFiles(Broker, Cluster, Randomness.Machine).Write(disks, logDisk, metadata, tables);
+        if (metadata.Plan.StopsConnectors)
+            RehearsalMarker.Write(disks[0]);
         disks.ForEach(disk => disk.FlushDirectory(""));
         disks.ForEach(disk => disk.Delete(Marker));
         disks.ForEach(disk => disk.FlushDirectory(""));

@@ -30,7 +30,8 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
     private readonly ClusterBackup _backup;
     private BackupShutdown? _shutdown;
 
-    public ServerBackup(Node node, BrokerSettings settings, OwnedStore store)
+    /// <param name="place">See <see cref="BackupStore.Place"/>.</param>
+    public ServerBackup(Node node, BrokerSettings settings, OwnedStore store, string place)
     {
         _router = new RequestRouter(new ClientSettings($"{node.InProcessAddress}", node.ClientPropertiesOf(null))
         {
@@ -46,7 +47,8 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
             Choices = new(ServiceTables.SourceOffsets, row => RestoredPosition.AddedTablesIn(row.Value)
                 .Select(table => $"{Encoding.UTF8.GetString(row.Key)} {table}")),
         };
-        _backup = new ClusterBackup(_host, new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys));
+        _backup = new ClusterBackup(
+            _host, new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys) { Place = place });
         store.Use(_backup.Ownership);
     }
 

@@ -28,6 +28,13 @@ internal sealed class RemoteLocation : SettingValues
     /// <summary>The path of a file:// store; null for the others.</summary>
     public string? Directory { get; private init; }
 
+    /// <summary>What tells the prefix from a copy: the URL with its endpoint and account, and without secrets.
+    /// </summary>
+    public string Place => Directory is not null ? $"file://{Directory}" : Url + string.Concat(
+        from name in (string[])[S3Properties.StoreUrl, "azblob.account.name"]
+        where _given.ContainsKey(name)
+        select $" at {_given[name].TrimEnd('/')}");
+
     public bool IsPlainHttp =>
         _given.GetValueOrDefault(S3Properties.StoreUrl, "").StartsWith("http:", StringComparison.OrdinalIgnoreCase);
 

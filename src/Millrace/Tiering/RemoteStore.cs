@@ -43,6 +43,10 @@ internal sealed class RemoteStore(string url, string root, Func<CancellationToke
         return true;
     }), result => done(result.Failure));
 
+    /// <inheritdoc cref="IObjectStore.StoredAtAsync"/>
+    public Task<DateTimeOffset?> StoredAtAsync(string key) =>
+        CallAsync((store, closing) => store.StoredAtAsync(PathOf(key), closing));
+
     /// <summary>Checks the login, the rights to write and delete, conditional writes and the order of lists.</summary>
     public void Check(Action<RemoteFailure?> done) => Report(CheckAsync, result => done(result.Failure));
 

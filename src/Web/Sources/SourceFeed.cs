@@ -40,11 +40,19 @@ internal sealed class SourceFeed(
 
     public required Brake Brake { get; init; }
 
+    private bool IsStoppedForRehearsal => connectors.Plugins.Context.IsRehearsal
+        && connectors.States.FirstOrDefault(it => it.Name == entry.Connector)?.State
+            is null or "UNASSIGNED" or "STOPPED";
+
     /// <summary>Runs until it is cancelled, or the source is dropped.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         // The pipeline would take a long restore of the store for a frozen connection.
         (await open(cancellation)).Dispose();
+
+        // The tables are copied from the database even while their capture is stopped.
+        while (IsStoppedForRehearsal && Latest() is not null)
+            await Task.Delay(Tick, cancellation);
         for (var source = Latest(); source is not null && !cancellation.IsCancellationRequested; source = Latest())
         {
             await RunAsync(source, cancellation);

@@ -229,6 +229,71 @@ public sealed class RestoredPipelineTests
         Assert.False(await postgres.ScalarAsync<bool>("shop", "SELECT bool_or(active) FROM pg_replication_slots"));
     }
 
+    [Fact]
+    public async Task ARestoreFromACopiedPrefixReachesNoDatabaseUntilItIsResumed()
+    {
+        const string Sessions = "SELECT sum(sessions)::int FROM pg_stat_database WHERE datname IN ('shop', 'copy')";
+        await using var postgres = await StartAsync();
+        using var bucket = new Bucket();
+        using var copy = new Bucket();
+        copy.Settings.Add($"encryption.master.key.file={await bucket.AddMasterKeyAsync()}");
+        var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
+        var sink = WriteConnectors(bucket, postgres.Port).Sink;
+        File.AppendAllText(sink, "\ncollection.name.format=plain\nschema.evolution=basic");
+        await using var old = await ServeAsync(bucket);
+        await RunAsync(old, "replicate", $"{url}/shop", $"{url}/copy");
+        await SqlAsync(old, $"""
+            CREATE SOURCE live FROM '{url}/shop' FOR ALL TABLES;
+            CREATE MATERIALIZED VIEW total AS SELECT 'sum=' || sum(price) || ';' AS text FROM orders
+            """);
+        await SummedAsync(postgres, old);
+        await old.Terminate();
+        await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (100, 7)");
+        await ChildProcess.Run("", "cp", "-aT", bucket.PathOf("store"), copy.PathOf("store"));
+        Assert.DoesNotContain("rehearsal", await bucket.RunAsync(0, "--dry-run"));
+        var before = await SessionsAsync();
+
+        Assert.Contains($"is a copy of {bucket.Url}", await copy.RestoreAsync("data"));
+        await using var restored = await ServeAsync(copy);
+
+        string[] names = [];
+        await Poll.Until(async () => (names = await StoppedAsync()).Contains("shop"), () => restored.Errors);
+        Assert.Contains("copy", names);
+        await SqlAsync(restored, "SELECT * FROM total");
+        await restored.Terminate();
+        Assert.Equal(before, await SessionsAsync());
+        Assert.Contains("counts as a rehearsal", await copy.RunAsync(0, "--dry-run"));
+
+        File.Delete(copy.PathOf("data/restore-rehearsal"));
+        await restored.StartAgain();
+        await Poll.Until(async () => (names = await StoppedAsync()).Contains("shop"), () => restored.Errors);
+        foreach (var name in names)
+            await RunAsync(restored, "connector", "resume", name);
+        await SummedAsync(postgres, restored);
+        await Poll.Until(() => postgres.ScalarAsync<bool>(
+            "copy", "SELECT count(*) = 21 FROM orders JOIN plain USING (id)"), () => restored.Errors);
+
+        Task<MillraceServer> ServeAsync(Bucket store) => MillraceServer.StartIn(store.PathOf("data"),
+        [
+            .. Bucket.Set([.. store.Settings, "sql.listeners=127.0.0.1:0", "log.remote.storage.enable=true"]),
+            "--connector", sink,
+        ]);
+
+        async Task<string[]> StoppedAsync() =>
+        [
+            .. Regex.Matches(await RunAsync(restored, "connector", "list"), @"(?m)^(\S+) .*STOPPED")
+                .Select(line => line.Groups[1].Value),
+        ];
+
+        // A session is counted at the latest when it ends.
+        async Task<int> SessionsAsync()
+        {
+            await Poll.Until(() => postgres.ScalarAsync<bool>("postgres",
+                "SELECT count(*) = 0 FROM pg_stat_activity WHERE datname IN ('shop', 'copy')"), () => "sessions stay");
+            return await postgres.ScalarAsync<int>("postgres", Sessions);
+        }
+    }
+
     private static async Task SummedAsync(PrivatePostgres postgres, MillraceServer server)
     {
         var sum = await postgres.ScalarAsync<string>("shop", "SELECT 'sum=' || sum(price) || ';' FROM orders");

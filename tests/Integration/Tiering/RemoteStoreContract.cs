@@ -126,6 +126,7 @@ public sealed class RemoteStoreContract
 
     private static async Task ListsInOrderAsync(RemoteStore store)
     {
+        var began = DateTimeOffset.UtcNow;
         string[] keys = ["list/t-1/a", "list/t-1/b", "list/t-1/c", "list/t-10/a", "list/t.x", "list/t/a", "list/t0"];
         foreach (var key in keys.Append("list/u").Append("list/s/t").Reverse())
             Assert.Null(await Call<RemoteFailure?>(done => store.Put(key, OneByte, done)));
@@ -140,6 +141,9 @@ public sealed class RemoteStoreContract
         while (page.Next is not null);
 
         Assert.Equal(keys.Select(key => new RemoteObject(key, 1)), listed);
+        Assert.Null(await store.StoredAtAsync("none/a"));
+        if (!store.Url.StartsWith("gs:", StringComparison.Ordinal)) // The stand-in keeps no times.
+            Assert.InRange((await store.StoredAtAsync(keys[0]))!.Value, began.AddSeconds(-2), DateTimeOffset.UtcNow);
         Assert.Empty(await new RemoteObjects(store).ListAsync("none/").ToListAsync());
     }
 

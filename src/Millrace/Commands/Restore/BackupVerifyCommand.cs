@@ -43,14 +43,19 @@ internal static class BackupVerifyCommand
     {
         if ((url ??= settings.Broker[RemoteStoreConfigs.Url]).Length == 0)
             throw new UsageException("Give the store's URL, or the server's settings with --config.");
-        using var remote = RestoreCommand.Locate(url).Open();
-        var store = new BackupStore(new RemoteObjects(remote), MasterKeySource.Read(settings.Broker));
+        var location = RestoreCommand.Locate(url);
+        using var remote = location.Open();
+        var store = new BackupStore(new RemoteObjects(remote), MasterKeySource.Read(settings.Broker))
+        {
+            Place = location.Place,
+        };
 
         // Any backup fits a single node, so the plan needs no list of brokers.
         using var directory = new RestoredDirectory(ServerSettings.Of([], [], new SettingsReport()));
         var dryRun = new ClusterRestore(store, directory, new RestoreOptions(IsDryRun: true, AllowsMissing: false))
         {
             OpenFolder = remote.Below,
+            StoredAt = remote.StoredAtAsync,
             Services = ServiceTables.Restore,
             Progress = Console.Error.WriteLine,
         };

@@ -60,7 +60,12 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _stopConnectors = new("--stop-connectors")
     {
-        Description = "Restores all connectors as stopped. A rehearsal needs it, or they write the real databases.",
+        Description = "Restores all connectors as stopped, for a rehearsal. This is the default for a copied prefix.",
+    };
+
+    private readonly Option<bool> _startConnectors = new("--start-connectors")
+    {
+        Description = "Lets the connectors write their databases although the prefix is a copy.",
     };
 
     private readonly Option<PointChoice?> _point = new("--point")
@@ -83,7 +88,7 @@ internal sealed class RestoreCommand
             "millrace restore s3://logs/prod --topic orders --into s3://logs/staging")
         {
             it._url, it._brokers, it._topic, it._as, it._into, it._dryRun, it._allowMissing, it._point, it._adopt,
-            it._stopConnectors,
+            it._stopConnectors, it._startConnectors,
         };
         it._server.AddDirectoriesTo(command);
         return command.Runs(run => ExplainAsync(async () =>
@@ -133,9 +138,11 @@ internal sealed class RestoreCommand
         var settings = _server.Read(run.Arguments);
         var keys = settings.Broker.MasterKeys = MasterKeySource.Read(settings.Broker);
         var configured = settings.Broker[RemoteStoreConfigs.Url] is { Length: > 0 } url ? url : null;
-        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing), run.Get(_stopConnectors));
-        using var remote = Locate(Completed(run.Get(_url), configured)).Open();
-        var store = new BackupStore(new RemoteObjects(remote), keys);
+        bool? stopsConnectors = run.Get(_stopConnectors) ? true : run.Get(_startConnectors) ? false : null;
+        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing), stopsConnectors);
+        var location = Locate(Completed(run.Get(_url), configured));
+        using var remote = location.Open();
+        var store = new BackupStore(new RemoteObjects(remote), keys) { Place = location.Place };
         if (run.Get(_topic) is { } topic)
         {
             using var into = Locate(run.Get(_into) ?? configured ?? run.Get(_url)).Open();
@@ -160,6 +167,7 @@ internal sealed class RestoreCommand
                 Brokers = BrokersOf(run),
                 Point = run.Get(_point),
                 OpenFolder = remote.Below,
+                StoredAt = remote.StoredAtAsync,
                 Services = ServiceTables.Restore,
                 Progress = Console.Error.WriteLine,
             };
@@ -173,11 +181,13 @@ internal sealed class RestoreCommand
     private void RefuseWithoutEffect(ClusterRun run)
     {
         if (run.Get(_adopt))
-            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing, _point, _stopConnectors);
+            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing, _point, _stopConnectors, _startConnectors);
+        if (run.Get(_stopConnectors))
+            Refuse("with --stop-connectors", _startConnectors);
         if (run.Get(_topic) is null)
             Refuse("without --topic", _as, _into);
         else
-            Refuse("with --topic", _brokers, _point, _server.Data, _stopConnectors);
+            Refuse("with --topic", _brokers, _point, _server.Data, _stopConnectors, _startConnectors);
 
         void Refuse(string when, params Option[] options)
         {

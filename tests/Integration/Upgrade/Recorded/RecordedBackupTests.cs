@@ -29,8 +29,10 @@ public sealed class RecordedBackupTests
         await using var shops = new RelationalShops(new RecordedPostgres(PostgresPort));
         await shops.Source.StartFromAsync(recording);
         await shops.ChangeAsync(Shop, order: 3);
-        await bucket.VerifyAsync(0);
-        await bucket.RunAsync(0, "--data", recording.PathOf("data"));
+
+        // The unpacked store is a copy, although its release has not stored where it wrote.
+        Assert.Contains("counts as a rehearsal", await bucket.VerifyAsync(0));
+        await bucket.RunAsync(0, "--data", recording.PathOf("data"), "--start-connectors");
 
         await using var server = await recording.StartServerAsync(Bucket.Set(bucket.Settings));
         await UntilCurrentAsync(server, shops);
