@@ -149,7 +149,8 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
     private string NewUpload()
     {
         var folder = Directory.CreateDirectory(Path.Join(root, Uploads));
-        foreach (var file in folder.GetFiles().Where(it => DateTime.UtcNow - it.LastWriteTimeUtc > AbandonedAfter))
+        var uploads = folder.GetFiles().Where(it => Guid.TryParseExact(it.Name, "N", out _));
+        foreach (var file in uploads.Where(it => DateTime.UtcNow - it.LastWriteTimeUtc > AbandonedAfter))
             file.Delete();
         return Path.Join(folder.FullName, $"{Guid.NewGuid():N}");
     }

@@ -101,7 +101,7 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
     {
         await foreach (var found in objects.ListAsync(folder))
         {
-            if (string.CompareOrdinal(found.Key, folder + Sortable(named.Number - 1)) < 0)
+            if (NumberOf(found.Key[folder.Length..]) < named.Number - 1)
                 await objects.DeleteAsync(found.Key);
         }
     }
@@ -145,10 +145,17 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
 
     private static string Sortable(long number) => number.ToString("D19", CultureInfo.InvariantCulture);
 
+    /// <summary>Null for a name that <see cref="WriteAsync"/> does not give, such as a user's copy of an object.
+    /// </summary>
+    private static long? NumberOf(string name) =>
+        name.Split('-') is [var number, var random] && RemoteKeys.IsRandomPart(random)
+            ? RemoteKeys.SortableNumber(number)
+            : null;
+
     private ValueTask<string?> NewestRootKeyAsync() => RootKeysAsync(pageSize: 1).FirstOrDefaultAsync();
 
     private IAsyncEnumerable<string> RootKeysAsync(int pageSize) => objects.ListAsync(Roots, pageSize)
-        .Select(found => found.Key).Where(key => long.TryParse(key.AsSpan(Roots.Length), out _));
+        .Select(found => found.Key).Where(key => RemoteKeys.SortableNumber(key[Roots.Length..]) is not null);
 
     private async Task SweepRootsAsync(long below)
     {

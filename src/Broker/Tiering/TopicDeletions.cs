@@ -101,7 +101,12 @@ internal sealed class TopicDeletions(TieringSetup setup, IDisk disk, LocalReplic
             return;
         await setup.Objects.DeleteAsync(DeletedTopic.KeyOf(topicId));
         await foreach (var found in setup.Objects.ListAsync(RemoteKeys.OfTopic(topicId)))
-            await setup.Objects.DeleteAsync(found.Key);
+        {
+            if (RemoteKeys.IsOfLog(found.Key))
+                await setup.Objects.DeleteAsync(found.Key);
+            else
+                setup.Log($"Keeping {found.Key.As("key")} in a deleted topic's folder: Millrace has not written it.");
+        }
     });
 
     private void Begin(string line, Func<Task> work)

@@ -33,15 +33,30 @@ internal readonly record struct RemoteKeys(Uuid TopicId, int Partition)
     public static string NewName(Offset baseOffset, long version, string suffix, IRandomness randomness) =>
         $"{baseOffset.Value:D20}-{version}-{randomness.NewUuid().Low:x16}{suffix}";
 
+    /// <summary>Null for a name that <see cref="NewName"/> does not give, such as a user's copy of an object.</summary>
     public static (Offset BaseOffset, long Version)? ParseName(string name) =>
-        name.Split('-') is [var first, var second, _] && Number(first) is { } offset && Number(second) is { } version
+        name.Split('-', '.') is [{ Length: 20 } first, var second, var random, "log" or "index" or "page"]
+        && IsRandomPart(random) && Number(first) is { } offset && Number(second) is { } version
             ? (new Offset(offset), version)
             : null;
+
+    /// <summary>Whether a key is one that a partition's leader writes. No other may be deleted with a topic.</summary>
+    public static bool IsOfLog(string key) => Parse(key) is not null && key.Split('/') switch
+    {
+        [_, _, _, "data", var name] => ParseName(name) is not null,
+        [_, _, _, "manifest", var name] => SortableNumber(name) is not null,
+        _ => false,
+    };
+
+    public static bool IsRandomPart(string text) => text.Length == 16 && text.All(char.IsAsciiHexDigitLower);
+
+    /// <summary>Parses a number that is padded to 19 digits; null for any other text.</summary>
+    public static long? SortableNumber(string text) => text.Length == 19 ? Number(text) : null;
 
     /// <summary>The newest manifest sorts first, so that one short list finds it.</summary>
     public string Manifest(long version) => $"{Manifests}{long.MaxValue - version:D19}";
 
-    public long? VersionOf(string manifestKey) => long.MaxValue - Number(manifestKey[Manifests.Length..]);
+    public long? VersionOf(string manifestKey) => long.MaxValue - SortableNumber(manifestKey[Manifests.Length..]);
 
     private static long? Number(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Backups.Restoring;
 using Millrace.Backups.Stored;
 using Millrace.Broker.Cluster;
@@ -12,9 +13,9 @@ namespace Millrace.Restoring;
 /// <summary>
 /// The data directories of a node that is restored.
 /// 1. A directory has the marker for as long as it is incomplete. No server starts on it, and a restore empties it.
-/// 2. Nothing is deleted from a directory without the marker.
+/// 2. Nothing is deleted from a directory without the marker, or with an entry that no restore writes.
 /// </summary>
-internal sealed class RestoredDirectory(ServerSettings settings) : IRestoreTarget, IDisposable
+internal sealed partial class RestoredDirectory(ServerSettings settings) : IRestoreTarget, IDisposable
 {
     private const string Marker = "restore-incomplete";
 
@@ -40,6 +41,12 @@ internal sealed class RestoredDirectory(ServerSettings settings) : IRestoreTarge
         {
             throw new UsageException($"{used} is not an empty directory, and was left unchanged. Give an empty or new "
                 + "one with --data, or move its content elsewhere: it may have records that the store lacks.");
+        }
+
+        if (_paths.SelectMany(Entries).FirstOrDefault(entry => !IsOfRestore(entry)) is { } foreign)
+        {
+            throw new UsageException($"{foreign} is not part of the interrupted restore, so nothing was deleted. Move "
+                + "it elsewhere, and run the restore again.");
         }
     }
 
@@ -81,6 +88,17 @@ internal sealed class RestoredDirectory(ServerSettings settings) : IRestoreTarge
         DataDirectories.AllPaths(broker[LogDirConfigs.Directories], broker);
 
     private static bool IsIncomplete(string path) => File.Exists(Path.Combine(path, Marker));
+
+    private static bool IsOfRestore(string entry) => Directory.Exists(entry)
+        ? PartitionFolder().IsMatch(entry) && Directory.EnumerateFileSystemEntries(entry).All(IsOfRestore)
+        : RestoredFile().IsMatch(Path.GetFileName(entry));
+
+    [GeneratedRegex(@"-\d+$")]
+    private static partial Regex PartitionFolder();
+
+    [GeneratedRegex(@"^(\d{20}[-.].+|\.lock|(meta|quorum)\.properties|log-dirs\.\w+|encryption\.keys(\.copy)?"
+        + @"|encrypted|partition\.metadata|[a-z-]+-checkpoint|quorum-state|next-segment|restore-rehearsal)(\.tmp)?$")]
+    private static partial Regex RestoredFile();
 
     private static IEnumerable<string> Entries(string path) => !Directory.Exists(path) ? []
         : Directory.EnumerateFileSystemEntries(path).Where(it => Path.GetFileName(it) is not (Marker or "lost+found"));

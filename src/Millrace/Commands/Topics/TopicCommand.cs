@@ -204,9 +204,17 @@ internal static class TopicCommand
             if (!run.Get(force) && Array.Find(run.Get(names), IsInternal) is { } name)
                 throw new UsageException($"{name} is internal; use --force to delete it anyway.");
             await run.EachAsync(
-                "deleted", run.Get(names), name => run.Cluster.Topics.DeleteAsync([name], run.Cancelled),
+                "deleted", run.Get(names), name => DeleteAsync(run, name),
                 run.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);
         });
+    }
+
+    private static async Task DeleteAsync(ClusterRun run, string topic)
+    {
+        var notice = await KeptRecords.NoticeAsync(run, topic);
+        await run.Cluster.Topics.DeleteAsync([topic], run.Cancelled);
+        if (notice is not null)
+            await Console.Error.WriteLineAsync(notice);
     }
 
     private static bool IsInternal(string topic) => topic.StartsWith("__", StringComparison.Ordinal);
