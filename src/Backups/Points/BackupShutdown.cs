@@ -28,7 +28,7 @@ internal sealed class BackupShutdown(ClusterBackup backup, BackupHost host, Time
             root => root with { StoppingEpochs = [.. root.StoppingEpochs.Where(IsRunningPeer), _epoch] }));
     }
 
-    /// <summary>Returns false if this node's backup lacks changes, and logs why.</summary>
+    /// <summary>Logs why this node's backup lacks changes, and returns false if that fails the shutdown.</summary>
     public async Task<bool> FinishAsync()
     {
         if (_timeout == TimeSpan.Zero)
@@ -52,7 +52,7 @@ internal sealed class BackupShutdown(ClusterBackup backup, BackupHost host, Time
         if (backup.Ownership.IsRefused)
             return true;
         await BackupRounds.FailureOfAsync(() => LeaveAsync(deadline).WaitAsync(deadline));
-        return failure is null;
+        return failure is null || !host.Settings.Compatibility.ShutdownRequiresRestorePoint;
     }
 
     /// <summary>A single node says that it has stopped, so that a restore need not wait.</summary>

@@ -57,7 +57,9 @@ internal sealed class PendingPoint(
             if (_behind.Count == 0 || isLate)
                 return;
             await cluster.SendAsync(BackupStep.Upload);
-            await Task.Delay(Backoff.Delay(_retry++), time, cancellation);
+            var leftMs = (long)Math.Max(0, (maxAge - time.GetElapsedTime(_began)).TotalMilliseconds) + 1;
+            var delayMs = Math.Min(Backoff.DelayMs(_retry++), leftMs);
+            await Task.Delay(TimeSpan.FromMilliseconds(delayMs), time, cancellation);
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
     /// <summary>The brokers that get replicas; empty for the default.</summary>
     public int[] Brokers { get; init; } = [];
 
-    /// <summary>Needed only if the newest point is partial.</summary>
+    /// <summary>Matters only if the newest point is partial.</summary>
     public PointChoice? Point { get; init; }
 
     /// <summary>Opens a folder of the prefix as a store of its own.</summary>
@@ -172,14 +172,23 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         }
     }
 
-    /// <summary>Either choice loses something and cannot be undone, so there is no default.</summary>
+    /// <summary>The default is the complete point. Without one, it would lose all offsets and connectors.</summary>
     private async Task<Backup> ChoosePointAsync(Backup backup)
     {
         if (backup.Root.PartialPoint is not { } partial)
             return backup;
         var root = backup.Root with { PartialPoint = null };
         var complete = root.Point is { } older ? $"the point of {older.Time:u}" : "the state without any point";
-        return Point switch
+        var choice = Point ?? (root.Point is null ? null : PointChoice.Complete);
+        if (choice == PointChoice.Complete)
+        {
+            _notes.Add($"A newer restore point, of {partial.Time:u}, leaves out {partial.LeftOut}. " + (options.IsDryRun
+                ? "A restore gives it up, unless you choose it with --point partial."
+                : "This restore has given it up, with its group offsets and connectors, so --point partial no longer "
+                    + "finds it. Its uploaded records are restored or set aside."));
+        }
+
+        return choice switch
         {
             PointChoice.Complete => backup with { Root = root },
             PointChoice.Partial => new Backup(store, root with { Point = partial, ReplacedClusterIds = [] },

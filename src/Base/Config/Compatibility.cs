@@ -26,7 +26,11 @@ public sealed record Compatibility(string Name)
             AppliesPostgresVariables = false,
             RefusesStartWithoutStore = false,
             ShutdownRequiresRestorePoint = false,
-            SettingDefaults = new Dictionary<string, string> { ["remote.log.deleted.retention.ms"] = "0" },
+            SettingDefaults = new Dictionary<string, string>
+            {
+                ["remote.log.deleted.retention.ms"] = "0",
+                ["remote.log.shutdown.timeout.ms"] = "5000",
+            },
         },
     ];
 
@@ -60,7 +64,7 @@ public sealed record Compatibility(string Name)
     /// <summary>Whether a node refuses to start without its store's settings, or empty on a used prefix.</summary>
     public bool RefusesStartWithoutStore { get; private init; } = true;
 
-    /// <summary>Whether a shutdown waits for a complete restore point, and exits with 1 without one.</summary>
+    /// <summary>Whether a shutdown exits with 1 if it cannot store a complete restore point.</summary>
     public bool ShutdownRequiresRestorePoint { get; private init; } = true;
 
     /// <summary>The server's settings that have another default than their definition.</summary>

@@ -128,7 +128,7 @@ public sealed class RestorePointTests : IDisposable
         Assert.Equal(1, await old.Terminate());
         Assert.Contains("leaves out stuck-0", old.Errors);
 
-        Assert.Matches("leaves out stuck-0.*--point partial", await _bucket.RestoreAsync("new", code: 1));
+        Assert.Matches("leaves out stuck-0.*--point partial", await _bucket.RunAsync(0, "--dry-run"));
         Assert.Matches(@"payments +1 +\S+ +0 +2", await _bucket.RunAsync(0, "--dry-run", "--point", "complete"));
         var report = await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--point", "partial");
         Assert.Contains("The store lacks records of stuck", report);

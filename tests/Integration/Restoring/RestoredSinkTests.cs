@@ -14,11 +14,12 @@ public sealed class RestoredSinkTests
     [Theory]
     [InlineData("redis", true)]
     [InlineData("redis")]
+    [InlineData("redis", false, true)]
     [InlineData("clickhouse", Explicit = true)]
     [InlineData("mysql", Explicit = true)]
     [InlineData("mongodb", Explicit = true)]
     [InlineData("opensearch", Explicit = true)]
-    public async Task TheTargetEqualsTheRestoredTopic(string product, bool allowsMissing = false)
+    public async Task TheTargetEqualsTheRestoredTopic(string product, bool allowsMissing = false, bool isOld = false)
     {
         await using var target = await StartAsync(product);
         using var bucket = new Bucket();
@@ -29,7 +30,9 @@ public sealed class RestoredSinkTests
         var topic = await scene.CreateTopicAsync("orders", partitions: 2);
         var properties = await target.ConfigureAsync([topic.Name]);
         (properties["topics"], properties["tasks.max"]) = (topic.Name, "2");
-        await ConfigureAsync();
+        if (isOld)
+            await AddHistoryAsync(server);
+        await ConfigureAsync(server, properties);
         await WriteAsync("kept", "changed", "deleted");
         var saved = await RowsAsync();
         await InProcess.Run("", "backup", "now", "--http", server.Http);
@@ -49,32 +52,21 @@ public sealed class RestoredSinkTests
         await bucket.RunAsync(0, ["--data", bucket.PathOf("data"), .. options]);
         await server.StartAgain();
 
-        if (allowsMissing)
-        {
-            await Poll.Until(() => server.Errors.Contains("backup of the topic was incomplete"), () => server.Errors);
-            Assert.Equal(ahead, await RowsAsync());
-            properties["restore.repair"] = "all";
-        }
+        if (allowsMissing || isOld)
+            await RepairAsync(isOld ? "turned off for older sinks" : "backup of the topic was incomplete", ahead);
         else
-        {
-            // The lost row looks like one that another program has added.
-            await Poll.Until(() => server.Errors.Contains("another program may have added"), () => server.Errors);
-            Assert.Equal(saved.Append(ahead.Single(row => row.Contains("lost"))).Order(), await RowsAsync());
-            properties["restore.repair"] = "own";
-        }
-
-        await ConfigureAsync();
+            await RepairAsync("another program may", saved.Append(ahead.Single(row => row.Contains("lost"))).Order());
         await UntilVerifiedAsync(server);
         Assert.Equal(saved, await RowsAsync());
         var removed = $"millrace-removed-{topic.Name}";
         Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [removed])).Value);
 
-        async Task ConfigureAsync()
+        async Task RepairAsync(string obstacle, IEnumerable<string> rowsWithoutConsent)
         {
-            using var http = new HttpClient();
-            using var response =
-                await http.PutAsJsonAsync(new Uri($"http://{server.Http}/connectors/copy/config"), properties);
-            response.EnsureSuccessStatusCode();
+            await Poll.Until(() => server.Errors.Contains(obstacle), () => server.Errors);
+            Assert.Equal(rowsWithoutConsent, await RowsAsync());
+            properties["restore.repair"] = allowsMissing || isOld ? "all" : "own";
+            await ConfigureAsync(server, properties);
         }
 
         async Task WriteAsync(params string[] ids)
@@ -90,12 +82,28 @@ public sealed class RestoredSinkTests
                 .Select(row => $"{row.Fields["id"]} {row.Fields["seq"]}").Order()];
     }
 
+    /// <summary>Release 0.3.0 has stored the topics that a sink has read, and nothing about repairs.</summary>
+    private static async Task AddHistoryAsync(MillraceServer server)
+    {
+        var cli = new CommandLine(server.Bootstrap);
+        await cli.Run("topic create millrace-sink-topics -c cleanup.policy=compact");
+        await cli.Feed("earlier connect-copy:millrace 0 id 1\n", "produce millrace-sink-topics --key-separator :");
+    }
+
     private static Task UntilVerifiedAsync(MillraceServer server)
     {
         (int Code, string Output, string Errors) last = default;
         string[] verify = ["connector", "verify", "copy", "--http", server.Http];
         return Poll.Until(
             async () => (last = await InProcess.Try("", verify)).Code == 0, () => $"{last}\n{server.Errors}");
+    }
+
+    private static async Task ConfigureAsync(MillraceServer server, Dictionary<string, string> properties)
+    {
+        using var http = new HttpClient();
+        using var response =
+            await http.PutAsJsonAsync(new Uri($"http://{server.Http}/connectors/copy/config"), properties);
+        response.EnsureSuccessStatusCode();
     }
 
     private static async Task<SinkTarget> StartAsync(string product) => product switch

@@ -70,7 +70,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<PointChoice?> _point = new("--point")
     {
-        Description = "If the newest restore point leaves out partitions: uses it, or the last complete one.",
+        Description = "If the newest restore point leaves out partitions: uses it, or the last complete (default).",
         HelpName = "partial|complete",
     };
 

@@ -132,7 +132,7 @@ internal static class ServerCommand
 
         using (node)
         {
-            if (remoteStore is null && node.Ready.IsCompleted)
+            if (remoteStore is null && node.Ready.IsCompleted && settings.Broker.Compatibility.RefusesStartWithoutStore)
                 StoreGuards.RefuseTieredTopics(node);
             return node.Ready.IsCompleted
                 ? ServeAsync(node, settings, validation, remoteStore, stop, work).GetAwaiter().GetResult()

@@ -36,6 +36,9 @@ internal static class StoreGuards
     /// <exception cref="UsageException">A single node is new, and the prefix is not known to be free.</exception>
     public static ClusterSettings? Guard(ServerSettings settings, IRemoteStore store, CancellationToken stop)
     {
+        // A cluster that does not own the prefix writes nothing there, and reports that.
+        if (!settings.Broker.Compatibility.RefusesStartWithoutStore)
+            return settings.Cluster;
         if (settings.Cluster is { } cluster)
             return cluster with { MayFormEmpty = MayFormEmpty(store, stop) };
         RefuseEmptyNode(settings.Broker, store, stop);
