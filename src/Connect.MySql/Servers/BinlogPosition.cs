@@ -26,6 +26,9 @@ internal sealed record BinlogPosition(string File, long Offset) : LogPosition
     /// <summary>How many events, and rows of the next event, Debezium published of the next transaction.</summary>
     public (int Events, int Rows) Published { get; init; }
 
+    /// <summary>The same place for a scan, which from GTIDs makes the server read its file from the start.</summary>
+    public BinlogPosition ByOffset => Offset > uint.MaxValue ? this : this with { Gtids = null };
+
     /// <exception cref="FormatException">The offset is no position.</exception>
     public static BinlogPosition Parse(JsonObject offset)
     {

@@ -42,6 +42,8 @@ internal sealed class Server : IAsyncDisposable
 
     public bool IsReadOnly => Setting("read_only") != "OFF";
 
+    public string StatusSql => IsMariaDb || !IsAtLeast(8, 2) ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS";
+
     /// <summary>What distinguishes this server's binlog from that of its replicas.</summary>
     public string Identity => IsMariaDb ? Setting("server_id") : Setting("server_uuid");
 
@@ -105,14 +107,10 @@ internal sealed class Server : IAsyncDisposable
     public async Task<ServerConnection> ConnectAsync(CancellationToken cancellation) =>
         (await ConnectAsync(Context, Endpoint, cancellation)).Session;
 
-    /// <summary>The columns of SHOW BINARY LOG STATUS, which older servers know by another name.</summary>
-    public async Task<string?[]> StatusAsync(CancellationToken cancellation)
-    {
-        var isOld = IsMariaDb || !IsAtLeast(8, 2);
-        return (await QueryAsync(isOld ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS", cancellation))
-            .FirstOrDefault() ?? throw new ConnectorException(
-                "the server writes no binlog", "add log_bin to the server's configuration and restart it");
-    }
+    /// <summary>The columns of <see cref="StatusSql"/>.</summary>
+    public async Task<string?[]> StatusAsync(CancellationToken cancellation) =>
+        (await QueryAsync(StatusSql, cancellation)).FirstOrDefault() ?? throw new ConnectorException(
+            "the server writes no binlog", "add log_bin to the server's configuration and restart it");
 
     /// <summary>The end of the binlog. Transactions just before it may not be visible to queries yet.</summary>
     public async Task<BinlogPosition> EndAsync(CancellationToken cancellation)
@@ -166,6 +164,21 @@ internal sealed class Server : IAsyncDisposable
                 yield return next;
         }
         while (await stream.WaitAsync(cancellation));
+    }
+
+    /// <summary>Finds the place in the binlog before the first transaction that a set lacks.</summary>
+    /// <param name="from">Where the search begins, at or before that transaction.</param>
+    public async Task<BinlogPosition> LocateAsync(string gtids, BinlogPosition from, CancellationToken cancellation)
+    {
+        var executed = GtidSet.Parse(gtids);
+        var (file, offset) = (from.File, from.Offset);
+        await foreach (var next in ScanAsync(from, cancellation))
+        {
+            if (next is { Kind: EventKind.Gtid, Gtid: { } gtid } && !executed.Contains(gtid))
+                return At(next.File, next.Start, gtids);
+            (file, offset) = (next.File, next.End);
+        }
+        return At(file, offset, gtids);
     }
 
     /// <summary>Parses a Query event. Returns its text too.</summary>

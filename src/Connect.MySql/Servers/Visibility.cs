@@ -9,8 +9,10 @@ namespace Millrace.Connect.MySql.Servers;
 /// </summary>
 internal static class Visibility
 {
+    public const string OwnedGtids = "SELECT @@GLOBAL.gtid_owned";
+    public const string AnonymousCommits = "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'";
+
     private const string SnapshotStatus = "SHOW SESSION STATUS LIKE 'binlog_snapshot_%'";
-    private const string AnonymousCommits = "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
@@ -33,13 +35,31 @@ internal static class Visibility
 
     /// <summary>Whether every transaction in MySQL's binlog has finished its commit.</summary>
     public static async Task<bool> IsQuietAsync(Server server, CancellationToken cancellation) =>
-        await server.ScalarAsync("SELECT @@GLOBAL.gtid_owned", cancellation) is ""
+        await server.ScalarAsync(OwnedGtids, cancellation) is ""
         && await server.QueryAsync(AnonymousCommits, cancellation) is [[_, "0"]];
 
-    /// <summary>MariaDB's position of a session's consistent snapshot, or of the last commit outside one.</summary>
-    public static async Task<(string File, long Offset)> SnapshotOfAsync(
-        ServerConnection session, CancellationToken cancellation) =>
-        SnapshotOf(await session.QueryAsync(SnapshotStatus, cancellation));
+    /// <summary>
+    /// MariaDB's positions of sessions' consistent snapshots. While any other session runs SHOW STATUS, the server can
+    /// report that one's position. So the sessions take turns, and each repeats its query until the results agree.
+    /// </summary>
+    public static async Task<List<(string File, long Offset)>> SnapshotsOfAsync(
+        IEnumerable<ServerConnection> sessions, CancellationToken cancellation)
+    {
+        const int EqualResults = 4;
+        var places = new List<(string File, long Offset)>();
+        foreach (var session in sessions)
+        {
+            var last = (File: "", Offset: 0L);
+            for (var equal = 0; equal < EqualResults;)
+            {
+                var place = SnapshotOf(await session.QueryAsync(SnapshotStatus, cancellation));
+                equal = place == last ? equal + 1 : 1;
+                last = place;
+            }
+            places.Add(last);
+        }
+        return places;
+    }
 
     private static (string File, long Offset) SnapshotOf(List<string?[]> status)
     {

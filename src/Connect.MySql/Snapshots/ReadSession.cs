@@ -10,6 +10,7 @@ namespace Millrace.Connect.MySql.Snapshots;
 /// </summary>
 internal sealed class ReadSession : IAsyncDisposable
 {
+    private const string StartSnapshot = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(15);
 
     private readonly SemaphoreSlim _turn = new(1);
@@ -42,11 +43,16 @@ internal sealed class ReadSession : IAsyncDisposable
     /// <summary>Starts the snapshot that all later reads see.</summary>
     public async Task StartSnapshotAsync(CancellationToken cancellation)
     {
-        if (_isSnapshot)
-            await Connection.QueryAsync("ROLLBACK", cancellation);
-        _isSnapshot = true;
-        await Connection.QueryAsync("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ", cancellation);
-        await Connection.QueryAsync("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY", cancellation);
+        await PrepareSnapshotAsync(cancellation);
+        await Connection.QueryAsync(StartSnapshot, cancellation);
+    }
+
+    /// <summary>Starts the snapshot between queries, without a round trip in between. Returns their rows.</summary>
+    public async Task<List<string?[]>> StartSnapshotAsync(
+        string[] before, string[] after, CancellationToken cancellation)
+    {
+        await PrepareSnapshotAsync(cancellation);
+        return await Connection.QueryTogetherAsync([.. before, StartSnapshot, .. after], cancellation);
     }
 
     public async Task<ReadSession> AcquireAsync(CancellationToken cancellation)
@@ -106,5 +112,12 @@ internal sealed class ReadSession : IAsyncDisposable
             await Connection.DisposeAsync();
         IsBroken = true;
         _turn.Dispose();
+    }
+
+    private async Task PrepareSnapshotAsync(CancellationToken cancellation)
+    {
+        await Connection.QueryAsync(
+            _isSnapshot ? "ROLLBACK" : "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", cancellation);
+        _isSnapshot = true;
     }
 }

@@ -1,7 +1,8 @@
-using Millrace.Connect.MySql.Config;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
-using Millrace.Connect.MySql.Sessions.Io;
 
 namespace Millrace.Connect.MySql.Snapshots;
 
@@ -9,38 +10,53 @@ namespace Millrace.Connect.MySql.Snapshots;
 /// Starts the readers' transactions at one known position of the binlog. A lock is taken only if commits keep coming
 /// while they start, and released at once. MariaDB reports each snapshot's position, so one reader never needs it.
 /// </summary>
-/// <param name="captured">The tables to lock if the user may not lock the server.</param>
 internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> captured)
 {
     private const int Attempts = 5;
-    private const int LockTimeout = 1205;
-    private const string AllowLock = "grant RELOAD, and use snapshot.locking.mode=minimal";
+
+    private readonly SnapshotLock _lock = new(server, captured);
 
     /// <summary>A position after all that the sessions see, if they may see more than their position.</summary>
     public BinlogPosition? OverlapEnd { get; private set; }
 
-    /// <summary>Returns the position, and how many of the sessions are at it.</summary>
-    public async Task<(BinlogPosition Position, int Sessions)> StartAsync(
+    private string AllowLock =>
+        "grant LOCK TABLES to the source's user" + (_lock.HasChosenMode ? ", and remove snapshot.locking.mode" : "");
+
+    public async Task<StartedReaders> StartAsync(IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
+    {
+        var started = await TryWithoutLockAsync(sessions, cancellation)
+            ?? await StartUnderWritesAsync(sessions, cancellation);
+        return !server.IsMariaDb ? started
+            : started with { Position = await WithGtidsAsync(started.Position, cancellation) };
+    }
+
+    private async Task<StartedReaders?> TryWithoutLockAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
             if (!server.IsMariaDb && await TryQuietAsync(sessions, cancellation) is { } quiet)
-                return (quiet, sessions.Count);
+                return new StartedReaders(quiet, sessions);
             if (server.IsMariaDb && await StartOnMariaDbAsync(sessions, cancellation) is var start
-                && start.Sessions == sessions.Count)
-                return (await WithGtidsAsync(start.Position, cancellation), start.Sessions);
+                && start.Sessions.Count == sessions.Count)
+                return start;
         }
-        var locker = await LockAsync(cancellation);
-        (BinlogPosition Position, int Sessions) locked;
-        await using (locker)
-        {
-            locked = server.IsMariaDb ? await StartOnMariaDbAsync(sessions, cancellation)
-                : (await StartOnMySqlAsync(sessions, locker is not null, cancellation), sessions.Count);
-            if (locker is not null)
-                await locker.QueryAsync("UNLOCK TABLES", cancellation); // Fails if the lock was lost meanwhile.
-        }
-        return server.IsMariaDb ? (await WithGtidsAsync(locked.Position, cancellation), locked.Sessions) : locked;
+        return _lock.HasChosenMode ? null : await new LockFreeStart(server).TryAsync(sessions, cancellation);
+    }
+
+    private async Task<StartedReaders> StartUnderWritesAsync(
+        IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
+    {
+        // A pipeline can apply a change twice if its table has a key.
+        var isOfPipeline = JournalProperties.HasJournal(server.Context.Config.All);
+        var needsLock = _lock.HasChosenMode
+            || (!server.IsMariaDb && (!isOfPipeline || await KeylessAsync(captured, cancellation) is [_, ..]));
+        await using var locker = needsLock ? await _lock.TakeAsync(cancellation) : null;
+        var started = server.IsMariaDb ? await StartOnMariaDbAsync(sessions, cancellation)
+            : new StartedReaders(await StartOnMySqlAsync(sessions, locker is not null, cancellation), sessions);
+        if (locker is not null)
+            await locker.QueryAsync("UNLOCK TABLES", cancellation); // Fails if the lock was lost meanwhile.
+        return started;
     }
 
     /// <summary>Returns MySQL's position if no commit is in progress or begins while the readers start.</summary>
@@ -54,12 +70,13 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         return await server.EndAsync(cancellation) is var after && before.Covers(after) ? after : null;
     }
 
-    private async Task<(BinlogPosition Position, int Sessions)> StartOnMariaDbAsync(
+    private async Task<StartedReaders> StartOnMariaDbAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
-        var places = await Task.WhenAll(sessions.Select(it => Visibility.SnapshotOfAsync(it.Connection, cancellation)));
-        return (server.At(places[0].File, places[0].Offset, null), places.TakeWhile(it => it == places[0]).Count());
+        var places = await Visibility.SnapshotsOfAsync(sessions.Select(it => it.Connection), cancellation);
+        return new StartedReaders(
+            server.At(places[0].File, places[0].Offset, null), [.. sessions.Where((_, i) => places[i] == places[0])]);
     }
 
     private async Task<BinlogPosition> WithGtidsAsync(BinlogPosition position, CancellationToken cancellation)
@@ -86,7 +103,18 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
         if (isLocked)
             return position;
-        OverlapEnd = await server.EndAsync(cancellation);
+        var end = await server.EndAsync(cancellation);
+
+        // The binlog's end is after the commits in progress, which its GTIDs and the readers may lack.
+        if (position.Gtids is { } visible)
+            position = await server.LocateAsync($"{visible}", position, cancellation);
+        var changed = await ChangedAsync(position, end, cancellation);
+        if (changed.Count == 0)
+            return position;
+        if (!_lock.HasChosenMode && await KeylessAsync(changed, cancellation) is [_, ..] keyless)
+            throw new TimeoutException("MySQL has no moment without commits, so these tables without a key need a "
+                + $"lock to get no row twice: {NameList.Of(keyless.ConvertAll(it => $"{it}"))}. Fix: {AllowLock}");
+        OverlapEnd = end;
         var overlap = new Finding("snapshot_overlap", "the snapshot began without a lock, so the changes from "
             + $"{position} to {OverlapEnd} may be both in its rows and in the stream",
             AllowLock);
@@ -94,58 +122,28 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         return position;
     }
 
-    /// <summary>
-    /// Returns a session that holds a lock; null if none is allowed. A waiting lock blocks writers too, so it waits for
-    /// a second at a time and pauses in between.
-    /// </summary>
-    private async Task<ServerConnection?> LockAsync(CancellationToken cancellation)
+    /// <summary>The captured tables that the transactions between two positions may have changed.</summary>
+    private async Task<IReadOnlyCollection<TableName>> ChangedAsync(
+        BinlogPosition from, BinlogPosition to, CancellationToken cancellation)
     {
-        var config = server.Context.Config;
-        if (config[MySqlProperties.SnapshotLockingMode] == "none" || captured.Count == 0)
-            return null;
-        var session = await server.ConnectAsync(cancellation);
-        var isHeld = false;
-        try
+        var changed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        await foreach (var next in server.ScanAsync(from.ByOffset, cancellation))
         {
-            // The server itself must release the lock if this connection freezes.
-            await session.QueryAsync("SET SESSION lock_wait_timeout=1, wait_timeout=30", cancellation);
-            var deadline = Environment.TickCount64 + config[MySqlProperties.SnapshotLockTimeoutMs];
-            while (true)
-            {
-                try
-                {
-                    isHeld = await TryAsync(session, "FLUSH TABLES WITH READ LOCK", cancellation) || await TryAsync(
-                        session, $"LOCK TABLES {string.Join(", ", captured.Select(it => $"{it.Quoted()} READ"))}",
-                        cancellation);
-                    return isHeld ? session : null;
-                }
-                catch (MySqlServerException e) when (e.Code == LockTimeout)
-                {
-                    if (Environment.TickCount64 >= deadline)
-                        return server.IsMariaDb ? null : throw new TimeoutException("a long statement keeps the "
-                            + "snapshot from getting its lock; end it, or use snapshot.locking.mode=none", e);
-                    await Task.Delay(TimeSpan.FromSeconds(1), cancellation);
-                }
-            }
+            if (!to.IsAtOrAfter(next.File, next.End))
+                break;
+            if (next.Kind == EventKind.Query && next.Sql.Span.StartsWith("XA COMMIT "u8))
+                return captured; // Its rows are earlier in the binlog.
+            if (next.Kind == EventKind.TableMap)
+                changed.Add($"{new TableName(next.Table.Database, next.Table.Name)}");
         }
-        finally
-        {
-            if (!isHeld)
-                await session.DisposeAsync();
-        }
+        return [.. captured.Where(table => changed.Contains($"{table}"))];
     }
 
-    /// <summary>Returns false if the user lacks the privilege.</summary>
-    private static async Task<bool> TryAsync(ServerConnection session, string sql, CancellationToken cancellation)
+    /// <summary>The server also reports PRI for the unique key that takes the place of a primary key.</summary>
+    private async Task<List<TableName>> KeylessAsync(IEnumerable<TableName> tables, CancellationToken cancellation)
     {
-        try
-        {
-            await session.QueryAsync(sql, cancellation);
-            return true;
-        }
-        catch (MySqlServerException e) when (e.Code is 1044 or 1045 or 1142 or 1227)
-        {
-            return false;
-        }
+        var keyed = await server.QueryAsync(
+            "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.COLUMNS WHERE COLUMN_KEY = 'PRI'", cancellation);
+        return [.. tables.Except(keyed.Select(row => new TableName(row[0]!, row[1]!)))];
     }
 }

@@ -26,7 +26,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
     private BinlogPosition _position = null!;
     private BinlogPosition? _overlapEnd;
     private RenamedTables? _renamed;
-    private int _usable;
+    private IReadOnlyList<ReadSession> _usable = [];
     private bool _hasRows;
 
     public LogPosition Position => _position;
@@ -52,7 +52,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         for (var attempt = 1; attempt <= Attempts; attempt++)
         {
             var start = new SnapshotStart(_server, captured);
-            (_position, _usable) = _sessions.Count == 0 ? (await _server.EndAsync(cancellation), 0)
+            (_position, _usable) = _sessions.Count == 0 ? new StartedReaders(await _server.EndAsync(cancellation), [])
                 : await start.StartAsync(_sessions, cancellation);
             _overlapEnd = start.OverlapEnd;
             _catalog = _definitions.NewCatalog();
@@ -142,7 +142,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
     {
         var named = _definitions.Statements.Keys
             .Where(name => sql.Contains(name.Quoted(), StringComparison.Ordinal)).ToList();
-        var session = await _sessions[reader % _usable].AcquireAsync(cancellation);
+        var session = await _usable[reader % _usable.Count].AcquireAsync(cancellation);
         var isUsable = false;
         try
         {
@@ -213,7 +213,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         int reader, TableQuery query, string suffix, CancellationToken cancellation)
     {
         var definition = Definition(query.Table);
-        var session = await _sessions[reader % _usable].AcquireAsync(cancellation);
+        var session = await _usable[reader % _usable.Count].AcquireAsync(cancellation);
         _locks.Reading(session, definition.Name);
         return await TableReader.OpenAsync(session, schemas, query, IsUnchangedAsync, suffix, cancellation);
 

@@ -29,7 +29,7 @@ internal static class TableCaveats
     public static Finding OfOverlap(IEnumerable<string> names) => Hint("keyless_overlap",
         "the copy began under writes and without a lock, so these tables without a key may get a row twice: "
         + NameList.Of(names),
-        "grant RELOAD or LOCK TABLES to the source's user, and run the command pipeline verify with --repair");
+        "grant LOCK TABLES to the source's user, and run the command pipeline verify with --repair");
 
     public static Finding OfSystem(string keeper, IEnumerable<string> names) => Hint("system_tables",
         $"these tables belong to {keeper}, and are left out: {NameList.Of(names)}",

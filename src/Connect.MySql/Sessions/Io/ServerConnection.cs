@@ -13,6 +13,7 @@ internal sealed class ServerConnection : IAsyncDisposable
     public const byte NullValue = 0xFB;
     private const byte QuitCommand = 1;
     private const byte QueryCommand = 3;
+    private const byte SetOptionCommand = 0x1B;
     private const int MaxLoginMessage = 64 * 1024;
 
     private readonly Socket _socket;
@@ -96,37 +97,40 @@ internal sealed class ServerConnection : IAsyncDisposable
     public async Task<(List<ResultColumn> Columns, List<string?[]> Rows)> QueryWithColumnsAsync(
         string sql, CancellationToken cancellation)
     {
-        List<string?[]> rows = [];
         var columns = await StartQueryAsync(sql, cancellation);
-        do
+        return (columns, await ReadRowsAsync(cancellation));
+    }
+
+    /// <summary>
+    /// Sends statements in one message, and returns the rows of all. The session accepts such a message only during
+    /// this call, so that a user's condition cannot add a statement.
+    /// </summary>
+    public async Task<List<string?[]>> QueryTogetherAsync(string[] statements, CancellationToken cancellation)
+    {
+        await AllowSeveralAsync(true, cancellation);
+        try
         {
-            while (TryReadRow(out var row))
-                rows.Add(Strings(row.Span));
+            var rows = await QueryAsync(string.Join("; ", statements), cancellation);
+            for (var read = 1; read < statements.Length; read++)
+            {
+                _isBusy = true;
+                await ReadColumnsAsync(cancellation);
+                rows.AddRange(await ReadRowsAsync(cancellation));
+            }
+            return rows;
         }
-        while (await WaitForRowsAsync(cancellation));
-        return (columns, rows);
+        finally
+        {
+            if (!_isBusy)
+                await AllowSeveralAsync(false, cancellation);
+        }
     }
 
     /// <summary>Sends a statement and returns its columns. All of its rows must be read before the next one.</summary>
     public async Task<List<ResultColumn>> StartQueryAsync(string sql, CancellationToken cancellation)
     {
         await CommandAsync((byte[])[QueryCommand, .. Encoding.UTF8.GetBytes(sql)], cancellation);
-        try
-        {
-            _columns = (int)new ByteReader((await Channel.ReadAsync(cancellation)).Span).Packed();
-            List<ResultColumn> columns = [];
-            while (columns.Count < _columns)
-                columns.Add(ResultColumn.Parse((await Channel.ReadAsync(cancellation)).Span));
-            if (_columns > 0)
-                await Channel.ReadAsync(cancellation); // the EOF packet after them
-            _isBusy = _hasRows = _columns > 0;
-            return columns;
-        }
-        catch (MySqlServerException)
-        {
-            _isBusy = false;
-            throw;
-        }
+        return await ReadColumnsAsync(cancellation);
     }
 
     /// <summary>Sends a command. The connection is busy until the end of a query's rows.</summary>
@@ -185,6 +189,48 @@ internal sealed class ServerConnection : IAsyncDisposable
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
         return socket.ConnectAsync(endpoint.Host, endpoint.Port, cancellation);
+    }
+
+    private async Task AllowSeveralAsync(bool isAllowed, CancellationToken cancellation)
+    {
+        await CommandAsync((byte[])[SetOptionCommand, isAllowed ? (byte)0 : (byte)1, 0], cancellation);
+        ReadOnlyMemory<byte> response;
+        while (!Channel.TryRead(out response))
+            await Channel.FillAsync(cancellation);
+        _isBusy = false;
+        MySqlServerException.ThrowIfError(response.Span);
+    }
+
+    private async Task<List<ResultColumn>> ReadColumnsAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            _columns = (int)new ByteReader((await Channel.ReadAsync(cancellation)).Span).Packed();
+            List<ResultColumn> columns = [];
+            while (columns.Count < _columns)
+                columns.Add(ResultColumn.Parse((await Channel.ReadAsync(cancellation)).Span));
+            if (_columns > 0)
+                await Channel.ReadAsync(cancellation); // the EOF packet after them
+            _isBusy = _hasRows = _columns > 0;
+            return columns;
+        }
+        catch (MySqlServerException)
+        {
+            _isBusy = false;
+            throw;
+        }
+    }
+
+    private async Task<List<string?[]>> ReadRowsAsync(CancellationToken cancellation)
+    {
+        List<string?[]> rows = [];
+        do
+        {
+            while (TryReadRow(out var row))
+                rows.Add(Strings(row.Span));
+        }
+        while (await WaitForRowsAsync(cancellation));
+        return rows;
     }
 
     private string?[] Strings(ReadOnlySpan<byte> row)
