@@ -1,5 +1,7 @@
+using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -44,8 +46,9 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
             KeyMode.RecordHeader => record.Headers.Reverse().DistinctBy(header => header.Name).Reverse().Select(
                 header => new RecordField(header.Name, header.Schema,
                     r => r.Headers.LastOrDefault(other => other.Name == header.Name)?.Value ?? default)),
-            KeyMode.RecordValue => Members(record, r => r.Row ?? r.Before),
-            _ when record.Key.IsNull || record.Key.Struct is not null => Members(record, r => r.Key.Struct),
+            KeyMode.RecordValue => Members(record, r => r.Row ?? r.Before).Select(Exact),
+            _ when record.Key.IsNull || record.Key.Struct is not null =>
+                Members(record, r => r.Key.Struct).Select(field => settings.TransformsKeys ? field : Exact(field)),
             _ => names is [var only] ? [new(only, record.KeySchema ?? Schema.String, r => r.Key)]
                 : throw new SinkRecordException("the record's key is not a struct, so "
                     + $"{settings.KeyFieldsProperty} must name one column for it", record: record),
@@ -108,6 +111,17 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
             parts[i] = keys[i].Read(record);
         return Value.OfItems(parts);
     }
+
+    /// <summary>The source's text of a field whose type does not hold its value, such as a zero date.</summary>
+    public static Value? VerbatimOf(SinkRecord record, string field) =>
+        record.Raw.Header(ChangeReader.VerbatimHeader) is { } header
+        && ChangeReader.VerbatimFields(header).TryGetValue(field, out var text)
+            ? Value.OfVerbatim(Encoding.UTF8.GetBytes(text)) : (Value?)null;
+
+    /// <summary>A record's key has only a stand-in for such a value, which other rows' keys may have too.</summary>
+    private static RecordField Exact(RecordField key) =>
+        key.Type.Kind is LogicalKind.Integer or LogicalKind.String or LogicalKind.Uuid ? key
+        : key with { Read = record => VerbatimOf(record, key.Name) ?? key.Read(record) };
 
     private static bool IsEpoch(Value value) => value.Kind == DataKind.Integer ? value.AsInt64 == 0
         : value.Kind == DataKind.String && Temporal.TryParse(value.Utf8.Span, out var time)

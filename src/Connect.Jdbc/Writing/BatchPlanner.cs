@@ -77,7 +77,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
                 continue;
             var operation = HasOnlyNewRows && applied == Operation.Upsert ? Operation.Insert
                 : applied ?? Operation.Delete;
-            if (await tables.BindAsync(record, operation, cancellation) is not { } layout)
+            if (await tables.BindAsync(record, operation, cancellation) is not { } layout
+                || (operation == Operation.Delete && CannotHaveKey(layout, record)))
                 continue;
             if (_settings.Keys == KeyMode.RecordValue && record.IsOfDeletedRow
                 && applied is not (null or Operation.Insert))
@@ -129,6 +130,18 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             {
                 Remedy = $"{database.ReactionsRemedy},",
             };
+    }
+
+    /// <summary>Only MySQL's dates can be zero or invalid. A row filter passes the deletes of such rows too.</summary>
+    private bool CannotHaveKey(Layout layout, SinkRecord delete)
+    {
+        for (var i = 0; _settings.Url.Product != Product.MySql && i < layout.Keys.Count; i++)
+        {
+            if (layout.Columns[i].Logical.IsTemporal
+                && layout.Keys[i].Read(delete).Verbatim is [_, _, _, _, '-', _, _, '-', ..])
+                return true;
+        }
+        return false;
     }
 
     private bool BeginsKeyChange(SinkRecord record) => UnchangedValues.BeginsKeyChange(record)

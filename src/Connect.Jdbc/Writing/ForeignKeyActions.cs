@@ -143,8 +143,11 @@ internal sealed class ForeignKeyActions(Database database, Tables tables)
             {
                 var at = Array.FindIndex(row.Layout.Columns, column => column.Name == parent);
                 var name = at < 0 ? null : row.Layout.Fields[at].Name;
-                if (name is not null && old.Record.Before is { } before && before[name] != row.Record.Row![name]
-                    && changed?.Contains(at) != true)
+                if (name is null || old.Record.Before is not { } before || changed?.Contains(at) == true)
+                    continue;
+                var isKey = at < row.Layout.Keys.Count;
+                var was = (isKey ? RecordField.VerbatimOf(old.Record, name) : null) ?? before[name];
+                if (was != row.Record.Row![name])
                     (changed ??= []).Add(at);
             }
         }

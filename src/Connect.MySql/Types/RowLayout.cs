@@ -12,9 +12,10 @@ namespace Millrace.Connect.MySql.Types;
 internal sealed class RowLayout(
     ColumnReader[] columns, Charsets charsets, Func<int, bool>? isSelected = null, ResultReader?[]? results = null)
 {
-    /// <summary>Makes a session return values as they are stored, and lets it read for long.</summary>
-    public const string SessionSetup = "SET time_zone = '+00:00', character_set_results = NULL, sql_mode = '', "
-        + "sql_select_limit = 18446744073709551615, net_write_timeout = 3600"
+    /// <summary>Makes a session return values as they are stored, and lets it read for long. Any stored date can
+    /// be the bound of a range.</summary>
+    public const string SessionSetup = "SET time_zone = '+00:00', character_set_results = NULL, "
+        + "sql_mode = 'ALLOW_INVALID_DATES', sql_select_limit = 18446744073709551615, net_write_timeout = 3600"
         + " /*!50708 , max_execution_time = 0 */ /*M! , max_statement_time = 0 */";
 
     private const byte SelectedNull = 0xFB;

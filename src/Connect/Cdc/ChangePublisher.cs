@@ -123,9 +123,12 @@ internal sealed class ChangePublisher
                 headers = _notes.AddTo(headers, table, change, _output.IsInexact);
             if (_output.IsInexact && change.BeforeKind == BeforeKind.Full)
                 headers = _notes.AddOfOldRow(headers, table, change);
+            if (change.Operation != Operation.Delete || !isKeyKnown)
+                return SendAsync(table.Topic, key, value, headers, cancellation);
+            var ofTombstone = _notes.AddOfOldKey(_context, table, change, _output.IsInexact);
+            headers = _notes.AddOfOldKey(headers, table, change, _output.IsInexact);
             var written = SendAsync(table.Topic, key, value, headers, cancellation);
-            return change.Operation == Operation.Delete && _tombstones && isKeyKnown
-                ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
+            return _tombstones ? TombstoneAsync(written, table.Topic, key, ofTombstone, cancellation) : written;
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
@@ -173,10 +176,11 @@ internal sealed class ChangePublisher
         return SendOtherAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
-    private async ValueTask TombstoneAsync(ValueTask before, string topic, Payload key, CancellationToken cancellation)
+    private async ValueTask TombstoneAsync(
+        ValueTask before, string topic, Payload key, RecordHeader[] headers, CancellationToken cancellation)
     {
         await before;
-        await SendAsync(topic, key, default, _context, cancellation);
+        await SendAsync(topic, key, default, headers, cancellation);
     }
 
     /// <summary>
@@ -198,6 +202,7 @@ internal sealed class ChangePublisher
         }
         var create = Skips(Operation.Create) ? default : EventOf(table, change, Operation.Create, position);
         toOld = _notes.AddTo(change.IsUnchecked ? [Unchecked, .. toOld] : toOld, table, change, _output.IsInexact);
+        toNew = _notes.AddOfOldKey(toNew, table, change, _output.IsInexact);
         return SendBothAsync();
 
         async ValueTask SendBothAsync()

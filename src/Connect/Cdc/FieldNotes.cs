@@ -39,15 +39,20 @@ internal sealed class FieldNotes(ConnectorConfig config)
             headers = [.. headers, Header(ChangeReader.UnchangedHeader)];
         if (change.MayPrecedeRow)
             headers = [.. headers, RecordHeader.Text(Migration.EarlyHeader, "true")];
-        if (_isExact && isInexact && ListVerbatim(table, change, ofOldRow: false))
+        if (_isExact && isInexact && ListVerbatim(table, table.Columns, change, ofOldRow: false))
             headers = [.. headers, Header(ChangeReader.VerbatimHeader)];
         return headers;
     }
 
     /// <summary>Without a key, a pipeline's target finds the changed row by all of its old values.</summary>
     public RecordHeader[] AddOfOldRow(RecordHeader[] headers, TableSchema table, RowChange change) =>
-        _hasJournal && _isExact && table.Keys.Count == 0 && ListVerbatim(table, change, ofOldRow: true)
+        _hasJournal && _isExact && table.Keys.Count == 0 && ListVerbatim(table, table.Columns, change, ofOldRow: true)
             ? [.. headers, Header(ChangeReader.OldVerbatimHeader)] : headers;
+
+    /// <summary>A delete and its tombstone name their row by its key, which must be as exact as the row's.</summary>
+    public RecordHeader[] AddOfOldKey(RecordHeader[] headers, TableSchema table, RowChange change, bool isInexact) =>
+        _isExact && isInexact && ListVerbatim(table, table.Keys, change, ofOldRow: true)
+            ? [.. headers, Header(ChangeReader.VerbatimHeader)] : headers;
 
     private RecordHeader Header(string name) => RecordHeader.Text(name, Encoding.UTF8.GetString(_header.Written));
 
@@ -69,10 +74,10 @@ internal sealed class FieldNotes(ConnectorConfig config)
     }
 
     /// <summary>Writes a JSON object of field names and texts. Returns false if there are none.</summary>
-    private bool ListVerbatim(TableSchema table, RowChange change, bool ofOldRow)
+    private bool ListVerbatim(TableSchema table, IEnumerable<TableColumn> columns, RowChange change, bool ofOldRow)
     {
         _header.Clear();
-        foreach (var column in table.Columns.Where(column => column.Constant is null))
+        foreach (var column in columns.Where(column => column.Constant is null))
         {
             var row = ofOldRow ? change.Before : change.RowWithNewValue(column.Index);
             if (row.Kind(column.Index) != ValueKind.Text)

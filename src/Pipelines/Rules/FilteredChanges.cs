@@ -111,6 +111,10 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
         envelope.WriteJson(_output);
         _output.Raw((byte)'}');
         var prefix = update.ValueBytes.Prefix ?? _json.PrefixOf(update.ValueBytes.Own.Span);
-        return update with { ValueBytes = new RecordBytes(_output.ToArray(), prefix), Headers = [] };
+        return update with
+        {
+            ValueBytes = new RecordBytes(_output.ToArray(), prefix),
+            Headers = [.. update.Headers.Where(it => it.Key == ChangeReader.VerbatimHeader)], // for the key's fields
+        };
     }
 }

@@ -19,7 +19,7 @@ public sealed class ChangeReader
     public const string UnchangedHeader = "__millrace.unchanged";
 
     /// <summary>The header with a JSON object of the fields whose type does not hold their value, and its text.
-    /// </summary>
+    /// A delete and its tombstone have it for the fields of their key.</summary>
     public const string VerbatimHeader = "__millrace.verbatim";
 
     /// <summary>The same for the old row, in a pipeline's events of a table without a key.</summary>

@@ -108,6 +108,63 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
         Assert.Equal(await pipeline.Source.LinesAsync(Query), await pipeline.Target.LinesAsync(Query));
     }
 
+    /// <summary>All of these dates have the record key of 1970-01-01.</summary>
+    [Theory]
+    [InlineData("mysql")]
+    [InlineData("mariadb")]
+    public async Task ZeroAndInvalidDatesInKeysAreExact(string product)
+    {
+        const string Mode = "SET sql_mode = 'ALLOW_INVALID_DATES';";
+        const string Dates = "('0000-00-00'), ('2020-00-00'), ('2020-05-00'), ('2020-02-31'), ('1970-01-01')";
+        string[] tables = ["days", "times", "stamps"];
+        await using var pipeline = await NewAsync(product, product, $"""
+            {Mode} CREATE TABLE days (at date PRIMARY KEY, v int DEFAULT 0);
+            CREATE TABLE times (n int DEFAULT 1, at datetime(3), v int DEFAULT 0, PRIMARY KEY (n, at));
+            CREATE TABLE stamps (n int, at timestamp NOT NULL DEFAULT 0, v int DEFAULT 0, PRIMARY KEY (at, n));
+            CREATE TABLE child (at date PRIMARY KEY,
+              FOREIGN KEY (at) REFERENCES days (at) ON DELETE CASCADE ON UPDATE CASCADE);
+            INSERT days (at) VALUES {Dates}; INSERT times (at) VALUES {Dates}; INSERT child VALUES {Dates};
+            INSERT stamps (n) VALUES (1), (2), (3)
+            """);
+        await pipeline.ReplicateAsync();
+        await RequireEqualAsync();
+        await pipeline.Source.RunAsync($"""
+            {Mode} UPDATE days SET v = MONTH(at) + 1; UPDATE times SET v = MONTH(at) + 1; UPDATE stamps SET v = n;
+            DELETE FROM days WHERE at = '0000-00-00'; DELETE FROM times WHERE v = 3; DELETE FROM stamps WHERE n = 1;
+            UPDATE days SET at = '2021-00-00' WHERE v = 6; UPDATE times SET at = '2021-00-00' WHERE v = 6;
+            UPDATE days SET at = '0000-00-00' WHERE v = 2; UPDATE days SET at = '1970-01-01' WHERE v = 3;
+            UPDATE stamps SET at = '2020-01-01' WHERE n = 2; INSERT stamps (n) VALUES (4)
+            """);
+        await RequireEqualAsync();
+
+        await pipeline.Target.RunAsync($"{Mode} UPDATE stamps SET v = 9; DELETE FROM times WHERE v = 1; "
+            + "INSERT days VALUES ('1999-02-30', 0)");
+        await pipeline.CommandAsync(1, "verify");
+        await pipeline.CommandAsync(0, "verify", "--repair");
+        await RequireEqualAsync();
+
+        async Task RequireEqualAsync()
+        {
+            await pipeline.CommandAsync(0, "verify");
+            var rows = string.Concat(tables.Select(it => $"SELECT CONCAT('{it} ', at, ' ', v) FROM {it} UNION ALL "))
+                + "SELECT CONCAT('child ', at) FROM child";
+            Assert.Equal(await pipeline.Source.LinesAsync(rows), await pipeline.Target.LinesAsync(rows));
+        }
+    }
+
+    [Theory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    public async Task ZeroDateOutsideAFilterLeavesTheRowOf1970Alone(string to)
+    {
+        await using var pipeline = await NewAsync("mariadb", to,
+            "CREATE TABLE days (at date PRIMARY KEY, v int); INSERT days VALUES ('1970-01-01', 1), ('0000-00-00', 7)");
+        await pipeline.ReplicateAsync("--where", "days:v < 5");
+        await pipeline.Source.RunAsync("UPDATE days SET v = 8 WHERE v = 7", "DELETE FROM days WHERE v = 8");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.Equal(["1"], await pipeline.Target.LinesAsync("SELECT v FROM days"));
+    }
+
     [Theory]
     [InlineData("postgresql", "mysql", "--set-replica-identity")]
     [InlineData("mysql", "postgresql", "--jobs=2")]

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.MySql;
+using Millrace.Connect.MySql.Servers;
 using Millrace.Integration.Capture;
 using Millrace.Shared;
 
@@ -16,10 +17,14 @@ public abstract partial class BinlogContract
     [InlineData("id varbinary(9)", "unhex(lpad(hex(i * 4), 2, 0))")]
     [InlineData("id bigint unsigned", "18446744073709551615 - i")]
     [InlineData("id enum('z', 'a', 'm')", "1 + i % 3")]
+    [InlineData("id date", "concat('2020-0', i DIV 15, '-', IF(i % 15, 17 + i % 15, 0))")]
+    [InlineData("id datetime(3)", "concat(elt(1 + i DIV 20, '0000-00-00', '2020-02-31', '2021-05-00'), ' 1:1:', i)")]
+    [InlineData("id timestamp DEFAULT 0", "IF(i < 40, '0000-00-00', '2020-01-01')")]
     public async Task RangesOfAKeyHoldEachRowOnce(string column, string value)
     {
-        var key = column.Contains("enum", StringComparison.Ordinal) ? "id, n" : "id";
-        await using var source = await DatabaseAsync($"CREATE TABLE t ({column}, n int, PRIMARY KEY ({key}))",
+        var key = column.Split(' ', '(')[1] is "enum" or "timestamp" ? "id, n" : "id";
+        await using var source = await DatabaseAsync("SET sql_mode = 'ALLOW_INVALID_DATES'",
+            $"CREATE TABLE t ({column}, n int, PRIMARY KEY ({key}))",
             "INSERT t WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 59) "
             + $"SELECT {value}, i FROM n");
         await using var rig = Connector(source);
@@ -153,6 +158,59 @@ public abstract partial class BinlogContract
         var records = await rig.AssertFoldsToTableAsync("t");
         if (source.IsMariaDb || privilege != "USAGE")
             Assert.Equal(records.Count, records.DistinctBy(record => record.Key).Count());
+    }
+
+    /// <summary>A view is exact if it has as many rows as the server lists inserts before its position.</summary>
+    [Fact]
+    public async Task BusyServerGivesExactViewsAndIsFlushedOnlyOnRequest()
+    {
+        await using var source = await DatabaseAsync("CREATE TABLE t (n int)", "FLUSH BINARY LOGS");
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        var flushes = await FlushesAsync();
+        using var stop = new CancellationTokenSource();
+        var writing = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => WriteAsync(stop.Token)));
+        var counts = new List<(BinlogPosition At, string? Rows)>();
+        try
+        {
+            while (counts.Count < 20)
+                await CountAsync();
+            Assert.Equal(flushes, await FlushesAsync());
+            rig.Set("snapshot.locking.mode=minimal");
+            await Poll.Until(async () =>
+            {
+                await CountAsync();
+                return await FlushesAsync() != flushes;
+            }, () => "no table is flushed");
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await writing;
+        }
+
+        var commits = (await source.SqlAsync($"SHOW BINLOG EVENTS IN '{counts[0].At.File}'"))
+            .Where(row => row[2] == "Xid").Select(row => long.Parse(row[1]!, null)).ToList();
+        Assert.All(counts, seen => Assert.Equal($"{commits.Count(start => start < seen.At.Offset)}", seen.Rows));
+
+        async Task CountAsync()
+        {
+            await using var database = await OpenAsync(source, rig);
+            await using var view = await database.OpenViewAsync(4, null, Cancellation);
+            for (var reader = 0; reader < 4; reader++)
+            {
+                var rows = await view.QueryAsync(reader, "", $"SELECT count(*) FROM {source.Database}.t", Cancellation);
+                counts.Add(((BinlogPosition)view.Position, rows[0][0]));
+            }
+        }
+
+        async Task WriteAsync(CancellationToken stopped)
+        {
+            await using var writer = await source.SessionAsync();
+            while (!stopped.IsCancellationRequested)
+                await writer.QueryAsync("INSERT t VALUES (1)", Cancellation);
+        }
+
+        async Task<string?> FlushesAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_flush'"))[0][1];
     }
 
     /// <summary>eventuate-cdc#115: a change arrived from the binlog before a query could see it.</summary>
