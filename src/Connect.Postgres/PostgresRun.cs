@@ -20,7 +20,7 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config[PostgresProperties.SlotName];
-    private readonly StartHistory _history = new() { WalLimit = new WalLimit(config) };
+    private readonly StartHistory _history = new() { WalLimit = new(config), StandbyGuard = new(config) };
     private long _gapsWhenUndefined = -1;
 
     public override SourceSession NewSession(CaptureContext context)
@@ -31,7 +31,8 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     /// <summary>The slot retains WAL also while the connector rests, and the status shows how much.</summary>
     public override Task WatchAsync(bool isResting, CancellationToken cancellation) =>
-        new SlotWatch(config, _history.WalLimit, progress, log) { IsPaused = isResting }.RunAsync(cancellation);
+        new SlotWatch(config, _history.WalLimit, _history.StandbyGuard, progress, log) { IsPaused = isResting }
+            .RunAsync(cancellation);
 
     public override async Task<Probe> OpenProbeAsync(CancellationToken cancellation)
     {

@@ -18,7 +18,8 @@ namespace Millrace.Connect.Postgres.Progress;
 /// slot retains WAL during snapshots, retries, pauses and failures too. Uses its own connection and never stops the
 /// connector.
 /// </summary>
-internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourceProgress progress, Action<Notice> log)
+internal sealed class SlotWatch(
+    ConnectorConfig config, WalLimit limit, StandbyGuard standbys, SourceProgress progress, Action<Notice> log)
 {
     private const int PollsPerCheck = 2;
 
@@ -29,6 +30,7 @@ internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourcePr
     private readonly string _slot = config[PostgresProperties.SlotName];
     private readonly CaptureWaits _waits = new(config);
     private long _polls;
+    private bool _mayHaveHeldCommits;
     private long _warnedAtBytes = long.MaxValue;
 
     /// <summary>
@@ -48,6 +50,7 @@ internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourcePr
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 progress.Watched(null); // The last sample is now stale.
+                standbys.IsWatched = false;
                 if (!IsPaused && !_endpoint.HasJournal && PostgresErrors.Fatal(e, _endpoint, _slot) is not null)
                     return;
             }
@@ -66,6 +69,8 @@ internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourcePr
         do
         {
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
+            if (slot is not null && !IsPaused)
+                await CheckStandbysAsync(sql, slot, cancellation);
             var seen = slot is null ? null
                 : new SlotState(_slot, slot, await OldTransactions.ReadAsync(sql, cancellation));
             Show(seen);
@@ -77,6 +82,23 @@ internal sealed class SlotWatch(ConnectorConfig config, WalLimit limit, SourcePr
                 progress.Estimated(table, await PostgresTables.RowsAsync(sql, table, cancellation));
         }
         while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
+    }
+
+    /// <summary>
+    /// Commits that have waited for the ended stream continue at the real standby's next report, which an idle one
+    /// sends only every ten seconds. A transaction that takes an ID gives it something to report.
+    /// </summary>
+    private async Task CheckStandbysAsync(NpgsqlConnection sql, ReplicationSlot slot, CancellationToken cancellation)
+    {
+        await using var setting = new NpgsqlCommand(SynchronousStandbys.Sql, sql);
+        standbys.Take($"{await setting.ExecuteScalarAsync(cancellation)}", slot.ServerEnd);
+        standbys.IsWatched = true;
+        if (_mayHaveHeldCommits)
+        {
+            await using var nudge = new NpgsqlCommand("SELECT txid_current() WHERE NOT pg_is_in_recovery()", sql);
+            await nudge.ExecuteNonQueryAsync(cancellation);
+        }
+        _mayHaveHeldCommits = slot.Active && standbys.Role == StandbyRole.Substitute;
     }
 
     /// <summary>Protects the source from a pipeline, and explains the capture's waits.</summary>

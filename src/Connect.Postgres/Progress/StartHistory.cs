@@ -9,6 +9,8 @@ internal sealed class StartHistory
     /// <summary>Knows whether the slot was given up.</summary>
     public required WalLimit WalLimit { get; init; }
 
+    public required StandbyGuard StandbyGuard { get; init; }
+
     /// <summary>The server may not have noticed the end of an attempt, whose sessions then keep the slot.</summary>
     public bool WasFrozen { get; set; }
 

@@ -345,6 +345,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         StatusInterval = TimeSpan.FromMilliseconds(_config[PostgresProperties.StatusUpdateIntervalMs]),
         Confirms = _config[PostgresProperties.LsnFlushMode] != "manual",
         ConfirmDelay = context.Journal is null ? UntilBackedUp() : new(() => JournalConfirmDelay),
+        Guard = history.StandbyGuard,
         NeedsWholeTransactions = history.NeedsWholeTransactions,
         Options = StreamRequest.OptionsOf(_config),
     };

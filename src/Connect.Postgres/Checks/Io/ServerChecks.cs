@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -24,7 +25,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                (SELECT count(*) FROM pg_stat_replication)::int, current_setting('max_wal_senders')::int,
                current_setting('max_slot_wal_keep_size') = '-1',
                (SELECT string_agg(format('SELECT pg_drop_replication_slot(%L);', slot_name), ' or ')
-                FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql})
+                FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql}), ({SynchronousStandbys.Sql})
         FROM pg_roles r WHERE r.rolname = current_user
         """;
 
@@ -77,6 +78,10 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
             {
                 Severity = Severity.Wait,
             };
+
+        // A connector that has run before continues by itself after the fix.
+        if (StandbyGuard.AppliesTo(config) && SynchronousStandbys.Check(facts.GetString(10), config.Name) is { } sync)
+            yield return sync.Severity == Severity.Hint || slot is null ? sync : sync with { Severity = Severity.Wait };
         if (facts.GetBoolean(7))
             yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is down its slot "
                 + "retains WAL without limit, until the disk is full",

@@ -31,8 +31,9 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly CancellationTokenSource _stop = new();
     private readonly DelayedPositions? _delayed;
+    private readonly StandbyGuard? _guard;
     private long _stored;
-    private long _aged;
+    private long _confirmed;
     private long _received;
     private bool _isServerLate;
     private Task _statusLoop = Task.CompletedTask;
@@ -49,13 +50,20 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _confirms = request.Confirms;
         _delayed = request.ConfirmDelay;
         _stored = request.Confirms ? (long)request.Start.Value : 0;
+        _confirmed = _delayed is null ? _stored : 0;
+        _guard = request.Guard;
         _received = (long)request.Start.Value;
     }
 
     /// <summary>The encoding of the text in its messages; null for UTF-8.</summary>
     public ServerEncoding? ServerEncoding => _connection.ServerEncoding;
 
-    public Lsn Confirmed => _delayed is null ? Stored : new((ulong)Volatile.Read(ref _aged));
+    private Lsn Confirmed => new((ulong)Volatile.Read(ref _confirmed));
+
+    /// <summary>Commits that wait for this stream must not wait for the delay too.</summary>
+    private DelayedPositions? Delay => _guard?.Role == StandbyRole.Required ? null : _delayed;
+
+    private ulong Limit => _guard?.Limit ?? ulong.MaxValue;
 
     private Lsn Stored => new((ulong)Volatile.Read(ref _stored));
 
@@ -69,8 +77,12 @@ internal sealed class ReplicationStream : IAsyncDisposable
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
         var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
             : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
-        if (request.ConfirmDelay is not null && await MayDelayCommitsAsync(connection, cancellation))
-            request = request with { ConfirmDelay = null };
+        if (request.Guard is { } guard)
+        {
+            guard.Take((await connection.QueryAsync(SynchronousStandbys.Sql, cancellation))[0][0] ?? "", request.Start);
+            if (guard.Refusal is { } refusal)
+                throw refusal;
+        }
         var timeout = await SilenceWatch.NegotiateTimeoutAsync(connection, cancellation);
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
@@ -150,14 +162,16 @@ internal sealed class ReplicationStream : IAsyncDisposable
     /// the reply confirms nothing. So a delayed confirmation is left out.
     /// </summary>
     public Task ReplyAsync(CancellationToken cancellation) =>
-        SendStatusAsync(_delayed is null ? Confirmed.Value : 0, wantsKeepalive: false, cancellation);
+        SendStatusAsync(Delay is null ? Confirmed.Value : 0, wantsKeepalive: false, cancellation);
 
     private async Task SendStatusAsync(ulong confirmed, bool wantsKeepalive, CancellationToken cancellation)
     {
         var message = new byte[34];
         message[0] = (byte)'r';
-        BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(1),
-            Math.Max((ulong)Volatile.Read(ref _received), Stored.Value));
+        var written = Math.Max((ulong)Volatile.Read(ref _received), Stored.Value);
+        if (confirmed != 0) // With synchronous_commit=remote_write, this position then releases commits.
+            written = Math.Max(confirmed, Math.Min(written, Limit));
+        BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(1), written);
         BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(9), confirmed);
         BinaryPrimitives.WriteUInt64BigEndian(message.AsSpan(17), confirmed);
         var now = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
@@ -182,6 +196,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
         try
         {
             using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+            if (Delay is null && _guard?.Refusal is null)
+                Volatile.Write(ref _confirmed, (long)Stored.Value);
             await SendStatusAsync(timeout.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or InvalidOperationException)
@@ -199,12 +215,6 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _stop.Dispose();
         _writing.Dispose();
     }
-
-    /// <summary>Whether the stream may count as a synchronous standby, whose confirmations commits wait for.</summary>
-    private static async Task<bool> MayDelayCommitsAsync(
-        ReplicationConnection connection, CancellationToken cancellation) =>
-        await connection.QueryAsync(
-            "SELECT current_setting('synchronous_standby_names') ~* '[*]|millrace'", cancellation) is [["t"]];
 
     /// <summary>Whether the walsender lags behind the commit. Both timestamps come from the server's clock.</summary>
     private static bool IsLate(ReadOnlySpan<byte> sent, ReadOnlySpan<byte> committed) =>
@@ -234,8 +244,14 @@ internal sealed class ReplicationStream : IAsyncDisposable
         var silent = 0L;
         while (await timer.WaitForNextTickAsync(_stop.Token))
         {
-            if (_delayed is not null)
-                Volatile.Write(ref _aged, (long)_delayed.Next(Stored, Environment.TickCount64).Value);
+            if (_guard?.Refusal is { } refusal)
+            {
+                _connection.Abort(refusal);
+                return;
+            }
+            var due = Math.Min((Delay?.Next(Stored, Environment.TickCount64) ?? Stored).Value, Limit);
+            if (due > Confirmed.Value)
+                Volatile.Write(ref _confirmed, (long)due);
             silent += timer.Period.Ticks;
             var wantsKeepalive = _silence.TakeReplyRequest();
             if (!wantsKeepalive && Confirmed == sent && silent < _interval.Ticks)
@@ -258,6 +274,9 @@ internal sealed record StreamRequest(string Slot, string Publication, Lsn Start,
 
     /// <summary>Decides when a stored position is confirmed; null for at once.</summary>
     public DelayedPositions? ConfirmDelay { get; init; }
+
+    /// <summary>Null for a stream that confirms nothing.</summary>
+    public StandbyGuard? Guard { get; init; }
 
     /// <summary>Whether to disable streaming of in-progress transactions.</summary>
     public bool NeedsWholeTransactions { get; init; }
