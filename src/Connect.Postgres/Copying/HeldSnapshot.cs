@@ -1,5 +1,7 @@
+using System.Globalization;
 using Millrace.Base;
 using Millrace.Connect.Postgres.Replication;
+using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 
@@ -14,6 +16,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
     private const int MaxBlockedChecks = 5;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
     private readonly PostgresEndpoint _plain = endpoint with { Replicates = false };
@@ -41,14 +44,18 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     public async Task TakeAsync(bool hasPosition, CancellationToken cancellation)
     {
         var holder = _holder ?? throw new InvalidOperationException("the view is not connected");
-        if (hasPosition)
-            await ImportAsync(holder, cancellation);
-        else
+        var lacksSlot = hasPosition && !await TryImportAsync(holder, cancellation);
+        if (lacksSlot)
+            await AwaitRunningAsync(holder, cancellation);
+        if (lacksSlot || !hasPosition)
             await holder.QueryAsync(Begin, cancellation);
         var taken =
             (await holder.QueryAsync($"SELECT pg_export_snapshot(), {TransactionSnapshot.Sql}", cancellation))[0];
         BeginSql = BeginIn(taken[0]);
-        Position = Position with { TransactionId = TransactionSnapshot.Parse(taken[1] ?? "").Next };
+        var visible = TransactionSnapshot.Parse(taken[1] ?? "");
+        if (lacksSlot)
+            Position = new LsnPosition(await EndOfWalAsync(holder, cancellation)) { Visible = visible };
+        Position = Position with { TransactionId = visible.Next };
         _watching = WatchAsync(holder, _stop.Token);
     }
 
@@ -72,8 +79,40 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private static string BeginIn(string? snapshot) =>
         $"{Begin} SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot ?? "")};";
 
-    /// <summary>Only the creation of a slot gives a snapshot together with its place in the WAL.</summary>
-    private async Task ImportAsync(ReplicationConnection holder, CancellationToken cancellation)
+    /// <summary>
+    /// Waits as the creation of a slot does. A running transaction may be in the journal already, or may have written
+    /// to a table before that was published.
+    /// </summary>
+    private static async Task AwaitRunningAsync(ReplicationConnection holder, CancellationToken cancellation)
+    {
+        var now = await SnapshotAsync("");
+        foreach (var transaction in now.Running)
+        {
+            while (!now.Sees(transaction))
+            {
+                await Task.Delay(PollInterval, cancellation);
+                now = await SnapshotAsync(ViewSessions.AwaitNote(transaction));
+            }
+        }
+
+        async Task<TransactionSnapshot> SnapshotAsync(string note) => TransactionSnapshot.Parse(
+            (await holder.QueryAsync($"{note}SELECT {TransactionSnapshot.Sql}", cancellation))[0][0] ?? "");
+    }
+
+    /// <summary>A position that the stream has not passed, and reaches only with every commit that is visible.
+    /// </summary>
+    private static async Task<Lsn> EndOfWalAsync(ReplicationConnection holder, CancellationToken cancellation)
+    {
+        var row = (await holder.QueryAsync(WalEnds.Sql, cancellation))[0];
+        var end = WalEnds.Reachable(Lsn.Parse(row[0] ?? ""), int.Parse(row[2] ?? "", CultureInfo.InvariantCulture));
+        return new Lsn(Math.Max(end.Value, Lsn.Parse(row[1] ?? "").Value));
+    }
+
+    /// <summary>
+    /// Only the creation of a slot gives a snapshot together with its place in the WAL. Returns false if no slot or WAL
+    /// sender is free. The transaction IDs in the capture's journal then show that place.
+    /// </summary>
+    private async Task<bool> TryImportAsync(ReplicationConnection holder, CancellationToken cancellation)
     {
         var slot = $"millrace_copy_{id}";
         try
@@ -86,12 +125,11 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
             Position = new LsnPosition(Lsn.Parse(created[1] ?? "")).On(opening.Server);
             await holder.QueryAsync(BeginIn(created[2]), cancellation);
             await sender.QueryAsync($"DROP_REPLICATION_SLOT {slot}", cancellation);
+            return true;
         }
         catch (PostgresServerException e) when (e.SqlState is "53400" or "53300")
         {
-            throw new IOException("a copy needs a second replication slot and WAL sender for a moment, and PostgreSQL "
-                + $"at {endpoint.Address} has none free: {e.Message}. Drop an unused slot, or raise "
-                + "max_replication_slots and max_wal_senders", e);
+            return false;
         }
     }
 

@@ -30,6 +30,8 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         await using var sql = await ReplicationConnection.OpenAsync(_endpoint.Probe, ApplicationName, cancellation);
         if (await sql.QueryAsync(SessionWaits.Sql(ViewSessions.NameOf(_id)), cancellation) is [[var awaited]])
             return $"the source waits for {awaited}";
+        if (await sql.QueryAsync(ViewSessions.AwaitedSql(_id), cancellation) is [[var polled]])
+            return $"the source waits for {polled}";
         var working = await sql.QueryAsync(ViewSessions.WorkingSql(_id), cancellation);
         return working is [] ? null : "the source runs a query";
     }
@@ -52,7 +54,7 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
     protected override async Task<string?> CompareHistoryAsync(LogPosition position, CancellationToken cancellation)
     {
         var read = (LsnPosition)position;
-        await using var opening = await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);
+        await using var opening = await OpenForAsync(read, cancellation);
         var sql = opening.Connection;
         if (await sql.QueryAsync("SELECT pg_is_in_recovery()", cancellation) is [["t"]])
             throw new IOException($"PostgreSQL at {sql.Endpoint.Address} is a standby, and a copy needs the primary");
@@ -77,6 +79,23 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         catch
         {
             await view.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Only a position of an earlier timeline needs a free WAL sender, which reads the history.</summary>
+    private async Task<Opening> OpenForAsync(LsnPosition position, CancellationToken cancellation)
+    {
+        try
+        {
+            return await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);
+        }
+        catch (PostgresServerException e) when (e.SqlState == "53300")
+        {
+            var plain = await Opening.OpenAsync(_endpoint with { Replicates = false }, ApplicationName, cancellation);
+            if (position.Timeline == 0 || position.Timeline >= plain.Server.Timeline)
+                return plain;
+            await plain.DisposeAsync();
             throw;
         }
     }

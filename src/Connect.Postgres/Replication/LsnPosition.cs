@@ -33,6 +33,9 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
     /// <summary>Null in a position of Debezium, of an operator, or of a release before 0.4.0.</summary>
     public HistoryMark? Mark { get; init; }
 
+    /// <summary>The snapshot of a view that was opened without a slot. It is never stored.</summary>
+    public TransactionSnapshot? Visible { get; init; }
+
     /// <summary>False if a snapshot was started but not finished.</summary>
     public bool SnapshotCompleted { get; init; } = true;
 
@@ -66,6 +69,10 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
         new(this, queue, CaptureState.None) { CommitMicros = CommitMicros };
 
     public override bool Covers(LogPosition other) => End >= ((LsnPosition)other).End;
+
+    public override bool? Sees(LogPosition commit) =>
+        commit is LsnPosition { TransactionId: not 0 } that && that.End == that.LastCommit
+            ? Visible?.Sees(that.TransactionId) : null;
 
     public override long? BytesTo(LogPosition later) => (long)(((LsnPosition)later).End.Value - End.Value);
 

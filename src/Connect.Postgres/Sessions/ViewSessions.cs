@@ -26,6 +26,16 @@ internal static class ViewSessions
     public static string EndSql(string id) => "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
         + $"WHERE usename = session_user AND application_name IN ('{NameOf(id)}', '{WorkerNameOf(id)}')";
 
+    /// <summary>Begins the query with which a view polls for the end of a transaction.</summary>
+    public static string AwaitNote(uint transaction) => $"/* awaits {transaction} */ ";
+
+    /// <summary>Selects a running transaction that a view polls for, of all views whose ids begin alike.</summary>
+    public static string AwaitedSql(string idPrefix) => $"""
+        SELECT concat('transaction ', l.transactionid, ' (process ' || l.pid || ')')
+        FROM pg_stat_activity a JOIN pg_locks l ON starts_with(a.query, concat('/* awaits ', l.transactionid, ' '))
+        WHERE starts_with(a.application_name, '{NameOf(idPrefix)}') AND l.granted LIMIT 1
+        """;
+
     /// <summary>Selects the workers that do not wait for us, of all views whose ids begin alike.</summary>
     public static string WorkingSql(string idPrefix) =>
         $"SELECT pid FROM pg_stat_activity WHERE application_name LIKE '{WorkerNameOf(idPrefix + "%")}' "

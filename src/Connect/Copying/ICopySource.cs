@@ -48,7 +48,8 @@ internal interface ICopySource
 /// </summary>
 internal interface ICopyView : IAsyncDisposable
 {
-    /// <summary>The view has each transaction whose end this covers. The journal reaches it without a write.</summary>
+    /// <summary>The view has each transaction whose end this covers, unless <see cref="LogPosition.Sees"/> denies
+    /// it. The journal reaches it without a write.</summary>
     LogPosition Position { get; }
 
     /// <summary><see cref="AgreesAsync"/> removes those that the capture has postponed.</summary>

@@ -46,6 +46,7 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
             return before;
         using var reader = journal.ReadAfter(before, JournalContent.Definitions);
         awaiting();
+        var hasLeftView = false;
         for (var last = before; ;)
         {
             foreach (var entry in await reader.ReadAsync(cancellation))
@@ -59,12 +60,14 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
                 }
 
                 var at = source.Parse(commit.Source);
-                if (!view.Covers(at))
+                var isSeen = view.Sees(at);
+                if (isSeen == true && hasLeftView)
+                    return null; // Two commits became visible in the other order, so no place equals the view.
+                hasLeftView |= !(isSeen ?? view.Covers(at));
+                last = hasLeftView ? last : commit;
+                if (at.Covers(view) || !view.Covers(at))
                     return last;
-                if (at.Covers(view))
-                    return commit;
                 awaiting();
-                last = commit;
             }
         }
     }

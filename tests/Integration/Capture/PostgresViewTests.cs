@@ -81,8 +81,6 @@ public sealed class PostgresViewTests : IAsyncLifetime
         await using var writer = await _postgres.HoldAsync("postgres", "BEGIN; INSERT INTO t VALUES (2)");
         var opening = _source.OpenViewAsync(1, Cancellation);
         await UntilActivityAsync($"(process {writer.ProcessID}, user postgres)");
-        var exhausted = await Assert.ThrowsAsync<IOException>(() => _source.OpenViewAsync(1, Cancellation));
-        Assert.Contains("a copy needs a second replication slot", exhausted.Message);
         await writer.CloseAsync();
         await using var view = await opening;
         Assert.Equal(0, await _postgres.ScalarAsync<long>("postgres", "SELECT count(*) FROM pg_replication_slots"));
@@ -95,6 +93,21 @@ public sealed class PostgresViewTests : IAsyncLifetime
         await SqlAsync("ALTER TABLE t ADD z int");
 
         Assert.Contains("waited for its lock on t", (await Assert.ThrowsAsync<IOException>(() => endless)).Message);
+    }
+
+    [Fact]
+    public async Task WithoutAFreeSlotItWaitsForRunningTransactionsToo()
+    {
+        await SqlAsync("SELECT pg_create_physical_replication_slot('other')");
+        await using var writer = await _postgres.HoldAsync("postgres", "BEGIN; INSERT INTO t VALUES (2)");
+        var opening = _source.OpenViewAsync(1, Cancellation);
+        await UntilActivityAsync($"(process {writer.ProcessID})");
+        await writer.CloseAsync();
+        await using var view = await opening;
+        await SqlAsync("DELETE FROM t");
+
+        Assert.Equal("1\ta\n", await CopyAsync(view));
+        Assert.Null(await _source.ActivityAsync(Cancellation));
     }
 
     [Fact]

@@ -8,6 +8,11 @@ internal sealed class Opening(ReplicationConnection connection, ServerIdentity s
     private const string FactsSql = "SELECT oid, (extract(epoch FROM pg_postmaster_start_time()) * 1000)::bigint "
         + "FROM pg_database WHERE datname = current_database()";
 
+    /// <summary>IDENTIFY_SYSTEM for a plain session on a primary, which cannot read the timeline's history.</summary>
+    private const string IdentitySql =
+        "SELECT system_identifier, ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int, "
+        + "lsn FROM pg_control_system(), pg_current_wal_flush_lsn() lsn";
+
     public ReplicationConnection Connection { get; } = connection;
 
     public ServerIdentity Server { get; } = server;
@@ -18,7 +23,8 @@ internal sealed class Opening(ReplicationConnection connection, ServerIdentity s
         var connection = await ReplicationConnection.OpenAsync(endpoint, applicationName, cancellation);
         try
         {
-            var row = (await connection.QueryAsync("IDENTIFY_SYSTEM", cancellation)).Single();
+            var identify = endpoint.Replicates ? "IDENTIFY_SYSTEM" : IdentitySql;
+            var row = (await connection.QueryAsync(identify, cancellation)).Single();
             var server = new ServerIdentity(row[0] ?? "", int.Parse(row[1] ?? "0", CultureInfo.InvariantCulture),
                 Lsn.Parse(row[2] ?? "0/0"));
             var facts = (await connection.QueryAsync(FactsSql, cancellation)).Single();
@@ -27,7 +33,7 @@ internal sealed class Opening(ReplicationConnection connection, ServerIdentity s
                 DatabaseOid = uint.Parse(facts[0] ?? "0", CultureInfo.InvariantCulture),
                 StartMs = long.Parse(facts[1] ?? "0", CultureInfo.InvariantCulture),
             };
-            if (server.Timeline > 1)
+            if (server.Timeline > 1 && endpoint.Replicates)
             {
                 var history = await connection.QueryAsync(
                     string.Create(CultureInfo.InvariantCulture, $"TIMELINE_HISTORY {server.Timeline}"), cancellation);

@@ -11,6 +11,12 @@ internal abstract record LogPosition
     /// <summary>Whether every transaction before <paramref name="other"/> is also before this position.</summary>
     public abstract bool Covers(LogPosition other);
 
+    /// <summary>
+    /// For a view that knows its transactions, and of its place only an upper bound: whether it has the transaction
+    /// that ends at a position. Null for any other view, and if no transaction ends there.
+    /// </summary>
+    public virtual bool? Sees(LogPosition commit) => null;
+
     /// <summary>The position in the database's own notation, for messages and the status.</summary>
     public abstract string Describe();
 

@@ -1,9 +1,8 @@
 using Millrace.Connect.Cdc.Progress;
-using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
 using Npgsql;
 
-namespace Millrace.Connect.Postgres.Streaming;
+namespace Millrace.Connect.Postgres.Replication.Io;
 
 /// <summary>
 /// Samples the end of the WAL for a journal's marks. An asynchronous commit is visible before it is flushed, so the end
@@ -11,17 +10,28 @@ namespace Millrace.Connect.Postgres.Streaming;
 /// </summary>
 internal sealed class WalEnds(NpgsqlConnection sql)
 {
-    /// <summary>The longest header of a page. No record is that short together with a header.</summary>
-    private const ulong PageHeaderBytes = 40;
-
-    private const string Sql = """
+    /// <summary>Selects where the server inserts, what it has flushed, and the size of a page.</summary>
+    public const string Sql = """
         SELECT (CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END)::text,
                (CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END)::text,
                current_setting('wal_block_size')::int
         FROM pg_is_in_recovery() standby
         """;
 
+    /// <summary>The longest header of a page. No record is that short together with a header.</summary>
+    private const ulong PageHeaderBytes = 40;
+
     private Lsn _previous;
+
+    /// <summary>
+    /// After a full page the server inserts behind the next header, which no stream reaches. A record that ends that
+    /// early in a page began in the previous one, and a stream passes only whole records.
+    /// </summary>
+    public static Lsn Reachable(Lsn inserted, int pageBytes)
+    {
+        var inPage = inserted.Value % (ulong)pageBytes;
+        return inPage <= PageHeaderBytes ? new Lsn(inserted.Value - inPage) : inserted;
+    }
 
     public async Task<LogSample> NextAsync(CancellationToken cancellation)
     {
@@ -44,11 +54,6 @@ internal sealed class WalEnds(NpgsqlConnection sql)
         await using var command = new NpgsqlCommand(Sql, sql);
         await using var row = await command.ExecuteReaderAsync(cancellation);
         await row.ReadAsync(cancellation);
-        var (inserted, flushed) = (Lsn.Parse(row.GetString(0)), Lsn.Parse(row.GetString(1)));
-
-        // After a full page the server inserts behind the next header, which no stream reaches. A record that ends
-        // that early in a page began in the previous one, and a stream passes only whole records.
-        var inPage = inserted.Value % (ulong)row.GetInt32(2);
-        return (inPage <= PageHeaderBytes ? new Lsn(inserted.Value - inPage) : inserted, flushed);
+        return (Reachable(Lsn.Parse(row.GetString(0)), row.GetInt32(2)), Lsn.Parse(row.GetString(1)));
     }
 }
