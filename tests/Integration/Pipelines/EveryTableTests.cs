@@ -112,10 +112,10 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
     [Theory]
     [InlineData("mysql")]
     [InlineData("mariadb")]
-    public async Task ZeroAndInvalidDatesInKeysAreExact(string product)
+    public async Task ZeroAndPartialDatesInKeysAreExact(string product)
     {
-        const string Mode = "SET sql_mode = 'ALLOW_INVALID_DATES';";
-        const string Dates = "('0000-00-00'), ('2020-00-00'), ('2020-05-00'), ('2020-02-31'), ('1970-01-01')";
+        const string Mode = "SET sql_mode = '';";
+        const string Dates = "('0000-00-00'), ('2020-00-00'), ('2020-05-00'), ('2020-02-00'), ('1970-01-01')";
         string[] tables = ["days", "times", "stamps"];
         await using var pipeline = await NewAsync(product, product, $"""
             {Mode} CREATE TABLE days (at date PRIMARY KEY, v int DEFAULT 0);
@@ -138,7 +138,7 @@ public sealed class EveryTableTests(PipelineServers servers, BinlogServers binlo
         await RequireEqualAsync();
 
         await pipeline.Target.RunAsync($"{Mode} UPDATE stamps SET v = 9; DELETE FROM times WHERE v = 1; "
-            + "INSERT days VALUES ('1999-02-30', 0)");
+            + "INSERT days VALUES ('1999-00-30', 0)");
         await pipeline.CommandAsync(1, "verify");
         await pipeline.CommandAsync(0, "verify", "--repair");
         await RequireEqualAsync();

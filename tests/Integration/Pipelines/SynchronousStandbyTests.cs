@@ -44,11 +44,17 @@ public sealed class SynchronousStandbyTests(PipelineServers servers) : IClassFix
         await insert;
 
         await source.RunAsync(fix);
+        await pipeline.UntilStatusAsync("\"is_healthy\":true");
         await pipeline.UntilEqualAsync(withDdl: false);
         await pipeline.CommandAsync(0, "status");
+
+        await UntilAsync("count(flush_lsn) >= 2 AND count(*) = 3 FROM pg_stat_replication");
         await SetAsync("FIRST 3 (walreceiver, \"millrace plain\", \"millrace shop-source\")");
         await source.RunAsync("INSERT INTO t DEFAULT VALUES");
         Assert.DoesNotContain("RESTARTING", await PlainStatusAsync(), StringComparison.Ordinal);
+        await SetAsync("FIRST 1 (\"millrace plain\", walreceiver)");
+        await source.RunAsync("INSERT INTO t DEFAULT VALUES");
+        await UntilAsync("NOT EXISTS (SELECT FROM pg_stat_replication WHERE application_name ~ 'plain')");
         await SetAsync("");
 
         Task<string> PlainStatusAsync() => pipeline.SendAsync(HttpMethod.Get, "connectors/plain/status");
