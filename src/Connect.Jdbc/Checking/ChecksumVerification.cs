@@ -115,8 +115,9 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             };
     }
 
-    private static bool SortsAlike(PairedColumn key) => key.Mapped is null || key.Source.Logical
-        is { IsNumeric: true } or { IsTemporal: true } or { Kind: LogicalKind.Bytes or LogicalKind.Uuid };
+    private static bool SortsAlike(PairedColumn key) => key.Mapped is null
+        || ((key.Source.Encoded ?? key.Target.Encoded) is null && key.Source.Logical
+            is { IsNumeric: true } or { IsTemporal: true } or { Kind: LogicalKind.Bytes or LogicalKind.Uuid });
 
     private CheckedDatabase SourceOf(Migration creation)
     {

@@ -23,6 +23,10 @@ internal sealed class ValueProbes(
 {
     private const string Uuid = "'^([0-9a-fA-F]{32}|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$'";
 
+    /// <summary>UTF-8 in hexadecimal. PostgreSQL has no function that tests bytes without an error.</summary>
+    private const string Utf8 = "'^([0-7].|(c[2-9a-f]|d.|e0[ab].|ed[89].|(e[1-9a-cef]|f0[9ab].|f[1-3][89ab].|f48.)"
+        + "[89ab].)[89ab].)*$'";
+
     private readonly DataType _source = from.Parse(origin.Source.BaseType ?? origin.Source.Type), _to = target.Logical;
 
     private string Value =>
@@ -71,6 +75,8 @@ internal sealed class ValueProbes(
         Conversion.Uuid when _source.Kind == LogicalKind.Bytes => [$"OCTET_LENGTH({Value}) <> 16"],
         Conversion.Uuid when _source.Kind == LogicalKind.String =>
             [$"{Value} {(from is PostgresDialect ? "!~" : "NOT REGEXP")} {Uuid}"],
+        Conversion.Utf8 when _source.Kind == LogicalKind.Bytes => OfBytesAsText(),
+        Conversion.Utf8 when _to.Length is { } bytes => [$"OCTET_LENGTH({Value}) > {bytes}"],
         Conversion.Json when _to.Kind == LogicalKind.Json && from is not PostgresDialect =>
             [$"NOT JSON_VALID({Value})"],
         _ when _source.IsNumeric && _to.Kind is LogicalKind.Integer or LogicalKind.Decimal => OfNumber(),
@@ -78,6 +84,19 @@ internal sealed class ValueProbes(
         _ when _to.Length is not { } length || _source.Length <= length || _source.Kind != _to.Kind => [],
         _ => [$"{(_to.Kind == LogicalKind.Bytes ? "OCTET" : "CHAR")}_LENGTH({Value}) > {_to.Length}"],
     };
+
+    private IEnumerable<string> OfBytesAsText()
+    {
+        var (hex, text) = ($"encode({Value}, 'hex')", $"CONVERT({Value} USING utf8mb4)");
+        yield return from is PostgresDialect ? $"{hex} !~ {Utf8}" : $"NOT (CAST({text} AS BINARY) <=> {Value})";
+        if (into is PostgresDialect)
+            yield return $"LOCATE(X'00', {Value}) > 0";
+
+        // Each character has one byte that continues no other.
+        var characters = from is PostgresDialect ? $@"regexp_replace({hex}, '[89ab].|(.).', E'\\1', 'g')" : text;
+        if (_to.Length is { } length)
+            yield return $"CHAR_LENGTH({characters}) > {length}";
+    }
 
     private IEnumerable<string> OfNumber()
     {

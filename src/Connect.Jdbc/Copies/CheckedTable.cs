@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
@@ -143,7 +144,10 @@ internal sealed partial class CheckedTable
         _ => text,
     };
 
-    private string[] Constants(string[] key) => [.. _key.Zip(key, _sql.Constant)];
+    private string[] Constants(string[] key) => [.. _key.Zip(key, Constant)];
+
+    private string Constant(Column column, string text) => column.Encoded is { } own
+        ? _sql.Constant(own, Encoding.UTF8.GetString(Convert.FromHexString(text))) : _sql.Constant(column, text);
 
     private async Task<List<CheckedRow>> ReadAsync(string condition, CancellationToken cancellation)
     {

@@ -61,6 +61,9 @@ internal sealed class ConvertedSql(SqlDialect from, SqlDialect to)
             Conversion.Uuid when isKey && source.Kind == LogicalKind.String
                 && !(source.Logical.Length < Conversions.UuidChars) => (As(source, $"LOWER({value})", Text), target),
             Conversion.Uuid => (Digits(source, value), Digits(target, stored)),
+            Conversion.Utf8 when source.Kind == LogicalKind.Bytes => (source,
+                BytesOf(to, target.Logical.IsPadded ? target with { Expression = $"RTRIM({stored})" } : target)),
+            Conversion.Utf8 when isKey => (BytesOf(from, source), target),
             Conversion.SetToArray => (source, As(target, $"array_to_string({stored}, ',', '?')", Text)),
             Conversion.Coordinates => Coordinates(source, target, value, stored),
             _ => (source, target),
@@ -69,6 +72,13 @@ internal sealed class ConvertedSql(SqlDialect from, SqlDialect to)
 
     private static Column As(Column column, string expression, DataType type) =>
         column with { Expression = expression, Logical = type };
+
+    private static Column BytesOf(SqlDialect dialect, Column column)
+    {
+        var text = ChecksumSql.Of(dialect).Text(column, asJson: false);
+        var bytes = dialect is PostgresDialect ? $"convert_to({text}, 'UTF8')" : text;
+        return As(column, bytes, Bytes with { Subtype = column.Logical.Subtype }) with { Encoded = column };
+    }
 
     /// <summary>Bytes count as their hexadecimal digits, which a key's text has anyway.</summary>
     private static Column Digits(Column column, string value) => column.Kind == LogicalKind.Bytes

@@ -10,7 +10,7 @@ namespace Millrace.Connect.Jdbc.Fitting;
 
 /// <summary>
 /// Says what each column of a target's table is to become. A wider type or a further default is the user's choice, and
-/// stays until the source changes that column. Pure.
+/// stays. A column that the user has made changes its type only with the source's column, or by a rule for it. Pure.
 /// </summary>
 /// <param name="former">The version of the source's table that the target has.</param>
 internal sealed partial class ColumnDifference(
@@ -24,12 +24,27 @@ internal sealed partial class ColumnDifference(
     /// <inheritdoc cref="Migrating.FollowedTable.IsUsers"/>
     public bool IsUsers { get; init; }
 
+    /// <inheritdoc cref="Migrating.FollowedTable.IsPrepared"/>
+    public bool IsPrepared { get; init; }
+
     private bool IsTranslated => creation.Product != dialect.Product;
 
     /// <summary>Whether a column can stand for a wanted one. Between products, each value must then fit it.</summary>
     public bool Takes(ColumnDefinition present, ColumnDefinition goal) => IsTranslated
         ? _conversions.OriginOf(creation.Table.Find(goal.Id) ?? goal, present).Conversion != Conversion.Impossible
         : Holds(present, goal);
+
+    /// <summary>Whether the user has made a column, and it can take the source's values only with another type.
+    /// </summary>
+    public bool IsInTheWay(ColumnDefinition present)
+    {
+        if (wanted.Find(present.Name) is not { } goal || creation.Table.Find(goal.Id) is not { } source)
+            return false;
+        var isUsers = IsUsers || IsPrepared || former.Find(goal.Id) is null;
+        var old = former.Find(goal.Id) ?? source;
+        return isUsers && source.Cast is not { Type: not null, IsOfColumn: true }
+            && IsRetyped(present, goal, old, source) && !FollowsSource(present, old, source);
+    }
 
     /// <summary>Returns the columns with the source's renames, and without those that it has dropped.</summary>
     public List<ColumnDefinition> Renamed(TableDefinition present)
@@ -77,11 +92,19 @@ internal sealed partial class ColumnDifference(
     [
         .. present.Columns.Select(column => column.NotNull || wanted.Find(column.Name) is not { NotNull: true } goal
             || (IsUsers && former.Find(goal.Id) is { } old && (old.NotNull || old.Cast is not null))
-            ? column : column with { NotNull = true, Clause = ClauseOf(goal, column.Type) }),
+            ? column : column with { NotNull = true, Clause = ClauseOf(goal, column.Type, column) }),
     ];
 
-    private static string? ClauseOf(ColumnDefinition goal, string type) =>
-        goal.Clause is null ? null : type + goal.Clause[goal.Type.Length..];
+    /// <summary>MySQL declares a changed column anew, which must not take the collation from the user's type.
+    /// </summary>
+    private string? ClauseOf(ColumnDefinition goal, string type, ColumnDefinition present)
+    {
+        if (goal.Clause?[goal.Type.Length..] is not { } attributes)
+            return null;
+        return IsUsers && type == present.Type && present.Clause?[type.Length..] is { } own
+            ? type + LeadingCollation().Match(own).Value + LeadingCollation().Replace(attributes, "")
+            : type + attributes;
+    }
 
     private static ColumnDefinition Nullable(ColumnDefinition column)
     {
@@ -117,12 +140,31 @@ internal sealed partial class ColumnDifference(
         if (source.Cast is { Type: not null } cast && (cast.IsOfColumn || !IsUsers))
             return !$".{present.Type}".EndsWith($".{goal.Type}", StringComparison.Ordinal);
         if (IsUsers)
-            return !Takes(present, goal) || (Usual(old) != Usual(source) && !Holds(present, goal));
-        return (present.Type, present.Collation) != (goal.Type, goal.Collation)
-            && ((old.Type, old.Collation, old.Cast?.Type) != (source.Type, source.Collation, source.Cast?.Type)
-                || !Holds(present, goal) || IsTooLongForKey(present, goal));
+            return !Takes(present, goal) || (FollowsSource(present, old, source) && !Holds(present, goal));
+        if ((present.Type, present.Collation) == (goal.Type, goal.Collation))
+            return false;
+        var isChanged = (old.Type, old.Collation, old.Cast?.Type) != (source.Type, source.Collation, source.Cast?.Type);
 
-        string Usual(ColumnDefinition column) => _conversions.OriginOf(column, present).UsualType;
+        // No widening changes a column's kind, so that is the user's choice also in the pipeline's own table.
+        var isConverted = IsTranslated && KindOf(present) != KindOf(goal) && Takes(present, goal)
+            && old.BaseType == source.BaseType;
+        return (isChanged && !(IsPrepared && IsWider(present, old))) || !(Holds(present, goal) || isConverted)
+            || IsTooLongForKey(present, goal);
+    }
+
+    private LogicalKind KindOf(ColumnDefinition column) => dialect.Parse(column.BaseType ?? column.Type).Kind;
+
+    private bool IsWider(ColumnDefinition present, ColumnDefinition old) => Holds(present, old) && !Holds(old, present);
+
+    /// <summary>Whether the source has changed a column's type. Between products, the target's must correspond.
+    /// </summary>
+    private bool FollowsSource(ColumnDefinition present, ColumnDefinition old, ColumnDefinition source)
+    {
+        if (!IsTranslated)
+            return (old.Type, old.Collation) != (source.Type, source.Collation);
+        var usual = new ColumnDefinition(old.Id, old.Name, _conversions.OriginOf(old, present).UsualType);
+        return usual.Type != _conversions.OriginOf(source, present).UsualType
+            && present.BaseType is null && Holds(present, usual) && Holds(usual, present);
     }
 
     private bool KeepsDefault(
@@ -181,7 +223,7 @@ internal sealed partial class ColumnDifference(
         }
         if (goal.Clause is null || (fitted == present && !hasOtherClause))
             return fitted;
-        fitted = fitted with { Clause = ClauseOf(goal, fitted.Type) };
+        fitted = fitted with { Clause = ClauseOf(goal, fitted.Type, present) };
         return fitted.NotNull ? fitted : Nullable(fitted);
     }
 
@@ -194,4 +236,7 @@ internal sealed partial class ColumnDifference(
     /// <summary>MySQL prints it only if the statement that made the column has named the collation.</summary>
     [GeneratedRegex(@" CHARACTER SET \w+(?= COLLATE )")]
     private static partial Regex ImpliedCharset();
+
+    [GeneratedRegex(@"\A( CHARACTER SET \w+)?( COLLATE \w+)?")]
+    private static partial Regex LeadingCollation();
 }

@@ -43,6 +43,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             var delete = new MigrationStep($"DELETE FROM {only}{database.Dialect.Quote(table.Name)}")
             {
                 Drops = "the old rows, which do not fit the new definition and are copied again",
+                NeedsSourceRows = true,
+                OwnColumns = table.OwnColumns(present),
             };
             await editor.AtomicallyAsync(async () =>
             {
@@ -50,6 +52,8 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
                 await (isUndone ? AlterAsync(table, cancellation) : ShapeAsync(table, cancellation));
             }, cancellation);
         }
+        var (renames, isNew) = (table.Renames(present), known is null && table.Table.MayBeUsers);
+        editor.ReportDisplaced(table.Name, table.Displaced(table.Shape(renames.Table), isNew));
     }
 
     /// <summary>
@@ -70,7 +74,7 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             return;
         _objects ??= await _catalog.ObjectsAsync(cancellation);
         List<MigrationStep> missing =
-            [.. statements.Where(_objects.Add).Select(sql => new MigrationStep(sql) { IsOptional = true })];
+            [.. statements.Where(_objects.Add).Select(sql => SourceCode.Prerequisite(sql, table.Wanted))];
         if (missing.Count > 0)
             await editor.AtomicallyAsync(() => RunAsync(table, missing, cancellation), cancellation);
     }

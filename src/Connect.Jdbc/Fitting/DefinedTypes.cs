@@ -7,7 +7,11 @@ namespace Millrace.Connect.Jdbc.Fitting;
 
 /// <summary>A copied table, with the version of the source's table that the target has; null if none is known.
 /// </summary>
-internal sealed record TypedTable(WantedTable Table, TableDefinition Wanted, TableDefinition? Former);
+internal sealed record TypedTable(WantedTable Table, TableDefinition Wanted, TableDefinition? Former)
+{
+    /// <summary>The source's versions of the types for which a table that the user has made has its own.</summary>
+    public IReadOnlyList<UsedObject> UsersTypes { get; init; } = [];
+}
 
 /// <summary>
 /// Gives a PostgreSQL target the types and sequences that the tables of a copy use. A type that cannot be altered is
@@ -41,7 +45,7 @@ internal sealed class DefinedTypes(
         for (var isChanged = differing.Count > 0; isChanged;)
         {
             isChanged = false;
-            foreach (var type in await DifferingAsync(cancellation))
+            foreach (var type in await ReplacedAsync(cancellation))
                 isChanged |= await TrySetAsideAsync(
                     tables.First(it => it.Wanted.Uses?.Contains(type) == true), type.Kind, type.Name, cancellation);
         }
@@ -78,10 +82,23 @@ internal sealed class DefinedTypes(
         .Join(table?.Uses ?? [], rule => rule.Domain, used => used.Id, (rule, it) => rule with { Domain = it.Name });
 
     private static MigrationStep Altered(string domain, string clause) =>
-        new($"ALTER DOMAIN {domain} {clause}") { IsOptional = true };
+        new($"ALTER DOMAIN {domain} {clause}") { IsOptional = true, WithoutCode = [] };
 
     private Task<List<UsedObject>> DifferingAsync(CancellationToken cancellation) =>
         UsedObjects.DifferingAsync(database, tables.SelectMany(table => table.Wanted.Uses ?? []), cancellation);
+
+    /// <summary>A type that the user has made stays until the source changes its own.</summary>
+    private async Task<List<UsedObject>> ReplacedAsync(CancellationToken cancellation)
+    {
+        var differing = await DifferingAsync(cancellation);
+        foreach (var table in tables.Where(it => it.UsersTypes.Intersect(differing).Any()).ToList())
+        {
+            var isUnchanged = table.UsersTypes.SequenceEqual(table.Wanted.Uses ?? []);
+            if (isUnchanged && await _catalog.FindAsync(table.Table.Name, cancellation) is not null)
+                differing.RemoveAll(table.UsersTypes.Contains);
+        }
+        return differing;
+    }
 
     private Task RunAsync(TypedTable table, List<MigrationStep> steps, CancellationToken cancellation) =>
         steps.Count == 0 ? Task.CompletedTask : editor.AtomicallyAsync(

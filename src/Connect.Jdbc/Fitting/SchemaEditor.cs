@@ -12,7 +12,10 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     /// <summary>Among the migrations to skip: the indexes and constraints that the target refuses.</summary>
     private const string Indexes = "indexes";
 
-    private readonly StepRunner _runner = new(database, context.Log, context.Found, context.Altered);
+    private readonly StepRunner _runner = new(database, context.Log, context.Found, context.Altered)
+    {
+        Deletions = context.Deletions,
+    };
 
     /// <summary>Makes a change in one transaction, where DDL has transactions.</summary>
     public async Task AtomicallyAsync(Func<Task> change, CancellationToken cancellation)
@@ -29,7 +32,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     {
         if (steps.Exists(step => step.Drops is not null) && !await database.HasRowsAsync(name, cancellation))
             steps = steps.ConvertAll(step => step with { Drops = null });
-        await _runner.RequireConsentAsync(table, steps, cancellation);
+        await _runner.RequireConsentAsync(table, name, steps, cancellation);
     }
 
     /// <summary>Runs what a table needs before its rows.</summary>
@@ -40,6 +43,8 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
         {
             if (await _runner.TryAsync(step, cancellation) is not { } refusal)
                 continue;
+            if (!step.IsOptional && await _runner.MissesCodeAsync(refusal, cancellation))
+                throw _runner.StopAtCode(table, step.Sql);
             if (!step.IsOptional)
                 throw _runner.Stop(table, $"table {table} cannot be copied: {StepRunner.Refusal(step, refusal)}",
                     $"remove the cause, and run {_runner.Command("resync", $"--tables {NameList.Argument(table)}")}",
@@ -52,7 +57,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     /// <summary>Runs what a table gets after its rows. Each step commits, so an interruption loses only one.</summary>
     public async Task CompleteAsync(string table, List<MigrationStep> steps, CancellationToken cancellation)
     {
-        await _runner.RequireConsentAsync(table, steps, cancellation);
+        await _runner.RequireNoCodeAsync(table, steps, cancellation);
         foreach (var step in steps)
             await AtomicallyAsync(() => AddAsync(step), cancellation);
 
@@ -68,6 +73,24 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
                     + _runner.Command("alter", $"--skip-migration {Indexes}"), refusal);
             _runner.Warn(step, refusal);
         }
+    }
+
+    /// <summary>Stops with all findings at once, if there are any.</summary>
+    public void RequireNone(string table, IEnumerable<Finding> findings)
+    {
+        if (findings.ToList() is [_, ..] all)
+            throw _runner.Stop(table, string.Join("; ", all.Select(it => it.Problem)),
+                $"{string.Join("; ", all.Select(it => it.Cure).Distinct())}. Then run "
+                + $"'millrace pipeline resume {database.Settings.Connector}'");
+    }
+
+    public void ReportDisplaced(TableName name, IEnumerable<string> definitions)
+    {
+        if (string.Join("; ", definitions) is { Length: > 0 } list)
+            context.Found(new Finding("definition_replaced",
+                $"table {name} follows the source's definition, and no longer has its own: {list}",
+                "add what you need of that again after the cutover")
+            { Severity = Severity.Hint });
     }
 
     /// <param name="advice">What precedes the command.</param>

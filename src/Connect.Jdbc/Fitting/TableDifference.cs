@@ -2,6 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Control;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Fitting;
@@ -29,7 +30,11 @@ internal sealed class TableDifference
         // A check may not suit the user's types.
         if (IsUsers)
             Wanted = Wanted with { Parts = [.. Wanted.AllParts.Where(part => part.Role != PartRole.Check)] };
-        _columns = new ColumnDifference(creation, Former, Wanted, dialect) { IsUsers = IsUsers };
+        _columns = new ColumnDifference(creation, Former, Wanted, dialect)
+        {
+            IsUsers = IsUsers,
+            IsPrepared = former.IsPrepared,
+        };
         Parts = new PartDifference(Wanted, former, table.IsTranslated) { Originals = _source.AllParts };
     }
 
@@ -50,7 +55,39 @@ internal sealed class TableDifference
 
     /// <summary>What to store once the table has its shape.</summary>
     public FollowedTable Followed(TableDefinition present) =>
-        new(_source with { Partitions = Wanted.Partitions }, Parts.Names(present)) { IsUsers = IsUsers };
+        new(_source with { Partitions = Wanted.Partitions }, Parts.Names(present))
+        {
+            IsUsers = IsUsers,
+            IsPrepared = _columns.IsPrepared,
+        };
+
+    /// <summary>Names each column of the user's that <see cref="Shape"/> would retype, which then must not run.
+    /// </summary>
+    public IEnumerable<Finding> TypeConflicts(TableDefinition present) =>
+        from column in _columns.Renamed(present)
+        where _columns.IsInTheWay(column)
+        let type = Wanted.Find(column.Name)?.Type
+        select new Finding(SchemaPlan.TypeConflict,
+            $"the target's own column {Name}.{column.Name} is {column.Type}, but the source's values need {type}",
+            $"change {Name}.{column.Name} to {type} in the target");
+
+    /// <summary>The columns that the source has never had.</summary>
+    public List<string> OwnColumns(TableDefinition present) =>
+        [.. present.Columns.Select(it => it.Name).Where(name => (Wanted.Find(name) ?? Former.Find(name)) is null)];
+
+    /// <summary>The definitions of the user's that a migration takes away, so that they can be restored.</summary>
+    /// <param name="isNew">Whether the pipeline has never changed the table, so that all of it is the user's.</param>
+    public IEnumerable<string> Displaced(Migration migration, bool isNew)
+    {
+        var parts = (migration.Before?.AllParts ?? [])
+            .ExceptBy(migration.Table.AllParts.Select(part => part.Id), part => part.Id)
+            .ExceptBy(Wanted.AllParts.Select(part => part.Sql), part => part.Sql)
+            .Where(part => isNew || (!Parts.IsOurs(part) && part.Role != PartRole.PrimaryKey && Table.MayBeUsers));
+        var columns = migration.Kept.Where(it => isNew || _source.Find(it.New.Name) is null)
+            .Where(it => (it.Old.NotNull && !it.New.NotNull) || it.Old.Clause != it.New.Clause
+                || (it.Old.Default is not null && it.Old.Default != it.New.Default));
+        return parts.Select(part => part.Sql).Concat(columns.Select(it => _dialect.Declare(it.Old)));
+    }
 
     /// <inheritdoc cref="ColumnDifference.Takes"/>
     public bool Takes(ColumnDefinition present, ColumnDefinition goal) => _columns.Takes(present, goal);

@@ -24,6 +24,9 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     private readonly List<MigrationStep> _foreignKeys = [];
     private readonly HashSet<string> _knownObjects = [];
 
+    /// <summary>The statements without which the rows cannot be copied.</summary>
+    private readonly List<string> _needed = [];
+
     /// <summary>The statements that precede the tables. A refused one counts only if a table needs it.</summary>
     public IReadOnlyList<string> Objects { get; init; } = [];
 
@@ -52,7 +55,7 @@ internal sealed class TargetPlanner(Database database, bool adopts)
 
         // The rehearsal may not reach every table, so objects come as early as they can.
         foreach (var table in defined.Where(table => table.Described.Creation?.NeededTables is null))
-            PlanObjects(table.EarlyPrerequisites);
+            PlanObjects(table, table.EarlyPrerequisites);
         foreach (var table in defined)
         {
             var present = found.GetValueOrDefault(table.Name);
@@ -66,9 +69,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             await Checks.OfPrivilegesAsync(cancellation);
         _plan.Findings.AddRange(
             await RequiredKeys.CheckAsync(database, defined.Where(it => !found.ContainsKey(it.Name)), cancellation));
-        if (await new SourceCode(database).FindAsync([.. _plan.Before, .. _plan.After], cancellation) is { } code)
-            Checks.Refuse("source_code", StepRunner.CodeProblem(code), "give the target a user who is no superuser. "
-                + "Or, if you trust all who own tables in the source, give --allow-source-code");
+        if (await new SourceCode(database).FindAsync(_needed, cancellation) is { } code)
+            RefuseCode(code);
 
         // The sink's preflight reports a session that cannot write.
         if (_plan.Findings.Concat(await database.CheckAsync(cancellation)).All(it => it.Severity == Severity.Hint))
@@ -76,12 +78,22 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         return _plan;
     }
 
-    private void PlanObjects(IEnumerable<string> statements)
+    private void RefuseCode(string sql) => Checks.Refuse("source_code", StepRunner.CodeProblem(sql),
+        "give the target a user who is no superuser. Or, if you trust all who own tables in the source, give "
+        + "--allow-source-code");
+
+    private void Unplan(string sql)
+    {
+        _plan.Before.Remove(sql);
+        _plan.After.Remove(sql);
+    }
+
+    private void PlanObjects(WantedTable table, IEnumerable<string> statements)
     {
         foreach (var sql in statements.Where(_knownObjects.Add))
         {
             _plan.Before.Add(sql);
-            _rehearsed.Add(new MigrationStep(sql) { IsOptional = true });
+            _rehearsed.Add(SourceCode.Prerequisite(sql, table.Definition!));
         }
     }
 
@@ -115,16 +127,19 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         if (present is not null && await database.DescribeAsync(table.Name, cancellation) is { } copy)
             await Checks.OfExistingAsync(
                 table.Table, copy, SchemaComparison.OfColumns(table, present), cancellation);
+        if (present is not null && (adopts || !SchemaComparison.OfColumns(table, present).Any()))
+            _plan.Findings.AddRange(table.TypeConflicts(present));
         var first = present is null ? table.Creation() : table.Shape(present);
         var (early, late) = (table.Steps(first), table.Steps(table.Tightening(first.Table)));
         late.AddRange(table.Additions(first.Table, part => part.Parent is null));
-        PlanObjects(table.Table.EarlyPrerequisites);
+        PlanObjects(table.Table, table.Table.EarlyPrerequisites);
         _plan.Before.AddRange(early.Select(step => step.Sql));
+        _needed.AddRange(early.Concat(late).SelectMany(SourceCode.NeededOf));
         _plan.After.AddRange(late.Select(step => step.Sql));
         _foreignKeys.AddRange(table.Additions(first.Table, part => part.Parent is not null));
         if (present is null && IsPostgres)
             _rehearsed.AddRange(early);
-        PlanObjects(table.Table.Prerequisites);
+        PlanObjects(table.Table, table.Table.Prerequisites);
         if (present is null && IsPostgres)
             _rehearsed.AddRange(late);
         else if (present is null && table.Table.IsTranslated)
@@ -138,7 +153,7 @@ internal sealed class TargetPlanner(Database database, bool adopts)
     /// </summary>
     private async Task RehearseAsync(List<MigrationStep> steps, CancellationToken cancellation)
     {
-        var runner = new StepRunner(database, _ => { }, null, null);
+        var runner = new StepRunner(database, _ => { }, _plan.Findings.Add, null) { LeftOut = Unplan };
         await runner.BeginAsync(cancellation);
         foreach (var sql in IsPostgres ? Objects : [])
             await runner.TryAsync(new MigrationStep(sql), cancellation);
@@ -147,6 +162,11 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             if (await runner.TryAsync(step, cancellation) is not { } refusal
                 || (step.IsOptional && StepRunner.IsDuplicate(refusal)))
                 continue;
+            if (await runner.MissesCodeAsync(refusal, cancellation))
+            {
+                RefuseCode(step.Sql);
+                break;
+            }
             var isUnknownInFunction = refusal is PostgresException
             {
                 InternalQuery: not null,

@@ -36,7 +36,8 @@ internal sealed class TargetSchema(
     private FollowedTables Followed => new(store);
 
     /// <summary>What the session's migrator needs, so that a later copy knows what it has done.</summary>
-    public StreamedTables ForStream() => new(database, Followed, NameOf) { Altered = context.Altered };
+    public StreamedTables ForStream() =>
+        new(database, Followed, NameOf) { Altered = context.Altered, Deletions = context.Deletions };
 
     /// <summary>Afterwards each table has its columns and its key. Documents make their own tables.</summary>
     /// <exception cref="TableRefusedException">A table needs the user.</exception>
@@ -59,13 +60,17 @@ internal sealed class TargetSchema(
         var defined = wanted.All.FindAll(table => table.Definition is not null);
         var typed = from table in defined
                     where _copied.Contains(table.FullName) && table.Definition is { Uses: [_, ..] }
-                    select new TypedTable(table, table.Definition!, known.GetValueOrDefault(table.Name)?.Source);
+                    select new TypedTable(table, table.Definition!, known.GetValueOrDefault(table.Name)?.Source)
+                    {
+                        UsersTypes = UsersTypesOf(table, known.GetValueOrDefault(table.Name), order),
+                    };
         _types = new DefinedTypes(database, _editor, [.. typed], defined);
         await _types.PrepareAsync(cancellation);
         var found = defined.Count == 0 ? [] : await _catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
         foreach (var table in defined)
             _tables[table.FullName] = new TableDifference(table, table.WithOwner(FormerOf(table),
                 known.GetValueOrDefault(table.Name), found.GetValueOrDefault(table.Name)), database.Dialect);
+        RequireFittingTypes(found);
         var fitting = new DefinedTables(database, _editor, Followed, _tables.Values, found);
 
         // The pipeline's own tables come first, because they may have to give up names.
@@ -143,6 +148,23 @@ internal sealed class TargetSchema(
             if (IsCopied(table))
                 _progress?.Advance(table.Table.FullName, 0);
         }
+    }
+
+    private static IReadOnlyList<UsedObject> UsersTypesOf(WantedTable table, FollowedTable? known, CopyOrder order) =>
+        known switch
+        {
+            null when table.MayBeUsers && order.Incomplete.Contains(table.FullName) => table.Definition?.Uses ?? [],
+            { IsPrepared: true, Source.Uses: { } followed } => followed,
+            _ => [],
+        };
+
+    private void RequireFittingTypes(Dictionary<TableName, TableDefinition> found)
+    {
+        var conflicts = _tables.Values.Where(it => _copied.Contains(it.Table.FullName) && found.ContainsKey(it.Name))
+            .SelectMany(it => it.TypeConflicts(found[it.Name]), (it, finding) => (it.Table.FullName, Finding: finding))
+            .ToList();
+        if (conflicts is [var first, ..])
+            _editor.RequireNone(first.FullName, conflicts.Select(it => it.Finding));
     }
 
     private TableName NameOf(string schema, string table) =>

@@ -34,8 +34,11 @@ internal sealed record WantedTable(DescribedTable Described, TableName Name)
     /// <param name="known">What is stored of it.</param>
     /// <param name="present">The target's table.</param>
     public FollowedTable? WithOwner(FollowedTable? former, FollowedTable? known, TableDefinition? present) =>
-        !IsTranslated || Described.Creation is not { } creation ? former
-        : (former ?? new(creation.Table, [])) with { IsUsers = present is not null && (known?.IsUsers ?? MayBeUsers) };
+        Described.Creation is not { } creation ? former : (former ?? new(creation.Table, [])) with
+        {
+            IsUsers = IsTranslated && present is not null && (known?.IsUsers ?? MayBeUsers),
+            IsPrepared = present is not null && (known?.IsPrepared ?? MayBeUsers),
+        };
 }
 
 /// <summary>What a target is to have for some tables, whose foreign keys refer only to each other.</summary>

@@ -56,7 +56,7 @@ internal sealed partial class Conversions(string product, TableDefinition table,
 
         // The databases print such keys differently, so a comparison could not find their rows.
         var hidesKey = table.Key.Contains(column.Name)
-            && conversion is Conversion.Utf8 or Conversion.Json or Conversion.SetToArray or Conversion.Coordinates;
+            && conversion is Conversion.Json or Conversion.SetToArray or Conversion.Coordinates;
         return new ColumnOrigin(column, usual)
         {
             Conversion = hidesKey ? Conversion.Impossible : conversion,
@@ -99,6 +99,7 @@ internal sealed partial class Conversions(string product, TableDefinition table,
         (LogicalKind.String or LogicalKind.Json, LogicalKind.Json) or (LogicalKind.Json, LogicalKind.String) =>
             Conversion.Json,
         (LogicalKind.String, LogicalKind.Bytes) or (LogicalKind.Bytes, LogicalKind.String) => Conversion.Utf8,
+        (LogicalKind.Bytes, LogicalKind.Other) => Conversion.Utf8,
         (_, LogicalKind.Other or LogicalKind.String) when IsText(from) => Conversion.Plain,
         _ => Conversion.Impossible,
     };

@@ -18,6 +18,9 @@ internal sealed record FollowedTable(TableDefinition Source, IReadOnlyList<strin
 
     /// <summary>Between products: whether the user has made the table, whose columns then stay as they are.</summary>
     public bool IsUsers { get; init; }
+
+    /// <summary>From any source: whether the table was there before the pipeline, so that its types stay.</summary>
+    public bool IsPrepared { get; init; }
 }
 
 /// <summary>

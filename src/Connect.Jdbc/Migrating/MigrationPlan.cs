@@ -23,6 +23,21 @@ internal sealed record MigrationStep(string Sql)
     /// <summary>The data that it removes from the target; null if none.</summary>
     public string? Drops { get; init; }
 
+    /// <summary>Whether it removes values that only the source's present rows bring back.</summary>
+    public bool NeedsSourceRows { get; init; }
+
+    /// <summary>The same for the fallback.</summary>
+    public bool FallbackNeedsSourceRows { get; init; }
+
+    /// <summary>The user's own columns, if it removes their values from rows that the source still has.</summary>
+    public IReadOnlyList<string> OwnColumns { get; init; } = [];
+
+    /// <summary>
+    /// The steps in its place if it has code of the source that must not run: none if the rows are right without it,
+    /// or else its parts. Null if the rows need all of it.
+    /// </summary>
+    public IReadOnlyList<MigrationStep>? WithoutCode { get; init; }
+
     /// <summary>The quoted name of another table that it drops. The step is skipped if the target has none.</summary>
     public string? Table { get; init; }
 }

@@ -22,7 +22,11 @@ namespace Millrace.Connect.Jdbc.Migrating;
 internal sealed class Migrator(
     Database database, IOriginStore marks, Action<Notice> log, Action<Finding>? found, StreamedTables? pipeline = null)
 {
-    private readonly StepRunner _runner = new(database, log, found, pipeline?.Altered);
+    private readonly StepRunner _runner = new(database, log, found, pipeline?.Altered)
+    {
+        Deletions = pipeline?.Deletions ?? new(),
+    };
+
     private readonly MigrationMarks _marks = new(database, marks);
 
     /// <summary>The table that the next migration renames.</summary>
@@ -59,6 +63,8 @@ internal sealed class Migrator(
                 "rename or drop that table, and resume. Or accept that the source's rows replace its own");
         if (pipeline is null)
             await RequireSameCascadesAsync(run, former, cancellation);
+        else if (existing is not null && await pipeline.MeetsUsersTypeAsync(migration, existing, cancellation))
+            throw LeftToCopy(run, "the target has a type of its own for a column");
         await (database.Settings.Url.Product switch
         {
             Product.Postgres => InPostgresAsync(run, existing, cancellation),
@@ -206,7 +212,7 @@ internal sealed class Migrator(
     }
 
     private Task RequireConsentAsync(Run run, List<MigrationStep> steps, CancellationToken cancellation) =>
-        _runner.RequireConsentAsync(run.Migration.Table.FullName, steps, cancellation);
+        _runner.RequireConsentAsync(run.Migration.Table.FullName, run.Former, steps, cancellation);
 
     private async Task InTransactionAsync(Run run, List<MigrationStep> steps, CancellationToken cancellation)
     {

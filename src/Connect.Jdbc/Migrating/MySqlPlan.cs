@@ -52,7 +52,8 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
             return [new(statement) { Drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows }];
         if (!Clauses(convertsValues: true).Any() && Repartitioning.Length == 0)
             return [];
-        return [new(Altered(convertsValues: true)) { Drops = ColumnsNamed(Dropped), Fallback = Altered(false) }];
+        var step = new MigrationStep(Altered(convertsValues: true)) { Drops = ColumnsNamed(Dropped) };
+        return [step with { Fallback = Altered(convertsValues: false), FallbackNeedsSourceRows = true }];
 
         string Altered(bool convertsValues) =>
             $"ALTER TABLE {Dialect.Quote(Existing!.Name)} {string.Join(", ", Clauses(convertsValues))}"

@@ -33,6 +33,7 @@ internal static partial class PostgresParts
             {
                 IsOptional = !part.IsRequired,
                 NamesPart = part.Kind is "INDEX" or "CONSTRAINT",
+                WithoutCode = part.Kind is "INDEX" or "CONSTRAINT" && part.Role != PartRole.PrimaryKey ? [] : null,
                 Fallback = FallbackOf(part),
                 IsFallbackReported = part.Role == PartRole.ForeignKey,
             });

@@ -29,11 +29,10 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             Parts = links,
             PartitionKey = HasParts ? table.PartitionKey : null,
         };
-        var create = Dialect.CreateTable(Name, created, isIndented: true);
         var needsKey = table.Key.Count > 0 && !(HasParts && table.KeyPart is { IsRequired: true });
         return
         [
-            .. Prerequisites(), new(create), .. RowSecurity(), .. needsKey ? AddedKey() : [],
+            .. Prerequisites(), Creation(created), .. RowSecurity(), .. needsKey ? AddedKey() : [],
             .. inherited.Where(column => column.Generated is null).Select(WithDefault),
 
             // A child may have dropped its parent's NOT NULL.
@@ -73,6 +72,16 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     private static bool CreatesSchema(MigrationStep step) =>
         step.Sql.StartsWith("CREATE SCHEMA ", StringComparison.Ordinal);
 
+    private MigrationStep Creation(TableDefinition table)
+    {
+        var bare = table with { Columns = [.. table.Columns.Select(column => column with { Default = null })] };
+        var defaults = table.Columns.Where(column => column is { Default: not null, Generated: null });
+        return new(Dialect.CreateTable(Name, table, isIndented: true))
+        {
+            WithoutCode = [new(Dialect.CreateTable(Name, bare, isIndented: true)), .. defaults.Select(WithDefault)],
+        };
+    }
+
     private MigrationStep Altered(string clause) => new($"ALTER TABLE {Quoted} {clause}");
 
     /// <summary>A statement that runs the statements which a query returns.</summary>
@@ -95,7 +104,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             ? [Altered("ENABLE ROW LEVEL SECURITY")] : [];
 
     private IEnumerable<MigrationStep> Prerequisites() => (IsSameProduct ? Migration.Prerequisites ?? [] : [])
-        .Select(sql => new MigrationStep(sql) { IsOptional = true });
+        .Select(sql => SourceCode.Prerequisite(sql, Migration.Table));
 
     private IEnumerable<MigrationStep> RenamedTable()
     {
@@ -161,6 +170,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         {
             Fallback = column.IsRewritten || Migration.ReplacesKeys ? $"{sql} USING NULL"
                 : $"{sql} USING {name}::text::{type}",
+            FallbackNeedsSourceRows = column.IsRewritten,
         };
     }
 
@@ -178,7 +188,8 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
     private MigrationStep WithDefault(ColumnDefinition column)
     {
         var action = column.Default is { } value ? $"SET DEFAULT {value}" : "DROP DEFAULT";
-        return Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} {action}") with { IsOptional = true };
+        var step = Altered($"ALTER COLUMN {Dialect.Quote(column.Name)} {action}");
+        return step with { IsOptional = true, WithoutCode = [] };
     }
 
     private ColumnDefinition InTarget(ColumnDefinition column) =>

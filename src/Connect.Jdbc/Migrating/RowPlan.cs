@@ -40,10 +40,10 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
     {
         // Neither product can alter a column of the primary key.
         if (Migration.ChangesKey || Retyped.Any(column => Migration.Table.Key.Contains(column.Field)))
-            return [Drop().Single() with { Drops = "the table, which follows again with its new key" }, .. Create()];
+            return Recreate("the table, which follows again with its new key");
         var removed = Dropped.Select(it => ColumnOf(it.Name)).Concat(Retyped.Select(it => it.Stored.Name)).ToList();
         if (database.Settings.IsPipeline && Existing!.Columns.Any(it => it.PlacesRows && removed.Contains(it.Name)))
-            return [Drop().Single() with { Drops = "the table, which follows again with other keys" }, .. Create()];
+            return Recreate("the table, which follows again with other keys");
         MigrationStep[] renamed = Existing!.Name == Name ? [] : [new(Dialect.RenameTable(Existing.Name, Name.Name))];
         return
         [
@@ -56,6 +56,13 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
         ];
     }
 
+    private IEnumerable<MigrationStep> Recreate(string drops)
+    {
+        var copied = Migration.Table.Columns.Concat(Migration.Before!.Columns).Select(it => ColumnOf(it.Name));
+        var own = Existing!.Columns.Select(it => it.Name).Except(copied, StringComparer.OrdinalIgnoreCase);
+        return [Drop().Single() with { Drops = drops, NeedsSourceRows = true, OwnColumns = [.. own] }, .. Create()];
+    }
+
     /// <summary>Redshift cannot change a column's type in a transaction, so a new column takes its place.</summary>
     private IEnumerable<MigrationStep> Replace(Column stored, string field)
     {
@@ -63,7 +70,7 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
         yield return new(AddColumn(field));
         if (TypeOf(field).Covers(stored.Logical))
             yield return new($"UPDATE {Dialect.Quote(Name)} SET {Dialect.Quote(ColumnOf(field))} = {Former}");
-        yield return DropColumn(Former);
+        yield return DropColumn(Former) with { NeedsSourceRows = !TypeOf(field).Covers(stored.Logical) };
     }
 
     private bool IsField(string column) => row.IndexOf(column) >= 0;

@@ -1,6 +1,9 @@
+using System.Data.Common;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Schemas.Tables;
+using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -9,7 +12,7 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// lesser role would not help, because code can leave it with RESET ROLE. Even a function that nothing calls counts: it
 /// can overload one that the sink calls. Owned by one session.
 /// </summary>
-internal sealed class SourceCode(Database database)
+internal sealed partial class SourceCode(Database database)
 {
     /// <summary>Has no rows unless the session's user can become a superuser, or act as the server's process.</summary>
     private const string UnsafeFunctions = """
@@ -26,6 +29,37 @@ internal sealed class SourceCode(Database database)
 
     private List<string>? _unsafe;
 
+    public static bool IsFunction(string sql) => sql.StartsWith(Function, StringComparison.Ordinal);
+
+    /// <summary>The step for an object that a table needs. A domain holds its values also without its rules.</summary>
+    public static MigrationStep Prerequisite(string sql, TableDefinition table)
+    {
+        var step = new MigrationStep(sql) { IsOptional = true, WithoutCode = [] };
+        if (BareDomain().Match(sql) is not { Success: true } bare)
+            return step;
+        var name = bare.Groups["name"].Value;
+        var rules = (table.DomainRules ?? [])
+            .Where(rule => table.Uses?.Any(used => used.Id == rule.Domain && used.Name == name) == true)
+            .Where(rule => !rule.Add.EndsWith(" NOT VALID", StringComparison.Ordinal))
+            .Select(rule => step with { Sql = $"ALTER DOMAIN {name} {rule.Add}" });
+        return step with { WithoutCode = [new(bare.Value), .. rules] };
+    }
+
+    /// <summary>The statements of a step that the rows need.</summary>
+    public static IEnumerable<string> NeededOf(MigrationStep step) =>
+        step.WithoutCode?.SelectMany(NeededOf) ?? [step.Sql];
+
+    /// <summary>Whether the target has refused a statement for want of a function that is withheld from it.</summary>
+    public async Task<bool> IsMissedAsync(DbException? refusal, CancellationToken cancellation) =>
+        refusal?.SqlState == PostgresErrorCodes.UndefinedFunction && await IsGuardedAsync(cancellation);
+
+    /// <summary>Called for each statement that is tried, because an extension brings further functions.</summary>
+    public void Note(string sql)
+    {
+        if (sql.StartsWith("CREATE EXTENSION ", StringComparison.Ordinal))
+            _unsafe = null;
+    }
+
     /// <summary>Whether any code needs consent in this session.</summary>
     public async Task<bool> IsGuardedAsync(CancellationToken cancellation) =>
         await FindAsync([Function], cancellation) is not null;
@@ -37,12 +71,16 @@ internal sealed class SourceCode(Database database)
             return null;
         _unsafe ??= (await new TargetDefinitions(database).QueryAsync(UnsafeFunctions, cancellation))
             .ConvertAll(row => $"{row[0]}(");
-        return _unsafe.Count == 0 ? null : statements.FirstOrDefault(sql =>
-            sql.StartsWith(Function, StringComparison.Ordinal)
-            || _unsafe.Exists(call => Has(sql, call)));
+        return _unsafe.Count == 0 ? null
+            : statements.FirstOrDefault(sql => IsFunction(sql) || _unsafe.Exists(call => Has(sql, call)));
     }
 
     /// <summary>The catalog prints each call as the function's name and a parenthesis.</summary>
     private static bool Has(string sql, string call) =>
         sql.Contains(call, StringComparison.Ordinal) && Regex.IsMatch(sql, $@"(?<!\w){Regex.Escape(call)}");
+
+    [GeneratedRegex($"""
+        \ACREATE DOMAIN (?<name>{SqlNames.Qualified}) AS ("[^"]*"|[^"])+?(?= DEFAULT | NOT NULL| CONSTRAINT )
+        """)]
+    private static partial Regex BareDomain();
 }

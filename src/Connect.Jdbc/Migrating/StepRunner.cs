@@ -13,10 +13,22 @@ namespace Millrace.Connect.Jdbc.Migrating;
 internal sealed class StepRunner(
     Database database, Action<Notice> log, Action<Finding>? found, Action<string>? altered)
 {
+    /// <summary>A stop counts no more rows than these.</summary>
+    private const int MaxCounted = 100_000;
+
     private static readonly string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
         + $"{TextSettings.ForWriting}; SET CONSTRAINTS ALL IMMEDIATE";
 
     private readonly SourceCode _code = new(database);
+
+    /// <summary>A relational table cannot keep what is dropped and still follow, so without consent it stops.
+    /// </summary>
+    public DeletionRule Deletions { get => field with { AllowsDrops = database.Settings.AppliesDrops }; init; } = new();
+
+    /// <summary>Receives each statement that is left out because of its code.</summary>
+    public Action<string>? LeftOut { get; init; }
+
+    private bool IsArchive => Deletions.Decide(Removal.ExtraRows) != Verdict.Delete;
 
     public static bool IsDuplicate(DbException refusal) => refusal.SqlState is PostgresErrorCodes.DuplicateTable
         or PostgresErrorCodes.DuplicateObject or PostgresErrorCodes.DuplicateSchema;
@@ -49,28 +61,125 @@ internal sealed class StepRunner(
 
     /// <summary>Throws if a step would drop data or install code, unless the user allows that.</summary>
     /// <param name="table">The full name of the source's table.</param>
-    public async Task RequireConsentAsync(string table, List<MigrationStep> steps, CancellationToken cancellation)
+    /// <param name="name">The target's table before the steps.</param>
+    public async Task RequireConsentAsync(
+        string table, TableName name, List<MigrationStep> steps, CancellationToken cancellation)
     {
-        if (await _code.FindAsync(steps.Select(step => step.Sql), cancellation) is { } code)
-            throw Stop(table, $"table {table} is not changed, because {CodeProblem(code)}",
-                "give the target a user who is no superuser. Or, if you trust all who own tables in the source, "
-                + Allow("--allow-source-code", JdbcProperties.MigrationsCodeEnabled.Name));
-        if (!database.Settings.AppliesDrops && steps.Find(step => step.Drops is not null) is { } drop)
-            throw Stop(table, $"a migration of {table} would drop data in the target ({drop.Drops}): {drop.Sql}",
+        await RequireNoCodeAsync(table, steps, cancellation);
+        var quoted = database.Dialect.Quote(name);
+        if (steps.Select(IrreplaceableOf).OfType<string>().FirstOrDefault() is { } data
+            && await database.HasRowsAsync(name, cancellation))
+            throw Stop(table, $"{await SizeAsync(quoted, cancellation)}a migration of {table} would remove {data}",
+                $"save what you need of them, run DELETE FROM {quoted} in the target, and resume");
+        if (steps.Find(NeedsConsent) is { } drop)
+            throw Stop(table, await SizeAsync(drop.Table ?? quoted, cancellation)
+                + $"a migration of {table} would drop data in the target ({drop.Drops}): {drop.Sql}",
                 "run that statement in the target yourself, and resume. To follow all such migrations, "
                 + Allow("--allow-drops", JdbcProperties.MigrationsDropEnabled.Name));
 
-        string Allow(string option, string property) =>
-            altered is null ? $"set {property}=true in the sink" : $"run {Command("alter", option)}";
+        bool NeedsConsent(MigrationStep step) => step.Drops is not null
+            && Deletions.Decide(step.Table is null ? Removal.DroppedDefinition : Removal.DroppedPartition) != Verdict.Delete;
     }
 
-    /// <summary>Returns the target's refusal; null if the step or its fallback has run.</summary>
+    /// <summary>A pipeline leaves out the code that its rows do not need, and a plain sink stops at any.</summary>
+    public async Task RequireNoCodeAsync(string table, List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        var needed = database.Settings.IsPipeline ? steps.SelectMany(SourceCode.NeededOf) : steps.Select(it => it.Sql);
+        if (await _code.FindAsync(needed, cancellation) is { } code)
+            throw StopAtCode(table, code);
+    }
+
+    /// <inheritdoc cref="SourceCode.IsMissedAsync"/>
+    public Task<bool> MissesCodeAsync(DbException refusal, CancellationToken cancellation) =>
+        _code.IsMissedAsync(refusal, cancellation);
+
+    public Exception StopAtCode(string table, string sql) =>
+        Stop(table, $"table {table} is not changed, because {CodeProblem(sql)}",
+            "give the target a user who is no superuser. Or, if you trust all who own tables in the source, "
+            + Allow("--allow-source-code", JdbcProperties.MigrationsCodeEnabled.Name));
+
+    /// <summary>Returns the target's refusal; null if the step or what takes its place has run.</summary>
     public async Task<DbException?> TryAsync(MigrationStep step, CancellationToken cancellation)
     {
+        if (step.WithoutCode is not { } parts || !database.Settings.IsPipeline)
+            return await TryWholeAsync(step, cancellation);
+        if (await _code.FindAsync([step.Sql], cancellation) is null
+            && await TryWholeAsync(step, cancellation) is var outcome
+            && !await _code.IsMissedAsync(outcome, cancellation))
+            return outcome;
+        if (parts.Count == 0)
+            ReportLeftOut(step.Sql);
+        foreach (var part in parts)
+        {
+            // An extension of the same migration may have brought the function since the consent was checked.
+            if (part.WithoutCode is null && await _code.FindAsync([part.Sql], cancellation) is not null)
+                return new PostgresException(
+                    "it calls code of the source", "ERROR", "ERROR", PostgresErrorCodes.UndefinedFunction);
+            if (await TryAsync(part, cancellation) is { } refusal)
+                return refusal;
+        }
+        return null;
+    }
+
+    public void Warn(MigrationStep step, DbException refusal) => found?.Invoke(
+        new Finding("migration_incomplete", Refusal(step, refusal),
+            "its rows are not affected. Remove the cause, and run that statement in the target")
+        { Severity = Severity.Hint });
+
+    public Exception Stop(string table, string problem, string remedy, Exception? cause = null) => altered is null
+        ? new ConnectorException(problem, remedy, cause)
+        : new TableRefusedException(table, problem, cause) { Remedy = remedy };
+
+    private string Allow(string option, string property) =>
+        altered is null ? $"set {property}=true in the sink" : $"run {Command("alter", option)}";
+
+    /// <summary>The data that a step removes although the source has not, and that no copy brings back.</summary>
+    private string? IrreplaceableOf(MigrationStep step) => step switch
+    {
+        { NeedsSourceRows: true } when IsArchive => "values of the rows that the target keeps after their deletes",
+        { OwnColumns: [_, ..] own } when Deletions.Decide(Removal.ForeignData) != Verdict.Delete =>
+            $"the values of the target's own columns {string.Join(", ", own)}",
+        _ => null,
+    };
+
+    /// <summary>How a message about a table's data begins. It is empty if the user may not read the rows.</summary>
+    private async Task<string> SizeAsync(string table, CancellationToken cancellation)
+    {
+        var some = database.Settings.Url.Product == Product.SqlServer ? $"TOP {MaxCounted} 1 AS n FROM {table}"
+            : $"1 AS n FROM {table} LIMIT {MaxCounted}";
+        try
+        {
+            return await database.QueryAsync($"SELECT COUNT(*) FROM (SELECT {some}) counted", cancellation) switch
+            {
+                [["1"]] => $"{table} has 1 row, and ",
+                [[{ } count]] => $"{table} has {(count == $"{MaxCounted}" ? "at least " : "")}{count} rows, and ",
+                _ => "",
+            };
+        }
+        catch (ConnectorException)
+        {
+            return "";
+        }
+    }
+
+    /// <summary>The warning about the source's objects names the functions.</summary>
+    private void ReportLeftOut(string sql)
+    {
+        LeftOut?.Invoke(sql);
+        if (!SourceCode.IsFunction(sql))
+            found?.Invoke(new Finding("source_code_left_out", $"a statement is left out, because {CodeProblem(sql)}",
+                "the rows are not affected. The cutover runs it if the target has a user who is no superuser, or after "
+                + Command("alter", "--allow-source-code"))
+            { Severity = Severity.Hint });
+    }
+
+    private async Task<DbException?> TryWholeAsync(MigrationStep step, CancellationToken cancellation)
+    {
+        _code.Note(step.Sql);
         var sql = step.Sql;
         if (await database.TryMigration(AsOne(database, sql), cancellation) is { } refusal)
         {
-            if (step.Fallback is not { } other || other == sql
+            if (step.Fallback is not { } other || other == sql || (step.FallbackNeedsSourceRows && IsArchive)
                 || await database.TryMigration(other, cancellation) is not null)
                 return refusal;
             if (step.IsFallbackReported)
@@ -84,15 +193,6 @@ internal sealed class StepRunner(
         altered?.Invoke(sql);
         return null;
     }
-
-    public void Warn(MigrationStep step, DbException refusal) => found?.Invoke(
-        new Finding("migration_incomplete", Refusal(step, refusal),
-            "its rows are not affected. Remove the cause, and run that statement in the target")
-        { Severity = Severity.Hint });
-
-    public Exception Stop(string table, string problem, string remedy, Exception? cause = null) => altered is null
-        ? new ConnectorException(problem, remedy, cause)
-        : new TableRefusedException(table, problem, cause) { Remedy = remedy };
 
     /// <summary>A table's columns and a function's body follow on further lines.</summary>
     private static string Brief(string sql) =>

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
@@ -15,6 +16,8 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
 
     /// <summary>Receives each statement that has run.</summary>
     public required Action<string> Altered { get; init; }
+
+    public required DeletionRule Deletions { get; init; }
 
     /// <summary>Whether the table needs a copy after a migration, for its rows or for the rest of its definition.
     /// </summary>
@@ -57,6 +60,28 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
 
         static IEnumerable<string> RulesOf(TableDefinition table, UsedObject domain) =>
             (table.DomainRules ?? []).Where(rule => rule.Domain == domain.Id).Select(rule => rule.Add);
+    }
+
+    /// <summary>Whether a migration meets a column with a type of the user's choice, which only a copy keeps.
+    /// </summary>
+    public async Task<bool> MeetsUsersTypeAsync(Migration migration, Table existing, CancellationToken cancellation)
+    {
+        if (database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
+            return false;
+        if (migration.Added.Any(column => migration.Before?.Find(column.Name) is null && HasOtherType(column)))
+            return true;
+        var redeclared = migration.Kept.Where(it => it.Old.Type != it.New.Type
+            || (database.Settings.Url.Product == Product.MySql && DetailsOf(it.Old) != DetailsOf(it.New)));
+        return redeclared.Any(it => HasOtherType(it.Old))
+            && await followed.FindAsync(existing.Name, cancellation) is { IsPrepared: true } or { IsUsers: true };
+
+        bool HasOtherType(ColumnDefinition column)
+        {
+            var mapped = CopiedColumns.TypeOf(migration.Product, migration.Table, column, database.Dialect);
+            var usual = database.Dialect.Parse(mapped?.Type ?? column.BaseType ?? column.Type);
+            return existing.Columns.FirstOrDefault(it => it.Name == column.Name)?.Logical is { } own
+                && !(own.Covers(usual) && usual.Covers(own));
+        }
     }
 
     /// <summary>Returns a table's name as the copy knows it: in PostgreSQL with its schema.</summary>
@@ -106,6 +131,7 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         await followed.WriteAsync(names.New, new(table, [.. (known?.Parts ?? []).Except(removed).Union(added)])
         {
             IsUsers = known?.IsUsers == true,
+            IsPrepared = known?.IsPrepared == true,
             AwaitsCopy = known?.AwaitsCopy == true || NeedsCopy(migration),
         }, cancellation);
     }

@@ -50,9 +50,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             Version = version,
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
             PrimaryKey = [.. keys.Where(key => key[0] == "PRIMARY").Select(key => key[1]!)],
-            Denied = [.. ((string[])["SELECT", "INSERT", "UPDATE"]).Where(
-                right => !columns.Exists(
-                    column => column[4]?.Contains(right, StringComparison.OrdinalIgnoreCase) != false))],
+            Denied = await DeniedAsync(name, columns, cancellation),
         };
     }
 
@@ -127,6 +125,31 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     protected override string VersionQuery(TableName name) => "SELECT column_name, column_type, column_key "
         + $"FROM information_schema.columns WHERE {Matching(name)} ORDER BY ordinal_position";
+
+    /// <summary>
+    /// Beside a global privilege, MariaDB's catalog can omit those on the database. So the server is asked to plan a
+    /// statement for each privilege that seems to be missing.
+    /// </summary>
+    private async Task<List<string>> DeniedAsync(
+        TableName name, List<string?[]> columns, CancellationToken cancellation)
+    {
+        var (table, column) = (Dialect.Quote(name), Dialect.Quote($"{columns[0][0]}"));
+        var probes = new Dictionary<string, string>
+        {
+            ["SELECT"] = $"SELECT {column} FROM {table} WHERE FALSE",
+            ["INSERT"] = $"INSERT INTO {table} ({column}) SELECT NULL FROM DUAL WHERE FALSE",
+            ["UPDATE"] = $"UPDATE {table} SET {column} = NULL WHERE FALSE",
+        };
+        var denied = new List<string>();
+        foreach (var (right, sql) in probes)
+        {
+            var isListed = columns.Exists(it => it[4]?.Contains(right, StringComparison.OrdinalIgnoreCase) != false);
+            if (!isListed && await TryAsync($"EXPLAIN {sql}", cancellation) is MySqlException
+                { ErrorCode: MySqlErrorCode.TableAccessDenied or MySqlErrorCode.ColumnAccessDenied })
+                denied.Add(right);
+        }
+        return denied;
+    }
 
     protected override IEnumerable<string> ReactionQueries(TableName? name)
     {

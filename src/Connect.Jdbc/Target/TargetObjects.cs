@@ -24,7 +24,7 @@ internal sealed class TargetObjects : IDisposable
         var (context, store) = (target.Context, new StoredTexts(Database, prefix: ""));
         _blockers = new Blockers(Database, store, context.Altered);
         if (Database.Settings.Url.Product == Product.Postgres)
-            Database.TryMigration = _blockers.TryAsync;
+            Database.TryMigration = new CascadedDrops(Database, _blockers, context.Found).TryAsync;
         if (new PipelineSettings(context.Config.Given).FollowsObjects && NewReader() is { CanCopy: true })
             _follower = new ObjectFollower(Database, context, () => NewReader()!, store);
 

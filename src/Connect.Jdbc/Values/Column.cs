@@ -47,6 +47,9 @@ internal sealed record Column(ColumnDefinition Definition, string Type, DataType
     /// <summary>What a comparison reads in the place of the column; null for the column itself.</summary>
     public string? Expression { get; init; }
 
+    /// <summary>The column of text whose bytes a comparison reads; null if it reads the column's own kind.</summary>
+    public Column? Encoded { get; init; }
+
     /// <summary>Whether a comparison needs no digest of its values.</summary>
     public bool IsShort { get; init; }
 }

@@ -18,6 +18,9 @@ internal interface ISchemaPlanner
 
 public sealed partial class SchemaPlan
 {
+    /// <summary>The finding of a column that the user has made, and that a copy would have to retype.</summary>
+    public const string TypeConflict = "column_type_kept";
+
     /// <summary>The statements that create the tables.</summary>
     public List<string> Before { get; } = [];
 

@@ -225,6 +225,10 @@ internal sealed partial class PipelineSetup(
         // A cutover turns off the old database's triggers if the new one has them too.
         if (IsWayBack && connectors.Plugins.SourceOf($"{_target}").GetType() == Pair.Source.GetType())
             schema.Findings.RemoveAll(finding => finding.Name == "target_trigger");
+
+        // The way back begins without a copy.
+        if (IsWayBack)
+            schema.Findings.RemoveAll(finding => finding.Name == SchemaPlan.TypeConflict);
         _found.AddRange(schema.Findings);
         return (schema, checkpoint);
     }
