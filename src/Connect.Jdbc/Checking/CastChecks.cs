@@ -18,6 +18,9 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
     /// <summary>The first problem of each rule.</summary>
     private readonly Dictionary<string, string> _problems = [];
 
+    /// <summary>The statement for each type whose extension the target's user cannot create.</summary>
+    private readonly Dictionary<string, string> _extensions = [];
+
     private SqlDialect Dialect => database.Dialect;
 
     public async Task<List<Finding>> RunAsync(CancellationToken cancellation)
@@ -29,17 +32,17 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
         {
             if (rule.Text == CastRules.Defaults && Dialect is not PostgresDialect)
                 _problems[rule.Text] = "it is for a copy from MySQL or MariaDB to PostgreSQL";
-            else if (rule.Cast?.Type is { } type && !await HasTypeAsync(type, cancellation))
+            else if (rule.Cast?.Type is { } type && !await CanHaveTypeAsync(type, cancellation))
                 _problems[rule.Text] = $"the target has no type {type}";
         }
         var counts = new ValueCounts(survey, TypeMapping.DialectOf(product));
         var tables = await new CastColumns(database).ReadAsync(survey.Tables, cancellation);
         foreach (var table in tables.OrderBy(it => it.Difference.Table.Described.Table.EstimatedRows))
-            await counts.CountAsync(table.Difference.Table.Described, [.. ProbesOf(table)], cancellation);
+            await counts.CountAsync(table.Difference.Table.Original, [.. ProbesOf(table)], cancellation);
         return
         [
             .. _problems.Select(it => new Finding("cast_not_possible",
-                $"the cast rule \"{it.Key}\" is not possible: {it.Value}", "correct or remove it")),
+                $"the cast rule \"{it.Key}\" is not possible: {it.Value}", FixOf(it.Key))),
             .. counts.Findings(),
             .. tables.SelectMany(table => ChangedLinks(table.Creation.Table)),
         ];
@@ -53,6 +56,25 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
         select new Finding("cast_of_foreign_key", $"a cast rule changes {table.FullName}.{column.Name}, but no key "
             + "that it refers to, so a row may lose its parent", "to keep its values, give it a rule with keep default")
         { Severity = Severity.Hint };
+
+    private string FixOf(string rule) =>
+        CastRules.Parse(rule).Cast?.Type is { } type && _extensions.TryGetValue(type, out var sql)
+            ? $"have an administrator run {sql}; in the target, in a schema of its search path"
+            : "correct or remove it";
+
+    /// <summary>A copy creates the type's extension, so that is tried and rolled back.</summary>
+    private async Task<bool> CanHaveTypeAsync(string type, CancellationToken cancellation)
+    {
+        if (Dialect is not PostgresDialect || Conversions.ExtensionFor(type) is not { } sql)
+            return await HasTypeAsync(type, cancellation);
+        await database.BeginAsync(cancellation);
+        await database.TryAsync(sql, cancellation);
+        var exists = await HasTypeAsync(type, cancellation);
+        await database.AbortAsync(cancellation);
+        if (!exists)
+            _extensions[type] = sql;
+        return exists;
+    }
 
     /// <summary>MySQL parses a statement before it looks for its table.</summary>
     private async Task<bool> HasTypeAsync(string given, CancellationToken cancellation)
@@ -77,7 +99,8 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
             if (_rules.RuleOf(source, column) is { Text: not CastRules.Defaults, Cast: { } cast } rule
                 && ProblemOf(cast, table, origin, conversions) is { } problem)
                 _problems.TryAdd(rule.Text, $"{source.FullName}.{column.Name} {problem}");
-            var target = new Column(stored.Name, stored.Type, Dialect.Parse(stored.BaseType ?? stored.Type));
+            var name = table.Difference.Table.SourceNameOf(column);
+            var target = new Column(name, stored.Type, Dialect.Parse(stored.BaseType ?? stored.Type));
             var advice = new CastAdvice(source.FullName, target, origin, source.Key.Contains(column.Name))
             {
                 PrefersType = !table.Difference.IsUsers,
@@ -85,7 +108,7 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
             var refusesNull = stored.NotNull && (!column.NotNull || CastRule.YieldsNull(origin.Function));
             var probes = new ValueProbes(TypeMapping.DialectOf(product), Dialect, target, origin, advice);
             foreach (var probe in probes.All(refusesNull))
-                yield return (column.Name, probe);
+                yield return (name, probe);
         }
     }
 

@@ -78,9 +78,9 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
         }
         var key = creation.Table.Key;
         var shared = CopiedColumns.Of(creation, target.Dialect).Select(it => it.Source).Where(it => !it.IsMasked)
-            .Join(copy.Columns, own => own.Name, stored => stored.Name,
+            .Join(copy.Columns, own => target.Folded(own.Name), stored => stored.Name,
                 (own, stored) => PairedTable.Pair(creation, own, stored, target))
-            .ToDictionary(column => column.Target.Name);
+            .ToDictionary(column => column.Source.Name);
         if (!key.All(shared.ContainsKey))
         {
             result.AddProblem($"{names.FullName}: not compared: it has no key that the target has too");

@@ -83,6 +83,8 @@ internal sealed class JdbcSettings
     /// <summary>A pipeline's row filters and target names, by the tables' full names.</summary>
     public IReadOnlyDictionary<string, TableRule> Rules => field ??= PipelineDefinition.RulesOf(_config.Given);
 
+    public bool LowersNames => TargetProperties.LowersNames(_config.Given);
+
     public CastRules Casts => field ??= PipelineDefinition.CastsOf(_config.Given);
 
     /// <summary>The scheme of a pipeline's source; empty for a plain sink.</summary>

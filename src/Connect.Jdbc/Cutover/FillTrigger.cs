@@ -44,7 +44,9 @@ internal sealed class FillTrigger(TranslatedTable table, SqlDialect dialect)
             return $"IF TG_OP = 'UPDATE' AND NEW *<> OLD AND NEW.{name} IS NOT DISTINCT FROM OLD.{name} "
                 + $"THEN NEW.{name} := statement_timestamp(); END IF;";
         return clause.Expression is { } given && Number(column.Name) is not null
-            && PortableExpression.Arithmetic(given, Number) is { } value ? $"NEW.{name} := {value};" : null;
+            && PortableExpression.Arithmetic(given, Operand) is { } value ? $"NEW.{name} := {value};" : null;
+
+        string? Operand(string spelled) => Number(LowerCase.NameIn(table.Creation.Table, spelled));
     }
 
     private string? Number(string column) =>

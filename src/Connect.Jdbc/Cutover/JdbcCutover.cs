@@ -15,6 +15,7 @@ internal sealed partial class JdbcCutover(Database database, CutoverContext cont
     [
         // The columns, indexes and constraints of the tables.
         new TableStep(database, context),
+        new UnwrittenTables(database, context),
 
         // What the tables lose in another product.
         new TranslationStep(database, context),

@@ -47,14 +47,15 @@ internal sealed class Counters(Database database, ICopyView view)
             return await AdvanceSequencesAsync(tables, cancellation);
         var found = await _catalog.ReadAsync(tables.Select(table => table.Name), cancellation);
         var count = 0;
-        foreach (var (name, creation) in tables.Select(table => (table.Name, table.Described.Creation!)))
+        foreach (var table in tables)
         {
-            foreach (var column in creation.Table.Columns.Where(it => it.IsCounted).Select(it => it.Name))
+            var creation = table.Described.Creation!;
+            foreach (var column in creation.Table.Columns.Where(it => it.IsCounted))
             {
-                if (await NextValueAsync(creation, column, cancellation) is not { } next)
+                if (await NextValueAsync(creation, table.SourceNameOf(column), cancellation) is not { } next)
                     continue;
-                if (found.GetValueOrDefault(name)?.Find(column)?.IsCounted == true
-                    && await TryRaiseAsync(name, column, next, cancellation))
+                if (found.GetValueOrDefault(table.Name)?.Find(column.Name)?.IsCounted == true
+                    && await TryRaiseAsync(table.Name, column.Name, next, cancellation))
                     count++;
             }
         }

@@ -57,6 +57,7 @@ internal sealed class TargetSchema(
         var known = await Followed.ReadAsync(wanted.All.ConvertAll(table => table.Name), cancellation);
         foreach (var table in wanted.All.Where(IsForeign))
             known.Remove(table.Name);
+        await RequireDistinctNamesAsync(order, wanted, known, cancellation);
         var defined = wanted.All.FindAll(table => table.Definition is not null);
         var typed = from table in defined
                     where _copied.Contains(table.FullName) && table.Definition is { Uses: [_, ..] }
@@ -157,6 +158,22 @@ internal sealed class TargetSchema(
             { IsPrepared: true, Source.Uses: { } followed } => followed,
             _ => [],
         };
+
+    private async Task RequireDistinctNamesAsync(CopyOrder order, WantedTables wanted,
+        Dictionary<TableName, FollowedTable> known, CancellationToken cancellation)
+    {
+        var copied = wanted.All.FindAll(table => _copied.Contains(table.FullName));
+        foreach (var table in copied)
+            _editor.RequireNone(table.FullName, Twins.Collisions(database, table));
+        if (copied.FindAll(table => !known.ContainsKey(table.Name)) is not [_, ..] added)
+            return;
+        var schema = await _catalog.DefaultSchemaAsync(cancellation);
+        var names = order.View.Tables.Select(it => nameOf(it.Names))
+            .Select(name => name with { Schema = name.Schema ?? schema });
+        var twins = await Twins.ReadAsync(database, names, cancellation);
+        foreach (var table in added)
+            _editor.RequireNone(table.FullName, twins.Check(table));
+    }
 
     private void RequireFittingTypes(Dictionary<TableName, TableDefinition> found)
     {

@@ -19,16 +19,27 @@ internal sealed record WantedTable(DescribedTable Described, TableName Name)
     /// </summary>
     public TableDefinition? Definition { get; init; }
 
+    /// <summary>The table with the names that a query of the source needs.</summary>
+    public DescribedTable Original { get; init; } = Described;
+
     public bool IsTranslated { get; init; }
 
     /// <summary>Whether a table that the pipeline has no record of is one that the user has made.</summary>
     public bool MayBeUsers { get; init; }
 
-    public IReadOnlyList<string> Prerequisites =>
-        Definition is null || IsTranslated ? [] : Described.Creation?.Prerequisites ?? [];
+    public IReadOnlyList<string> Prerequisites => Definition switch
+    {
+        null => [],
+        _ when !IsTranslated => Described.Creation?.Prerequisites ?? [],
+        { Options: not null } => [],
+        _ => [.. Definition.Columns.Select(it => Conversions.ExtensionFor(it.Type)).OfType<string>().Distinct()],
+    };
 
     /// <summary>Those that can be created before the table.</summary>
     public IReadOnlyList<string> EarlyPrerequisites => [.. Prerequisites.Except(Described.Creation?.Dependents ?? [])];
+
+    public string SourceNameOf(ColumnDefinition column) =>
+        Original.Creation?.Table.Find(column.Id)?.Name ?? column.Name;
 
     /// <summary>Returns a table's former version, with who has made the table.</summary>
     /// <param name="known">What is stored of it.</param>
@@ -53,8 +64,9 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
     {
         var (catalog, dialect) = (new TargetDefinitions(database), database.Dialect);
         var schema = await catalog.DefaultSchemaAsync(cancellation);
+        var originals = tables.ToDictionary(table => table.Table.Names.FullName);
         tables = [.. tables.Select(it => it.Creation is { } creation && creation.Product != dialect.Product
-            ? it with { Creation = database.Settings.Casts.Apply(creation) } : it)];
+            ? it with { Creation = Spelled(database.Settings.Casts.Apply(creation)) } : it)];
         tables = [.. tables.OrderBy(table => table.Creation?.NeededTables ?? 0)
             .ThenBy(table => table.Creation?.Table.Ancestors?.Count ?? 0)]; // Parents come first.
         var named = tables.Select(table => new WantedTable(table, Qualified(nameOf(table.Table.Names)))).ToList();
@@ -76,10 +88,13 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
         var all = named.Zip(creations, (table, creation) => table with
         {
             Definition = Completed(translation?.Of(creation) ?? relocation.Of(creation.Table), table.Name),
+            Original = originals[table.FullName],
             IsTranslated = translation is not null,
             MayBeUsers = !database.Settings.IsReleased,
         });
         return new([.. all], translation?.Gaps ?? [], leftOut);
+
+        Migration Spelled(Migration creation) => database.Settings.LowersNames ? LowerCase.Of(creation) : creation;
 
         TableName Qualified(TableName name) => name with { Schema = name.Schema ?? schema };
 

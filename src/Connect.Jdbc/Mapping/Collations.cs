@@ -17,6 +17,11 @@ internal sealed partial class Collations(HashSet<string> known)
 
     public static bool IgnoresCase(string? collation) => collation?.EndsWith("_ci", StringComparison.Ordinal) == true;
 
+    /// <summary>A name without _ai or _as treats accents as it treats case.</summary>
+    public static bool IgnoresAccents(string? collation) => collation is not null
+        && (collation.Contains("_ai_", StringComparison.Ordinal)
+            || (IgnoresCase(collation) && !collation.Contains("_as_", StringComparison.Ordinal)));
+
     /// <summary>Returns the collation itself, or else the nearest that treats the case of letters alike.</summary>
     public string Nearest(string collation)
     {

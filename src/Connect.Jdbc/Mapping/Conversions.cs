@@ -16,6 +16,14 @@ internal sealed partial class Conversions(string product, TableDefinition table,
     public static bool HasDate(DataType type) =>
         type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp;
 
+    /// <summary>The statement that gives PostgreSQL a rule's type; null if no known extension has it.</summary>
+    public static string? ExtensionFor(string type) => type.Split('(', '[')[0] switch
+    {
+        ("citext" or "hstore" or "ltree") and var name => $"CREATE EXTENSION IF NOT EXISTS {name}",
+        "geometry" or "geography" => "CREATE EXTENSION IF NOT EXISTS postgis",
+        _ => null,
+    };
+
     /// <summary>A rule's type as the target's catalog prints it.</summary>
     public static string Normalized(string type, SqlDialect dialect)
     {

@@ -62,7 +62,7 @@ internal sealed partial class Translation
             || !(check.Uses ?? []).All(id => MayCheck(table, id)))
             return null;
         var condition = IsWithinMySql(table) ? PortableExpression.WithinMySql(given)
-            : PortableExpression.Comparison(given, Number);
+            : PortableExpression.Comparison(given, column => Number(LowerCase.NameIn(table, column)));
 
         // MySQL wants a name that no other table's check has.
         var owner = NameOf(table);

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Millrace.Base;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Targets;
@@ -41,6 +42,8 @@ internal sealed class Migrator(
     {
         if (pipeline is not null)
             name = await pipeline.QualifiedAsync(name, cancellation);
+        if (database.Settings.LowersNames)
+            migration = LowerCase.Of(migration);
         var former = migration.RenamesTable ? _departed ?? name : name;
         _departed = migration.IsDeparture ? name : null;
         if (migration.IsDeparture || database.Settings.SkippedMigrations.Contains(record.Id))

@@ -139,6 +139,8 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     /// <summary>A bare statement would replace the user's types, or lose what MySQL and MariaDB share.</summary>
     private string? TranslationObstacleOf(Migration migration)
     {
+        if (LowerCase.SharedName(migration.Table) is { } shared)
+            return $"two columns get the name {shared}";
         if (migration.Kept.FirstOrDefault(it => it.Old.Cast != it.New.Cast).New is { } column)
             return $"column {column.Name} gains or loses a cast rule";
         var isWithinMySql = migration.Product != TypeMapping.Postgres && database.Settings.Url.Product == Product.MySql;

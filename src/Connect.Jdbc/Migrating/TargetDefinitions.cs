@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Migrations;
 using Millrace.Schemas.Tables;
@@ -31,7 +32,10 @@ internal sealed class TargetDefinitions(Database database)
                 continue;
             var created = await MySqlDefaults.ExactAsync(name.Schema, name.Name, await ShowAsync(name, cancellation),
                 sql => database.QueryAsync(sql, cancellation));
-            tables[name] = MySqlDefinitions.Parse("", name.Name, created);
+            var table = MySqlDefinitions.Parse("", name.Name, created);
+
+            // MySQL finds a column or an index under any case of its name.
+            tables[name] = database.Settings.LowersNames ? LowerCase.Of(table) : table;
         }
         return tables;
     }

@@ -48,8 +48,8 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         return new Table(name, [.. columns.Select(ColumnOf)])
         {
             Version = version,
-            UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
-            PrimaryKey = [.. keys.Where(key => key[0] == "PRIMARY").Select(key => key[1]!)],
+            UniqueKeys = [.. keys.GroupBy(key => key[0], key => Folded(key[1]!)).Select(key => key.ToArray())],
+            PrimaryKey = [.. keys.Where(key => key[0] == "PRIMARY").Select(key => Folded(key[1]!))],
             Denied = await DeniedAsync(name, columns, cancellation),
         };
     }
@@ -281,7 +281,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     private string Matching(TableName name) =>
         $"table_schema = {SchemaOf(name)} AND table_name = {Dialect.Literal(name.Name)}";
 
-    private Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!), collation: row[5])
+    private Column ColumnOf(string?[] row) => new(Folded(row[0]!), row[1]!, Dialect.Parse(row[2]!), collation: row[5])
     {
         IsComputed = row[3]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
         KeepsType = row[1] == "bigint",

@@ -6,6 +6,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Sql;
 
@@ -187,9 +188,9 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
             $"a source transaction is written again, because {Dialect.Product} would commit a part of it at: {sql}");
     }
 
-    /// <summary>The name that the database makes of one that is not quoted. It folds only ASCII.</summary>
-    public string Folded(string name) => settings.KeepsCase || !Dialect.FoldsNames ? name
-        : string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? char.ToLowerInvariant(c) : c));
+    /// <summary>The target's name for one of the source.</summary>
+    public string Folded(string name) =>
+        settings.LowersNames || (!settings.KeepsCase && Dialect.FoldsNames) ? SqlNames.Lower(name) : name;
 
     /// <summary>The names of the tables that have a foreign key with CASCADE or SET NULL, in PostgreSQL or MySQL.
     /// </summary>

@@ -40,7 +40,7 @@ internal sealed record PairedTable(
         foreach (var name in table.Key.Union(fields.Select(field => field.Name)))
         {
             if (creation.Table.Columns.FirstOrDefault(it => it.Name == name) is not { IsMasked: false } defined
-                || copy.Columns.FirstOrDefault(it => it.Name == name) is not { } stored)
+                || copy.Columns.FirstOrDefault(it => it.Name == target.Folded(name)) is not { } stored)
                 return null;
             if (!stored.IsComputed || table.Key.Contains(name))
                 columns.Add(Pair(creation, defined, stored, target));

@@ -107,8 +107,10 @@ internal sealed class Refusals(Database database, bool isCopying)
             return null;
         var tables = new Tables(database, _ => { }, mayChange: false);
         var layout = await tables.BindAsync(record, Operation.Upsert, cancellation);
-        if (layout?.Columns.FirstOrDefault(it => it.Name == name) is not { Origin: { } origin } column)
+        if (layout?.Columns.FirstOrDefault(it => it.Name == database.Folded(name))
+            is not { Origin: { } origin } column)
             return null;
+        name = layout.Fields[Array.IndexOf(layout.Columns, column)].Name;
         var advice = new CastAdvice(table.FullName, column, origin, layout.Keys.Any(key => key.Name == name));
         var at = row.Schema.IndexOf(name);
         return isOfConstraint ? advice.AllowingNull : row.Values[at] is { IsNull: false, IsUnchanged: false } value

@@ -291,7 +291,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private TableName NameOf(string topic, Struct? source, TableRule? rule)
     {
         var name = _settings.Names.Table(rule?.Name ?? topic, source);
-        return Qualified(_settings.Names.UsesSource && rule?.Name is { } given ? name with { Name = given } : name);
+        if (!_settings.Names.UsesSource || rule?.Name is not { } given)
+            return Qualified(name);
+        return Qualified(name) with { Name = _settings.KeepsCase ? given : database.Folded(given) };
     }
 
     private TableName Qualified(TableName name) =>

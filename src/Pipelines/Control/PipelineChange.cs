@@ -45,6 +45,7 @@ internal sealed partial class PipelineChange(
         await ChangePoliciesAsync(capture, sink);
         var hasOtherLogin = await ChangeSourceAsync(capture);
         await ChangeTargetAsync(sink, capture);
+        RequireSameNames(sink);
         var hasOtherRules = await ChangeRulesAsync(capture, sink);
         var plan = new PipelinePlan(stored.Name, Exists: true);
         if (hasOtherSelection || hasOtherRules || _hasOtherSource || _hasOtherTarget)
@@ -64,6 +65,14 @@ internal sealed partial class PipelineChange(
             await StoreAsync(capture, sink);
         await PipelineRepairs.RestartFailedAsync(connectors, stored.Name);
         return plan;
+    }
+
+    private void RequireSameNames(ConnectorDraft sink)
+    {
+        if (sink.Changes.ContainsKey(TargetProperties.LowerCaseNames) && !_hasOtherTarget)
+            throw new ConnectorException("--lower-case-names cannot change once the target has the pipeline's tables",
+                $"run 'millrace pipeline delete {stored.Name}', drop the tables that it has created in the target, "
+                + "and create it again");
     }
 
     private void TakeRequest()

@@ -91,7 +91,8 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
         wanted = wanted with
         {
             Exclude = [.. plan.Tables.Where(listed => !places.Keys.Any(place => IsAt(listed, place)))],
-            Rename = [.. places.Where(it => _stored.Definition.Rules.ContainsKey(it.Value.FullName))
+            Rename = [.. places.Where(it => _stored.Definition.Rules.ContainsKey(it.Value.FullName)
+                    || (wanted.LowerCaseNames == true && it.Value.Name.Any(char.IsAsciiLetterUpper)))
                 .Select(it => $"{it.Key}={it.Value.Name}")],
         };
         if (wanted.Exclude.Count + wanted.Rename.Count > 0)
@@ -160,6 +161,7 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             TargetPassword = target is null ? PasswordOf(pair.Source, context.Capture) : null,
             TargetPasswordFile = target is null ? FileOf(pair.Source, _stored.Capture) : null,
             Adopt = true,
+            LowerCaseNames = definition.LowerCaseNames,
             NoTopics = true,
             AllowDrops = definition.AllowDrops,
             AllowSourceCode = definition.AllowSourceCode,

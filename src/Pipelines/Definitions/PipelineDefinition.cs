@@ -79,6 +79,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         AllowSourceCode = request.AllowSourceCode ?? AllowSourceCode,
         EventTrigger = request.EventTrigger ?? EventTrigger,
         Adopt = request.Adopt ?? Adopt,
+        LowerCaseNames = request.LowerCaseNames ?? LowerCaseNames,
         NoTopics = request.NoTopics ?? NoTopics,
         SetReplicaIdentity = request.SetReplicaIdentity ?? SetReplicaIdentity,
         Jobs = request.Jobs ?? Jobs,

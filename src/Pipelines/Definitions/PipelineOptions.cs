@@ -53,6 +53,9 @@ public abstract record PipelineOptions
     /// <summary>Accepts tables that have rows in the target, and replaces the rows that differ.</summary>
     public bool? Adopt { get; init; }
 
+    /// <summary>Gives tables, columns, keys and indexes lower-case names in the target.</summary>
+    public bool? LowerCaseNames { get; init; }
+
     /// <summary>Leaves out the tables' topics.</summary>
     public bool? NoTopics { get; init; }
 

@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Transforms;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Definitions;
 
@@ -14,6 +15,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
 {
     public const string DropsEnabled = "migrations.drop.enabled";
     public const string Skip = "migrations.skip";
+    public const string LowerCaseNames = "pipeline.lower.case.names";
 
     /// <summary>A table's name in the target, with $1 for its schema and $2 for its name in the source.</summary>
     public const string RoutedName = "transforms.name.replacement";
@@ -41,6 +43,12 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     private bool DropsInStore => Source.HasDocuments || (Source.HasDefinitions && !Target.IsRelational);
 
     private bool RunsSourceCode => Source.CarriesCodeTo(Target);
+
+    /// <summary>Within one family of products the target gets the source's own SQL, with the names in it.</summary>
+    private bool CanLowerNames => Target.HasDefinitions && !RunsSourceCode;
+
+    public static bool LowersNames(IReadOnlyDictionary<string, string> sink) =>
+        sink.GetValueOrDefault(LowerCaseNames) == "true";
 
     /// <summary>Whether a sink gives different names to equally named tables of different schemas.</summary>
     public static bool NamesSchemas(IReadOnlyDictionary<string, string> sink) =>
@@ -109,6 +117,9 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
                 "--allow-drops has no effect: this source does not give its tables' definitions", "remove the option");
         if (options.KeepDropped == true && !DropsInStore)
             throw new ConnectorException("--keep-dropped has no effect between these products", "remove the option");
+        if (options.LowerCaseNames == true && !CanLowerNames)
+            throw new ConnectorException("--lower-case-names needs a relational target that gets translated tables",
+                "remove the option, and name single tables with --rename");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
@@ -121,6 +132,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
                 PropertyLists.Unless(options.KeepDropped, standard: false) ?? (options.AllowDrops == true ? "" : null),
             [CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null),
             [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
+            [LowerCaseNames] = PropertyLists.Unless(options.LowerCaseNames, standard: false),
             [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),
             [PipelineSettings.OnErrorProperty] = PropertyLists.Unless(options.OnError, PipelineOptions.Stop),
             [PipelineSettings.VerifyEveryProperty] = PropertyLists.Unless(options.VerifyEveryMs, standard: 0),
@@ -163,6 +175,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     public static string PlaceOf(IReadOnlyDictionary<string, string> sink, TableRule rule)
     {
         var (_, schema, table, _) = rule.Table;
+        if (LowersNames(sink))
+            (schema, table) = (SqlNames.Lower(schema), SqlNames.Lower(table));
         if (sink.TryGetValue(RoutedName, out var routed))
             return rule.Name is { } name ? routed.Split('$')[0] + name : routed
                 .Replace("$1", TopicCharacters.Sanitised(schema), StringComparison.Ordinal)

@@ -18,6 +18,10 @@ internal static partial class SqlNames
             ? text.Replace($"{mark}{mark}", $"{mark}", StringComparison.Ordinal) : part.Value),
     ];
 
+    /// <summary>The name that PostgreSQL makes of one that is not quoted. It folds only ASCII.</summary>
+    public static string Lower(string name) =>
+        string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? char.ToLowerInvariant(c) : c));
+
     [GeneratedRegex(One)]
     private static partial Regex Name();
 }

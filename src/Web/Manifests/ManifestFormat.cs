@@ -98,6 +98,7 @@ internal static class ManifestFormat
         Flag("allow_drops", "Let migrations drop tables, columns and partitions in the target."),
         Flag("keep_dropped", "Continue past drops, and keep their data in a target that is not relational."),
         Flag("allow_source_code", "Let the source's functions run in the target."),
+        Flag("lower_case_names", "Give tables, columns, keys and indexes lower-case names in the target."),
         Flag("no_topics", "Write no topics of change events."),
         new("time_digits", FieldType.Number, "From SQL Server, the digits of a second to keep.") { Range = (6, 7) },
         new("verify_every_ms", FieldType.Number, "How often to compare the target; 0 for never.") { Default = 0 },

@@ -56,6 +56,9 @@ internal sealed partial class DefinitionOptions
     private readonly Option<bool> _adopt =
         Flag("--adopt", "Accept tables that have rows in the target, and replace the rows that differ.");
 
+    private readonly Option<bool> _lowerCase =
+        Flag("--lower-case-names", "Give tables, columns, keys and indexes lower-case names in another product.");
+
     private readonly Option<bool> _noTopics = Flag("--no-topics", "Write no topics of change events for the tables.");
 
     private readonly Option<bool> _setIdentity = Flag("--set-replica-identity",
@@ -117,7 +120,7 @@ internal sealed partial class DefinitionOptions
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _maxCopyRate,
             _adopt, _onGap, _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where,
-            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger, _keepDropped,
+            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger, _lowerCase, _keepDropped,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -147,6 +150,7 @@ internal sealed partial class DefinitionOptions
             AllowSourceCode = Given(_allowCode),
             EventTrigger = Given(_eventTrigger),
             Adopt = Given(_adopt),
+            LowerCaseNames = Given(_lowerCase),
             NoTopics = Given(_noTopics),
             SetReplicaIdentity = Given(_setIdentity),
             Jobs = result.GetValue(_jobs),
