@@ -80,6 +80,9 @@ internal sealed class TargetSchema(
         {
             if (IsForeign(table) && (table.Definition is null || found.ContainsKey(table.Name)))
                 await RequireUnusedAsync(table, cancellation);
+            if (database.Settings.Documents == DocumentMode.Whole && order.Incomplete.Contains(table.FullName)
+                && !known.ContainsKey(table.Name))
+                await RememberColumnsAsync(table, cancellation);
             await (_tables.TryGetValue(table.FullName, out var difference)
                 ? fitting.PrepareAsync(difference, known.GetValueOrDefault(table.Name), cancellation)
                 : PrepareFromRowAsync(table, known.GetValueOrDefault(table.Name), order.Missed, cancellation));
@@ -220,6 +223,15 @@ internal sealed class TargetSchema(
             throw _editor.Refused(table.FullName,
                 $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already",
                 "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");
+    }
+
+    /// <summary>The columns that a collection's table has before its first document are the user's.</summary>
+    private async Task RememberColumnsAsync(WantedTable table, CancellationToken cancellation)
+    {
+        var (names, existing) = (table.Described.Table.Names, await database.DescribeAsync(table.Name, cancellation));
+        var columns = (existing?.Columns ?? []).Select(column => column.Definition);
+        var prepared = new TableDefinition(names.Schema, names.Name, [.. columns], []);
+        await Followed.WriteAsync(table.Name, new(prepared, []) { IsPrepared = existing is not null }, cancellation);
     }
 
     private async Task PrepareFromRowAsync(

@@ -24,11 +24,15 @@ internal abstract partial class SqlDialect
     }
 
     /// <summary>The same for the table that holds the fields of records.</summary>
-    public string CreateTable(TableName name, IReadOnlyList<(string Name, RecordField Field)> fields, ValueText text)
+    public string CreateTable(TableName name, IReadOnlyList<(string Name, RecordField Field)> fields, ValueText text) =>
+        CreateTable(name, DefinitionOf(name, fields, text));
+
+    public TableDefinition DefinitionOf(
+        TableName name, IReadOnlyList<(string Name, RecordField Field)> fields, ValueText text)
     {
         var columns = fields.Select(it => DefinitionOf(it.Name, it.Field, text));
         var key = fields.Where(it => it.Field.IsKey).Select(it => it.Name);
-        return CreateTable(name, new TableDefinition(name.Schema ?? "", name.Name, [.. columns], [.. key]));
+        return new TableDefinition(name.Schema ?? "", name.Name, [.. columns], [.. key]);
     }
 
     /// <summary>A column as CREATE TABLE and ALTER TABLE have it.</summary>

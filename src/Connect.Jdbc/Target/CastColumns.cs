@@ -47,6 +47,12 @@ internal sealed class CastColumns(Database database)
     /// <summary>Gives the columns their origins. A type that the user has chosen is never widened.</summary>
     public async Task<Table> WithOriginsAsync(Table table, CancellationToken cancellation)
     {
+        if (database.Settings is { IsPipeline: true, Documents: DocumentMode.Whole }
+            && await FindAsync([table.Name], cancellation) is [{ IsPrepared: true, Source: var prepared }])
+            return table with
+            {
+                Columns = [.. table.Columns.Select(it => it with { IsUsers = prepared.Find(it.Name) is not null })],
+            };
         if (SourceOf(database) is not { } product || await FindAsync([table.Name], cancellation) is not [{ } known])
             return table;
         var conversions = new Conversions(product, known.Source, database.Dialect);

@@ -36,6 +36,9 @@ internal sealed record Column(ColumnDefinition Definition, string Type, DataType
     /// <summary>The type means more than its limits, as a domain does, so a wider one must not replace it.</summary>
     public bool KeepsType { get; init; }
 
+    /// <summary>In a collection's table: whether the column was there before the pipeline.</summary>
+    public bool IsUsers { get; init; }
+
     /// <summary>Texts that differ, as in case or in trailing spaces, can be equal in this column.</summary>
     public bool ComparesLoosely { get; init; }
 

@@ -33,7 +33,8 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log, boo
         var chosen = new List<(string Name, RecordField Field)>();
         foreach (var field in fields)
         {
-            var column = database.Folded(database.Settings.Names.Column(field.Name, field.Schema));
+            var column = field.Name == DocumentToRow.TypedId ? IdColumn.Name
+                : database.Folded(database.Settings.Names.Column(field.Name, field.Schema));
             var hasRoom = taken.Count < MaxColumns || field.IsKey || field.Name == DocumentToRow.Document;
             if (existing.Remove(column, out var found) || (hasRoom && IsValid(column) && taken.Add(Comparable(column))))
                 chosen.Add((column, field.IsKey ? field : Adapted(name, field, found)));

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Transforms;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -111,11 +112,13 @@ internal sealed partial class DocumentWidening(Database database, Tables tables)
         var (table, field, column) = (row.Layout.Table, row.Layout.Fields[index], row.Layout.Columns[index]);
         var number = WiderNumbers(column, field).FirstOrDefault(
             it => Holds(new Column(column.Name, it, database.Dialect.Parse(it)), field, field.Read(row.Record)));
-        var type = number ?? (_isPostgres ? "text" : "longtext");
+        var isId = field.Name == DocumentToRow.TypedId;
+        var type = number ?? (_isPostgres ? "text" : isId ? new IdColumn(database).TextType : "longtext");
         var problem = $"a value of type {field.Type} does not fit type {column.Declared}";
         if (field.IsKey && number is null) // As text, the keys 5 and "5" of flattened documents would be one.
             throw row.Refused(index, $"{problem}. A new pipeline that creates its own tables takes any _id");
-        if (!database.Settings.AddsColumns
+        var changesUsersKind = column.IsUsers && database.Dialect.Parse(type).Kind != column.Kind;
+        if (!database.Settings.AddsColumns || changesUsersKind
             || await database.AlterStatementAsync(table.Name, column, type, cancellation) is not { } sql)
             throw row.Refused(index, $"{problem}. Change the column to {type}");
         await tables.ChangeAsync(table.Name, _isPostgres ? $"{sql} USING ({TextOf(column)})::{type}" : sql,

@@ -27,6 +27,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
     private readonly DocumentColumns _documents = new(database, log, isWriter: mayChange);
+    private readonly IdColumn _id = new(database);
     private readonly Lazy<TransformChain?> _routers = new(database.Settings.NewRouters);
     private DocumentWidening? _widening;
 
@@ -169,8 +170,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         };
         var isDocument = IsDocument(record, shape.Operation);
         var named = isDocument && _settings.Documents == DocumentMode.Whole
-            ? _documents.Choose(
-                name, _tables.GetValueOrDefault(name) ?? await DescribeAsync(name, cancellation), fields)
+            ? await ChooseAsync(name, fields, cancellation)
             : [.. fields.Select(field => (ColumnName(field, record), field))];
         if (named.GroupBy(n => n.Name, _settings.KeepsCase && database.Dialect.FoldsNames ? StringComparer.Ordinal
             : StringComparer.OrdinalIgnoreCase).FirstOrDefault(same => same.Count() > 1) is { } twice)
@@ -206,6 +206,23 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         };
     }
 
+    /// <summary>Only a new table gets an <see cref="IdColumn"/>, and a document's own field takes its place.</summary>
+    private async Task<List<(string Name, RecordField Field)>> ChooseAsync(
+        TableName name, List<RecordField> fields, CancellationToken cancellation)
+    {
+        var table = _tables.GetValueOrDefault(name) ?? await DescribeAsync(name, cancellation);
+        var copiesId = table is null || await _id.IsInAsync(table, cancellation);
+        var hasOwnId = fields.Exists(_id.IsClaimedBy);
+        if (copiesId && hasOwnId && mayChange && table is not null && await _id.IsMarkedAsync(name, cancellation))
+        {
+            log($"The column id of {name.As("table")} no longer copies _id, because a document has a field id");
+            table = await ChangeAsync(name, _id.Removal(name), it => Find(it, IdColumn.Name) is null, cancellation);
+        }
+        if (!copiesId || hasOwnId)
+            fields.RemoveAll(field => field.Name == DocumentToRow.TypedId);
+        return _documents.Choose(name, table, fields);
+    }
+
     private async Task<Table> EvolveAsync(Table? table, TableName name, List<(string Name, RecordField Field)> fields,
         SinkRecord record, CancellationToken cancellation)
     {
@@ -213,7 +230,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         {
             if (fields.Count == 0 && _settings.CreatesTables)
                 throw new SinkRecordException($"the record has no field to create table {name} with", record: record);
-            var sql = database.Dialect.CreateTable(name, fields, Text);
+            var sql = fields.Exists(it => it is { Name: IdColumn.Name, Field.Name: DocumentToRow.TypedId })
+                ? _id.CreateTable(name, fields, Text) : database.Dialect.CreateTable(name, fields, Text);
             table = _settings.CreatesTables ? await ChangeAsync(name, sql, _ => true, cancellation)
                 : throw new ConnectorException($"table {name} does not exist, which topic {record.Topic} is written to",
                     $"set {_settings.CreateSetting}, or create it" + (fields.Count > 0 ? $": {sql};" : ""));

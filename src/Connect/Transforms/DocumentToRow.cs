@@ -18,13 +18,19 @@ internal sealed partial class DocumentToRow : ITransform
 {
     public const string RowName = "millrace.Document";
     public const string Document = "_document";
-    private const string Id = "_id";
+
+    /// <summary>In a pipeline: the field that has the _id with its own type, unless the document has a field id.
+    /// </summary>
+    public const string TypedId = "$_id";
 
     /// <summary>The characters of a key column in MySQL.</summary>
     private const int MaxIdLength = 255;
 
+    private const string Id = "_id";
+
     private static readonly Field IdField = new(Id, Schema.String);
     private static readonly Schema KeySchema = Schema.Struct(RowName + "Key", null, IdField);
+    private static readonly Schema LongId = Schema.String.AsOptional();
     private static readonly Schema Json = Schema.String.Named("io.debezium.data.Json").AsOptional();
 
     /// <summary>Like a number of JSON without a schema, it keeps all its digits and has no fixed scale.</summary>
@@ -126,13 +132,20 @@ internal sealed partial class DocumentToRow : ITransform
     {
         List<(Field Field, Value Value)> members =
             [(IdField, id), (new Field(Document, Json), Value.Of(document.GetRawText()))];
-        HashSet<string> taken = [Id, Document, "__deleted"]; // Sinks take a row with __deleted for a delete.
+        HashSet<string> taken = [Id, TypedId, Document, "__deleted"]; // Sinks take a row with __deleted for a delete.
         foreach (var member in document.EnumerateObject())
         {
             if (!taken.Add(member.Name) || member.Value.ValueKind == JsonValueKind.Null)
                 continue;
             var (schema, value) = FieldOf(member.Value);
             members.Add((new Field(member.Name, schema), value));
+        }
+        if (_options.IsInPipeline && !taken.Contains("id") && document.TryGetProperty(Id, out var own)
+            && own.ValueKind != JsonValueKind.Null)
+        {
+            // A long id would not fit an index.
+            var (schema, value) = JsonMarshal.GetRawUtf8Value(own).Length > MaxIdLength ? (LongId, id) : FieldOf(own);
+            members.Insert(1, (new Field(TypedId, schema), value));
         }
         return _events.StructOf(RowName, members);
     }
