@@ -77,8 +77,8 @@ internal sealed class StepRunner(
                 "run that statement in the target yourself, and resume. To follow all such migrations, "
                 + Allow("--allow-drops", JdbcProperties.MigrationsDropEnabled.Name));
 
-        bool NeedsConsent(MigrationStep step) => step.Drops is not null
-            && Deletions.Decide(step.Table is null ? Removal.DroppedDefinition : Removal.DroppedPartition) != Verdict.Delete;
+        bool NeedsConsent(MigrationStep step) => step.Drops is not null && Deletions.Decide(
+            step.Table is null ? Removal.DroppedDefinition : Removal.DroppedPartition) != Verdict.Delete;
     }
 
     /// <summary>A pipeline leaves out the code that its rows do not need, and a plain sink stops at any.</summary>
