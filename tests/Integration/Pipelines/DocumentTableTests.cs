@@ -126,6 +126,47 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         }
     }
 
+    [Theory]
+    [InlineData("postgresql")]
+    [InlineData("mysql")]
+    public async Task IdHasTheKeyUntilADocumentHasItsOwn(string product)
+    {
+        var target = await CreateAsync(product);
+        await InsertAsync("{_id: 5}");
+        await ReplicateAsync(target);
+        Assert.Equal(["5"], await target.LinesAsync("SELECT _id FROM things WHERE id = 5"));
+        await InsertAsync("{_id: 'x'}");
+        await CommandAsync(0, "verify");
+        Assert.Equal(["5", "x"], await target.LinesAsync("SELECT id FROM things"));
+        Assert.Single(await target.LinesAsync(target.IsPostgres ? "SELECT 'things_id_idx'::regclass"
+            : "SHOW INDEX FROM things WHERE column_name = 'id'"));
+        await target.RunAsync("UPDATE things SET id = 'y'");
+        await CommandAsync(1, "verify");
+
+        await InsertAsync("{_id: 6}", "{_id: 7, id: 1}", "{_id: 8}");
+
+        await CommandAsync(0, "verify");
+        Assert.Equal(["7|1"], await target.LinesAsync("SELECT _id, id FROM things WHERE id IS NOT NULL"));
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task AColumnOfTheUsersDoesNotBecomeText()
+    {
+        var target = await CreateAsync("postgresql");
+        await target.RunAsync($"SET LOCAL ROLE {_name}; CREATE TABLE things (_id text PRIMARY KEY, zip int)");
+        await InsertAsync("{_id: 1, zip: 10115, n: 1}", "{_id: 2, n: 'x'}");
+        await ReplicateAsync(target);
+
+        await InsertAsync("{_id: 3, zip: '01067'}");
+
+        Assert.Contains("Change the column to text", await CommandAsync(1, "verify"));
+        await target.RunAsync("ALTER TABLE things ALTER zip TYPE text");
+        await CommandAsync(0, "resync");
+        await CommandAsync(0, "verify");
+        await CommandAsync(0, "delete");
+    }
+
     /// <summary>MongoDB's driver must get each document's bytes back, and each column must have its field.</summary>
     private static async Task CompareAsync(TestDatabase target, List<BsonDocument> expected)
     {

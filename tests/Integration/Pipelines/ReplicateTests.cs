@@ -48,10 +48,9 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
     public async Task APostgresCopyContinuesAfterAStopAndEndsWithACutover()
     {
         await CreateAsync(Shop);
-        await using (var first = await FollowAsync(Url(_name), Url(Copy), "--allow-source-code"))
+        await using (var first = await FollowAsync(Url(_name), Url(Copy)))
         {
             Assert.Equal(await RowsAsync(_name), await RowsAsync(Copy));
-            Assert.Equal(await DumpAsync(_name), await DumpAsync(Copy));
             Assert.Equal(0, await first.Terminate());
         }
 
@@ -63,12 +62,15 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             await Postgres.SqlAsync(Copy, "UPDATE customers SET p = (NULL, NULL) WHERE id = 30");
             Assert.Contains("key 30 of table public.customers differs in p\n",
                 await RunAsync(0, "pipeline", "verify", _name, "--repair", "--data", Data));
+            Assert.Contains("public.customers.code", await RunAsync(1, "pipeline", "cutover", _name, "--data", Data));
+            await RunAsync(0, "pipeline", "alter", _name, "--allow-source-code", "--data", Data);
             Assert.Contains("It is safe to switch", await RunAsync(0, "pipeline", "cutover", _name, "--data", Data));
             Assert.Equal(0, await second.Terminate());
         }
 
         await RunAsync(0, "pipeline", "delete", _name, "--data", Data);
         Assert.Equal(await RowsAsync(_name), await RowsAsync(Copy));
+        Assert.Equal(await DumpAsync(_name), await DumpAsync(Copy));
         Assert.Equal(302, await Postgres.ScalarAsync<long>(Copy, "SELECT nextval('customers_id_seq')"));
         Assert.Equal(0, await LeftAtTheSourceAsync());
     }
@@ -100,8 +102,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         var (other, second) = ($"{_name}_other", $"{_name}-2");
         await Postgres.CreateDatabaseAsync(other);
         await using var server = await MillraceServer.Start();
-        string[] options =
-            ["--tables", "cust*", "--allow-source-code", "--mask", "customers.email", "--http", server.Http];
+        string[] options = ["--tables", "cust*", "--mask", "customers.email", "--http", server.Http];
         await RunAsync(0, ["replicate", Url(_name), Url(Copy), .. options]);
         await RunAsync(0, ["replicate", Url(_name), Url(other), .. options]);
         Assert.Equal(2, await LeftAtTheSourceAsync()); // one slot and one publication

@@ -105,18 +105,28 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
     public async Task CodeOfTheSourceDoesNotRunAsTheTargetsSuperuser()
     {
         await using var pipeline = await NewAsync("postgresql", "postgresql", Shop);
-        await pipeline.Source.RunAsync(
-            "ALTER TABLE pairs ADD CONSTRAINT asks CHECK (query_to_xml('SELECT 1', true, true, '') IS NOT NULL)");
+        await pipeline.Source.RunAsync("""
+            CREATE FUNCTION noted(int) RETURNS boolean IMMUTABLE LANGUAGE sql AS 'SELECT true';
+            CREATE DOMAIN known AS int DEFAULT 1 CHECK (noted(VALUE));
+            ALTER TABLE pairs ADD CONSTRAINT asks CHECK (query_to_xml('SELECT 1', true, true, '') IS NOT NULL),
+              ADD k known, ADD made boolean GENERATED ALWAYS AS (noted(id)) STORED
+            """);
         Assert.Contains("--allow-source-code", await (await servers.MillraceAsync())
             .RunAsync(2, "replicate", pipeline.SourceUrl, pipeline.TargetUrl));
-        await pipeline.Source.RunAsync("ALTER TABLE pairs DROP CONSTRAINT asks");
-        await pipeline.ReplicateAsync();
+        await pipeline.Source.RunAsync("ALTER TABLE pairs DROP made");
+        Assert.Contains("CONSTRAINT asks", await pipeline.ReplicateAsync());
 
-        await pipeline.Source.RunAsync("CREATE FUNCTION noted(int) RETURNS boolean LANGUAGE sql AS 'SELECT true'; "
-            + "ALTER TABLE pairs ADD CHECK (noted(id))");
-        await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} --allow-source-code");
-        Assert.Equal(["NULL"], await pipeline.Target.LinesAsync("SELECT to_regproc('noted')"));
+        await pipeline.Source.RunAsync("ALTER TABLE pairs ADD CHECK (noted(id)), ADD b boolean DEFAULT noted(1); "
+            + "CREATE INDEX ON pairs (noted(x)); CREATE TABLE later (id int PRIMARY KEY, b boolean DEFAULT noted(2)); "
+            + "INSERT INTO later VALUES (1); INSERT INTO pairs VALUES (3)");
+        await pipeline.UntilEqualAsync(withDdl: false);
+        Assert.Contains("public.pairs.asks", await pipeline.CommandAsync(1, "cutover"));
+        Assert.Equal(["NULL|0"], await pipeline.Target.LinesAsync(
+            "SELECT to_regproc('noted'), count(*) FROM pg_constraint WHERE conname = 'asks'"));
+
         await pipeline.CommandAsync(0, "alter", "--allow-source-code");
+        await pipeline.CommandAsync(0, "cutover");
+        await pipeline.CommandAsync(0, "cutover", "--undo");
         await pipeline.UntilEqualAsync();
     }
 
@@ -189,6 +199,19 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
         await pipeline.CommandAsync(0, "alter", "--mask", "parents.loud");
         await pipeline.CommandAsync(0, "verify");
         Assert.Equal(["***|***"], await pipeline.Target.LinesAsync("SELECT DISTINCT secret, loud FROM parents"));
+    }
+
+    [Fact]
+    public async Task CodeOfTheSourceDoesNotRunWithMySqlsSuper()
+    {
+        await using var pipeline = await NewAsync("mariadb", "mariadb", Shop);
+        await pipeline.Source.RunAsync("CREATE TRIGGER noted BEFORE INSERT ON pairs FOR EACH ROW SET NEW.x = 7");
+
+        Assert.Contains("--allow-source-code", await pipeline.ReplicateAsync());
+
+        await pipeline.UntilEqualAsync(withDdl: false);
+        Assert.Contains("noted", await pipeline.CommandAsync(1, "cutover"));
+        Assert.Empty(await pipeline.Target.LinesAsync("SHOW TRIGGERS"));
     }
 
     /// <summary>Migrates tables while the pipeline leaves them out.</summary>

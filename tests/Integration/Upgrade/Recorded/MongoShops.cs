@@ -6,7 +6,7 @@ namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>
 /// Shops in MongoDB. A copy in PostgreSQL has a column for each field. In format 3 its key is id; later copies have
-/// the key _id as text, and the column _document, which <see cref="DocumentSamples"/> compares.
+/// the key _id as text, and the column _document, which <see cref="DocumentSamples"/> compares. New tables have id too.
 /// </summary>
 internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres, int format) : Shops(mongo, postgres)
 {
@@ -60,7 +60,7 @@ internal sealed class MongoShops(RecordedMongo mongo, RecordedPostgres postgres,
 
     public override async Task<string> CopiedAsync(string shop)
     {
-        var withoutDocument = format == 3 ? "" : "- '_document'";
+        var withoutDocument = format == 3 ? "" : "- '_document' - 'id'";
         List<string> rows = [];
         foreach (var name in Collections)
         {
