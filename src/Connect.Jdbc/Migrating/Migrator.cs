@@ -231,6 +231,9 @@ internal sealed class Migrator(
 
     private async Task RunAsync(Run run, MigrationStep step, CancellationToken cancellation)
     {
+        // Only a copy knows whether the target keeps rows that the source no longer has.
+        if (pipeline is not null && step.FallbackNeedsSourceRows)
+            step = step with { Fallback = null };
         if (await _runner.TryAsync(step, cancellation) is not { } refusal)
             return;
         if (pipeline is not null && (!step.IsOptional || IsOutOfOrder(step, refusal)))

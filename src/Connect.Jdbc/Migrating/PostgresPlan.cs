@@ -166,7 +166,11 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
 
         // Only users' types have a schema, and two of them have no cast.
         var needsText = type.Contains('.') && Migration.Before!.Find(column.Id)!.Type.Contains('.');
-        return new MigrationStep($"{sql} USING {name}{(needsText ? "::text" : "")}::{type}")
+
+        // A cast would cut a longer text, which an assignment refuses.
+        var mayCut = ColumnTypes.IsText(type) && type.EndsWith(')')
+            && !ColumnTypes.KeepsValues(TypeOf(Migration.Before!.Find(column.Id)!, Migration.Before), type);
+        return new MigrationStep($"{sql} USING {name}{(needsText ? "::text" : "")}::{(mayCut ? "text" : type)}")
         {
             Fallback = column.IsRewritten || Migration.ReplacesKeys ? $"{sql} USING NULL"
                 : $"{sql} USING {name}::text::{type}",
