@@ -49,7 +49,9 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
             if (_rehearsal.IsOpen)
             {
                 await _objects.WriteAsync(changes, target.WriteAsync(changes, token), token);
-                await _rehearsal.SaveAsync(token);
+
+                // A new table may still await its copy, which other sessions write.
+                await _rehearsal.SaveAsync(addsTables: state is null && !_objects.IsCopying, token);
                 changes = [];
             }
             await _objects.WriteAsync(changes, target.CommitAsync(changes, position, state, token), token);

@@ -53,7 +53,7 @@ internal sealed class Rehearsal(Database database)
             SELECT string_agg(coalesce(relid, id)::oid::text, ',')
             FROM unnest(ARRAY[{string.Join(", ", oids)}]::regclass[]) id LEFT JOIN pg_partition_tree(id) ON true
             """, cancellation))[0][0];
-        await SaveAsync(cancellation);
+        await SaveAsync(addsTables: false, cancellation);
         await database.EndAsync(cancellation);
     }
 
@@ -70,27 +70,35 @@ internal sealed class Rehearsal(Database database)
         if (!_hasAwaitedReports && await database.QueryAsync(OtherClients, cancellation) is [_, ..])
             await Task.Delay(ReportDelay, cancellation);
         _hasAwaitedReports = true;
+        if (database.IsInTransaction)
+            return await CheckAsync();
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
             await database.BeginAsync(cancellation);
-            await database.QueryAsync(OneState, cancellation);
-            if (await database.QueryAsync(Obstacles(tables), cancellation) is []
-                && await DigestAsync(Among(tables), cancellation) == stored)
-            {
-                _tables = tables;
+            if (await CheckAsync())
                 return true;
-            }
             await database.AbortAsync(cancellation);
             await Task.Delay(RetryDelay, cancellation);
         }
         return false;
+
+        async Task<bool> CheckAsync()
+        {
+            await database.QueryAsync(OneState, cancellation);
+            if (await database.QueryAsync(Obstacles(tables), cancellation) is []
+                && await DigestAsync(Among(tables), cancellation) == stored)
+                _tables = tables;
+            return IsOpen;
+        }
     }
 
-    /// <summary>Called after a transaction's last write. The digest then covers its new tables too.</summary>
-    public async Task SaveAsync(CancellationToken cancellation)
+    /// <summary>Called after a transaction's last write.</summary>
+    /// <param name="addsTables">Whether the digest is to cover the new tables that this session has written.</param>
+    public async Task SaveAsync(bool addsTables, CancellationToken cancellation)
     {
         var written = $"relkind = 'r' AND oid >= 16384 AND relname !~ '^millrace_' AND {Unreported} > 0";
-        await _store.WriteAsync(Item, await DigestAsync($"{Among(_tables)} OR {written}", cancellation), cancellation);
+        var condition = addsTables ? $"{Among(_tables)} OR {written}" : Among(_tables);
+        await _store.WriteAsync(Item, await DigestAsync(condition, cancellation), cancellation);
         _tables = null;
     }
 
@@ -102,7 +110,7 @@ internal sealed class Rehearsal(Database database)
           OR EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid)
           OR oid IN (SELECT tgrelid FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND {PostgresDatabase.IsUsersTrigger})
           OR oid IN (SELECT relation FROM pg_locks JOIN pg_database d ON d.oid = database
-            WHERE datname = current_database() AND mode = 'RowExclusiveLock')
+            WHERE datname = current_database() AND mode = 'RowExclusiveLock' AND pid IS DISTINCT FROM pg_backend_pid())
           OR NOT current_setting('track_counts')::boolean)
         """;
 

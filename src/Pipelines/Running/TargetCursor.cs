@@ -13,6 +13,7 @@ internal sealed class TargetCursor(
     RunParts parts, RunPolicy policy, RunProgress progress, JournalPosition position, TargetState state)
 {
     private readonly long _beganAtMs = progress.NowMs;
+    private readonly TargetState _first = state;
 
     public RunParts Parts => parts;
 
@@ -110,7 +111,9 @@ internal sealed class TargetCursor(
         if (!State.NeedsCopy && changes.All(change => change.Table is null))
             return;
         progress.Await("the target to show who has written it since the cutover");
-        if (State.NeedsCopy || !await parts.Target.MayWriteWhileActiveAsync(cancellation))
+        var replacesRows = State.CopiesAll is not null
+            || State.Due.Any(table => _first.Tables.GetValueOrDefault(table)?.WasComplete == true);
+        if (replacesRows || !await parts.Target.MayWriteWhileActiveAsync(cancellation))
             throw mark.RefusalOf(policy.Pipeline);
         progress.Find(CutoverMark.RehearsalOf(policy.Pipeline));
     }

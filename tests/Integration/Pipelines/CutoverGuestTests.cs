@@ -109,10 +109,13 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
         await pipeline.CommandAsync(0, "cutover");
         await RunAsync(pipeline.Source, "INSERT INTO orders DEFAULT VALUES");
         await RunAsync(pipeline.Source, "ALTER TABLE orders ADD v text; INSERT INTO orders DEFAULT VALUES");
+        await pipeline.UntilEqualAsync(withDdl: false);
         await RunAsync(pipeline.Source,
             "SET LOCAL ROLE @app; CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)");
+        await pipeline.UntilEqualAsync(withDdl: false);
+        await pipeline.Source.RunAsync("UPDATE later SET id = 2");
         Assert.Contains("The target stays active", await pipeline.CommandAsync(0, "cutover"));
-        Assert.Equal(["3|1"], await pipeline.Target.LinesAsync("SELECT * FROM total, later"));
+        Assert.Equal(["3|2"], await pipeline.Target.LinesAsync("SELECT * FROM total, later"));
 
         Assert.Equal(["1"], await pipeline.Target.LinesAsync(
             "SELECT WHERE pg_stat_force_next_flush() IS NULL; INSERT INTO orders VALUES (9) RETURNING n"));

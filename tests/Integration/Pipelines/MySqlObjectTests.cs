@@ -50,6 +50,9 @@ public sealed class MySqlObjectTests
             SourceUrl = source.Url.Replace("root@", "old@"),
             TargetUrl = target.Url.Replace("root@", "fresh@"),
         };
+        await source.RunAsync("CREATE DATABASE bare; CREATE TABLE bare.t (id int PRIMARY KEY)");
+        Assert.Contains("--accept unseen-objects", await server.RunAsync(
+            0, "replicate", pipeline.SourceUrl.Replace("/mart", "/bare"), pipeline.TargetUrl, "--dry-run"));
         Assert.Contains("log_bin_trust_function_creators", await pipeline.ReplicateAsync());
         await target.RunAsync("SET GLOBAL log_bin_trust_function_creators = 1");
 

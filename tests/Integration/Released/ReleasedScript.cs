@@ -28,6 +28,7 @@ internal sealed record ReleasedScript(string Name)
     {
         ["redis-server"] = "redis",
         ["mongod"] = "mongodb",
+        ["mariadb-install-db"] = "mariadb",
     };
 
     public static IEnumerable<ReleasedScript> All =>
@@ -143,7 +144,7 @@ internal sealed record ReleasedScript(string Name)
         foreach (var program in Needs)
         {
             if (ServerFolders.TryGetValue(program, out var server))
-                path = $"{path}:{TestServers.Require(server, "bin")}";
+                path = $"{path}:{TestServers.Require(server, "bin")}:{TestServers.Require(server, "usr/bin")}";
             Assert.SkipUnless(path.Split(':').Any(folder => File.Exists(Path.Combine(folder, program))),
                 $"{program} is not installed");
         }
