@@ -47,7 +47,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
         _hasRows = readers > 0;
         while (_sessions.Count < Math.Max(readers, _server.IsMariaDb ? 1 : 0))
             _sessions.Add(await ReadSession.OpenAsync(_server, cancellation));
-        if (_hasRows && JournalProperties.HasJournal(_server.Context.Config.All))
+        if (_hasRows)
             await _leftovers.RememberAsync(_sessions, cancellation);
         for (var attempt = 1; attempt <= Attempts; attempt++)
         {

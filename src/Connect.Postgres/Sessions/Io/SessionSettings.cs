@@ -26,13 +26,20 @@ internal static class SessionSettings
     private const string Money = "SELECT set_config('lc_monetary', "
         + "CASE scale(1::money::numeric) WHEN 2 THEN 'C' ELSE current_setting('lc_monetary') END, false)";
 
+    /// <summary>
+    /// Ends a query whose connection is closed, as by a pause. Otherwise a query that waits or sorts keeps its snapshot
+    /// until it sends a row. Some other systems refuse the setting.
+    /// </summary>
+    private const string ClientCheck = "; SELECT set_config('client_connection_check_interval', '1s', false) "
+        + "WHERE current_setting('client_connection_check_interval', true) = '0' AND version() LIKE '%linux%'";
+
     /// <param name="serverVersion">The server's major version.</param>
     /// <param name="serverEncoding">The session's server_encoding.</param>
     /// <param name="query">Runs SQL in the session and returns its first value.</param>
     public static async Task ApplyAsync(int serverVersion, string serverEncoding, Func<string, Task<string?>> query)
     {
         await query(string.Concat(Timeouts.Where(t => serverVersion >= t.Since).Select(t => $"SET {t.Name} = 0; "))
-            + Text);
+            + Text + ClientCheck);
         try
         {
             await query(Money);
