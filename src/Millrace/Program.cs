@@ -22,6 +22,7 @@ using Millrace.Commands.Subjects;
 using Millrace.Commands.Topics;
 using Millrace.Commands.Verify;
 using Millrace.Commands.Workers;
+using Millrace.Configuration;
 
 namespace Millrace;
 
@@ -72,7 +73,7 @@ public static class Program
                 .Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
         }
 
-        if (UsageErrors.Describe(parsed, arguments) is { } mistake)
+        if ((UsageErrors.Describe(parsed, arguments) ?? WhyWrongRelease(arguments)) is { } mistake)
             return Failure.Usage(mistake);
 
         // Commands that have something to finish watch for SIGINT and SIGTERM themselves; the others just end.
@@ -82,6 +83,21 @@ public static class Program
             Output = Terminal.RawOutput, // help and completions, which are many lines in one call
         });
         return parsed.Errors.Count > 0 ? ExitCode.Usage : invoked;
+    }
+
+    /// <summary>A server checks the variable together with its other settings.</summary>
+    private static string? WhyWrongRelease(string[] arguments)
+    {
+        try
+        {
+            if (arguments is not ["server", ..])
+                EnvironmentSettings.CommandCompatibility();
+            return null;
+        }
+        catch (UsageException wrong)
+        {
+            return wrong.Message;
+        }
     }
 
     /// <param name="only">Builds only this command; building all of them would take a tenth of the startup

@@ -8,6 +8,9 @@ public sealed record Compatibility(string Name)
 {
     public const string Setting = "compatibility", Variable = "MILLRACE_COMPATIBILITY";
 
+    /// <summary>The header in which a server's responses about pipelines give its setting to commands.</summary>
+    public const string Header = "Millrace-Compatibility";
+
     public static Compatibility Current { get; } = new("current");
 
     public static IReadOnlyList<Compatibility> All { get; } =
@@ -22,6 +25,7 @@ public sealed record Compatibility(string Name)
             CutoverRequiresEqualObjects = false,
             CopiesViewsAndRoutines = false,
             StatusFailsWhileRetrying = false,
+            StatusNamesCopiesAndStops = false,
             DeletionReturnsWarnings = false,
             AppliesPostgresVariables = false,
             RefusesStartWithoutStore = false,
@@ -52,8 +56,11 @@ public sealed record Compatibility(string Name)
     /// <summary>Whether a relational target gets the views, triggers and routines that no table needs.</summary>
     public bool CopiesViewsAndRoutines { get; private init; } = true;
 
-    /// <summary>Whether <c>pipeline status</c> exits with 1 while the pipeline retries.</summary>
+    /// <summary>Whether <c>pipeline status</c> exits with 1 while the pipeline retries or does not run.</summary>
     public bool StatusFailsWhileRetrying { get; private init; } = true;
+
+    /// <summary>Whether a later copy has the state copying, and a directory in which nothing runs stopped.</summary>
+    public bool StatusNamesCopiesAndStops { get; private init; } = true;
 
     /// <summary>Whether <c>DELETE /pipelines/NAME</c> returns its warnings with 200, instead of 204.</summary>
     public bool DeletionReturnsWarnings { get; private init; } = true;

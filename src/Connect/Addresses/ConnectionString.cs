@@ -17,7 +17,7 @@ public sealed class ConnectionString
     public const string Source = "source", Target = "target";
 
     private readonly OrderedDictionary<string, string> _values = [];
-    private readonly List<string> _ignored = [];
+    private readonly List<string> _ignored = [], _variables = [];
     private readonly List<ConnectionParameter> _refused = [];
     private readonly string _scheme;
     private readonly bool _isSource;
@@ -40,6 +40,9 @@ public sealed class ConnectionString
 
     /// <summary>The parameters without effect. The URL keeps their names.</summary>
     public IReadOnlyList<string> Ignored => _ignored;
+
+    /// <summary>The PG variables from which the URL has values.</summary>
+    public IReadOnlyList<string> Variables => _variables;
 
     internal string? ResolvedTlsMode =>
         _tls.Resolve(this[TlsMode], _scheme == SqlServer || this[Auth] is not null ? TlsChoice.VerifyFull : null);
@@ -74,7 +77,7 @@ public sealed class ConnectionString
         if (name is null || (name == Options && _isSource))
             AddOther(given);
         else if (given.Value.Length > 0 && (given.Origin is null || this[name] is null))
-            _values[name] = ValueOf(name, given);
+            Set(name, given);
     }
 
     internal string? Take(string name) => _values.Remove(name, out var value) ? value : null;
@@ -112,6 +115,18 @@ public sealed class ConnectionString
         return server.Port == 0 ? host : $"{host}:{server.Port}";
     }
 
+    private void Set(string name, ConnectionParameter given)
+    {
+        _values[name] = ValueOf(name, given);
+        NoteOrigin(given);
+    }
+
+    private void NoteOrigin(ConnectionParameter given)
+    {
+        if (given.Origin is ['P', 'G', ..] variable)
+            _variables.Add(variable);
+    }
+
     private string ValueOf(string name, ConnectionParameter given) => name switch
     {
         TlsMode => TlsChoice.ModeOf(given.Value) ?? throw new ConnectorException(
@@ -127,8 +142,13 @@ public sealed class ConnectionString
 
     private void AddOther(ConnectionParameter given)
     {
-        if (IsMet(given) || _tls.TryAdd(given) || (given.Key == "pgbouncer" && !_isSource))
+        if (IsMet(given) || (given.Key == "pgbouncer" && !_isSource))
             return;
+        if (_tls.TryAdd(given))
+        {
+            NoteOrigin(given);
+            return;
+        }
         if (given.Key == "pgbouncer")
             throw Pooled(given.Name);
         var isCritical = IsCritical().IsMatch(given.Key) || Spelling.IsTypo(given.Key, [TlsMode, Password])

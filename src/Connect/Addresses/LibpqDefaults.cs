@@ -12,7 +12,7 @@ public sealed class LibpqDefaults(Func<string, string?> variable, Action<string>
     /// <summary>Each has the variable of its name in capitals, after PG and without underscores.</summary>
     private static readonly string[] WithVariables =
     [
-        Host, Address, Port, "database", User, Password, PasswordFile, Options, TlsMode, "requiressl", Authority,
+        Host, Address, Port, "database", User, Options, TlsMode, "requiressl", Authority,
         Certificate, Key, "sslcrl", "sslcrldir", "sslcertmode", "sslsni", "sslcompression", "sslnegotiation",
         "ssl_min_protocol_version", "ssl_max_protocol_version", ChannelBinding, RequireAuth, "requirepeer",
         "gssencmode", "gssdelegation", "target_session_attrs", "load_balance_hosts", "appname",
@@ -21,7 +21,22 @@ public sealed class LibpqDefaults(Func<string, string?> variable, Action<string>
     /// <summary>Whether the command has a password of its own, which comes before these.</summary>
     public bool HasPassword { get; init; }
 
+    /// <summary>False gives only a password to a string that names its host, user and database.</summary>
+    public bool CompletesWholeUrls { get; init; } = true;
+
     internal void Complete(ConnectionString connection)
+    {
+        var isWhole = connection[Service] is null && connection[Host] is not null && connection[User] is not null
+            && connection[Database] is not null;
+        if (CompletesWholeUrls || !isWhole)
+            AddSettings(connection);
+        AddVariable(connection, Password, "PGPASSWORD");
+        AddVariable(connection, PasswordFile, "PGPASSFILE");
+        if ((connection.Take(PasswordFile) ?? InHome(".pgpass")) is { } file && NeedsPassword(connection))
+            connection.Add(new(Password, LibpqFiles.PasswordOf(file, connection, warn)));
+    }
+
+    private void AddSettings(ConnectionString connection)
     {
         if ((connection.Take(Service) ?? Variable("PGSERVICE")) is { } service)
             ServiceOf(service).ForEach(given => Add(connection, given));
@@ -34,8 +49,6 @@ public sealed class LibpqDefaults(Func<string, string?> variable, Action<string>
             Add(connection, new(Host, LibpqFiles.SocketDirectory) { Origin = Standard });
         if (TlsChoice.IsAtLeast(connection.ResolvedTlsMode, TlsChoice.Require))
             AddCertificates(connection);
-        if ((connection.Take(PasswordFile) ?? InHome(".pgpass")) is { } file && NeedsPassword(connection))
-            connection.Add(new(Password, LibpqFiles.PasswordOf(file, connection, warn)));
     }
 
     private string? Variable(string name) => variable(name) is { Length: > 0 } value ? value : null;

@@ -40,9 +40,11 @@ internal static class EnvironmentSettings
     ];
 
     /// <summary>The release whose defaults a command other than the server has.</summary>
+    /// <param name="configured">That of its server or its file, which the variable overrides.</param>
     /// <exception cref="UsageException">The variable names no such release.</exception>
-    public static Compatibility CommandCompatibility() =>
-        Environment.GetEnvironmentVariable(Compatibility.Variable) is not { Length: > 0 } name ? Compatibility.Current
+    public static Compatibility CommandCompatibility(Compatibility? configured = null) =>
+        Environment.GetEnvironmentVariable(Compatibility.Variable) is not { Length: > 0 } name
+        ? configured ?? Compatibility.Current
         : Compatibility.Find(name) ?? throw new UsageException(
             $"{Compatibility.Variable}={name}: must be {string.Join(" or ", Compatibility.All.Select(it => it.Name))}");
 

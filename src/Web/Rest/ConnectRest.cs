@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Millrace.Base.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Web.Rest.RestBodies;
 
@@ -29,6 +30,8 @@ internal static class ConnectRest
             var path = context.Request.Path;
             if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines"))
                 await connectors.HasReadStore.WaitAsync(context.RequestAborted);
+            if (path.StartsWithSegments("/pipelines"))
+                context.Response.Headers[Compatibility.Header] = connectors.Plugins.Context.Compatibility.Name;
             await next(context);
         });
         MapWorker(application, worker, console);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Configuration;
@@ -15,6 +16,9 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
     public Answer Answer => answer;
 
     public CancellationToken Cancelled => cancelled;
+
+    /// <summary>The server's setting, after a response about pipelines.</summary>
+    public Compatibility? ServerCompatibility { get; private set; }
 
     public T? Value<T>(Option<T> option) => parsed.GetValue(option);
 
@@ -75,6 +79,8 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
 
     private async Task<JsonNode> BodyOfAsync(HttpResponseMessage response)
     {
+        if (response.Headers.TryGetValues(Compatibility.Header, out var release))
+            ServerCompatibility = Compatibility.Find(release.First());
         var text = await response.Content.ReadAsStringAsync(cancelled);
         var json = Parse(text);
         if (response.IsSuccessStatusCode && json is not null)

@@ -55,7 +55,7 @@ internal static class WorkerCommand
         {
             Hosts = new AllowedHosts(settings[AllowedHosts.Setting]),
             Directories = new AllowedDirectories(settings[AllowedDirectories.Setting]),
-            Compatibility = EnvironmentSettings.CommandCompatibility(),
+            Compatibility = EnvironmentSettings.CommandCompatibility(settings.Compatibility),
             MasterKeys = KeysOf(settings),
         };
         var plugins = new ConnectorPlugins(Plugins.All.Installed) { Defaults = settings.Defaults, Context = context };

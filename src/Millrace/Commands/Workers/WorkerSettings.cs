@@ -22,6 +22,7 @@ internal sealed class WorkerSettings
         new(AllowedDirectories.Setting, ConfigType.List, "", "Directories that the file sink may write to"),
         new(EncryptionConfigs.MasterKeyFile, ConfigType.String, "", "File of the key for stored secrets"),
         new(EncryptionConfigs.MasterKey, ConfigType.Password, "", "That key itself"),
+        BrokerConfigs.CompatibleRelease,
     ];
 
     /// <summary>Why properties of Kafka Connect's workers have no effect, by the start of their names.</summary>
@@ -52,6 +53,9 @@ internal sealed class WorkerSettings
             report.Add(key, null,
                 "is not supported. For logins, set listener.name.https.sasl.enabled.mechanisms: see "
                 + "docs/security/http.md");
+        if (Compatibility is null)
+            report.Add(Compatibility.Setting, this[Compatibility.Setting],
+                $"must be {string.Join(" or ", Compatibility.All.Select(release => release.Name))}");
         StandalonePortSettings? port = null;
         WorkerDefaults? defaults = null;
         report.Check(() => port = Listener(_values["listeners"], properties));
@@ -66,6 +70,8 @@ internal sealed class WorkerSettings
     public IPEndPoint Http => Port.Address;
 
     public WorkerDefaults Defaults { get; }
+
+    public Compatibility? Compatibility => Compatibility.Find(this[Compatibility.Setting]);
 
     public string Group => _values["group.id"];
 
