@@ -1,13 +1,15 @@
 using Millrace.Admin.Groups;
 using Millrace.Connect;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Admin.Checks;
 
-/// <summary>Finds consumer groups that are stuck or have missed records.</summary>
+/// <summary>Finds consumer groups that are stuck or have missed records. A pipeline's reads none.</summary>
 internal static class GroupChecks
 {
-    public static IEnumerable<Finding> Run(ClusterFacts facts) =>
-        facts.Groups.SelectMany(group => Positions(group.Group, group.Offsets)
+    public static IEnumerable<Finding> Run(ClusterFacts facts) => facts.Groups
+        .Where(group => !group.Offsets.Any(offset => offset.Metadata == IPipelineHost.OffsetMetadata))
+        .SelectMany(group => Positions(group.Group, group.Offsets)
             .Concat(Members(group.Group, group.Offsets))
             .Concat(StuckMembers.Run(group.Group.Id, group.Offsets, facts.Standstills[group.Group.Id])));
 

@@ -57,6 +57,16 @@ public sealed class GroupOffsets(RequestRouter router, string group)
             ClusterException.Check(error, $"group {group}");
     }
 
+    /// <summary>Deletes a group that has no members, if it exists.</summary>
+    public async Task DeleteGroupAsync(CancellationToken cancellation)
+    {
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, group, new Request<DeleteGroupsResponse>(
+            ApiKey.DeleteGroups, new DeleteGroupsRequest { GroupsNames = [group] }, 2, all => all.Results[0].ErrorCode),
+            cancellation);
+        if (response.Results[0].ErrorCode != ErrorCode.GroupIdNotFound)
+            ClusterException.Check(response.Results[0].ErrorCode, $"group {group}");
+    }
+
     public async Task<bool> HasMembersAsync(CancellationToken cancellation)
     {
         var response = await router.CoordinatorAsync(CoordinatorKey.Group, group, new Request<DescribeGroupsResponse>(

@@ -33,6 +33,10 @@ public sealed record ConnectorContext
     /// <summary>Whether a capture or a view is known to have written all rows of a topic.</summary>
     public Func<string, CancellationToken, Task<bool>> IsRefilled { get; init; } = (_, _) => Task.FromResult(false);
 
+    /// <summary>Returns, for the topics of pipelines' tables, the id of the last resync that each has finished.
+    /// </summary>
+    public Func<IReadOnlyDictionary<string, long>>? Resyncs { get; init; }
+
     public Compatibility Compatibility { get; init; } = Compatibility.Current;
 
     public AllowedHosts Hosts { get; init; } = new("");

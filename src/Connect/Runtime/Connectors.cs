@@ -212,7 +212,21 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     public Task<Outcome<IReadOnlyList<ConnectorOffset>>> OffsetsAsync(string connector) =>
         PluginCalls.RunAsync(connector, _all.GetValueOrDefault(connector), _host, _host.OffsetsAsync);
 
-    public Task<ConnectorRefusal?> AlterOffsetsAsync(string connector, IReadOnlyList<ConnectorOffset>? offsets) =>
+    /// <summary>A pipeline's reset and replay change its capture, and so run outside the lock.</summary>
+    public async Task<ConnectorRefusal?> AlterOffsetsAsync(string connector, IReadOnlyList<ConnectorOffset>? offsets)
+    {
+        var found = _all.GetValueOrDefault(connector);
+        if (offsets is not null || found is not { Target: TargetState.Stopped, Pipeline: { } pipeline })
+            return await AlterStoredOffsetsAsync(connector, offsets);
+        return (await PluginCalls.RunAsync(connector, found, _host, async (_, _, _) =>
+        {
+            await pipeline.ResetAsync(this, connector);
+            return connector;
+        })).Refusal;
+    }
+
+    private Task<ConnectorRefusal?> AlterStoredOffsetsAsync(
+        string connector, IReadOnlyList<ConnectorOffset>? offsets) =>
         ChangeAsync(async () =>
         {
             var found = _all.GetValueOrDefault(connector);
@@ -237,6 +251,9 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     public async Task<Outcome<ReplayResult>> ReplayAsync(string connector, string? topic)
     {
+        if (_all.GetValueOrDefault(connector) is { Pipeline: { } pipeline } ofPipeline)
+            return await PluginCalls.RunAsync(connector, ofPipeline, _host,
+                (_, config, timeout) => pipeline.ReplayAsync(this, config, topic, timeout));
         ReplayResult? result = null;
         var refusal = await ChangeAsync(async () =>
         {

@@ -175,7 +175,7 @@ internal sealed class HostedConnector(
 
     /// <summary>Creates a task with the configuration of the last <see cref="Config"/>.</summary>
     public IConnectorTask NewTask(int id) => Pipeline?.CreateTask(_config!, new(LogRedacted, Redact))
-        ?? host.Plugins.Of(_config!.Given).CreateTask(_config, id, host.BootstrapServers, LogRedacted);
+        ?? host.Plugins.Of(_config!.Given).CreateTask(WithResyncs(_config), id, host.BootstrapServers, LogRedacted);
 
     public TaskReport Redact(TaskReport task) => task.Trace is null ? task : task with { Trace = Redact(task.Trace) };
 
@@ -219,7 +219,11 @@ internal sealed class HostedConnector(
         Secrets.Redact(_resolved?.Redact(message) ?? message, _config?.Given ?? Properties);
 
     /// <summary>What runs the connector's task if it is a pipeline's sink; otherwise null.</summary>
-    private IPipelineHost? Pipeline => host.Pipelines?.IsPipeline(_config!) == true ? host.Pipelines : null;
+    public IPipelineHost? Pipeline =>
+        _config is { } config && host.Pipelines?.IsPipeline(config) == true ? host.Pipelines : null;
+
+    private ConnectorConfig WithResyncs(ConnectorConfig config) =>
+        host.Pipelines is { } pipelines ? config.In(config.Context with { Resyncs = pipelines.Resyncs }) : config;
 
     private bool IsShared() => host.SharedSources is not null && Target == TargetState.Started
         && Config().Given is var given && host.Plugins.TypeOf(given) == ConnectorType.Source

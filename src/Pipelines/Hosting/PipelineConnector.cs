@@ -1,21 +1,31 @@
+using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Sources;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
+using Millrace.Protocol;
 
 namespace Millrace.Pipelines.Hosting;
 
 /// <summary>The part of a pipeline's sink that also reports while its task is paused, has failed or moves.</summary>
 /// <param name="plain">The sink's own connector, which never runs.</param>
-internal sealed class PipelineConnector(IConnector plain, IConnectors connectors, ConnectorConfig config) : IConnector
+internal sealed class PipelineConnector(
+    IConnector plain, IConnectors connectors, ConnectorConfig config, Action<Notice> log) : IConnector
 {
+    /// <summary>A report to the group costs time for each table, and a refused one a line in the audit log.</summary>
+    private const long GroupMsPerTable = 5, GroupRetryMs = 2000, GroupRefusalMs = 300_000;
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _stop = new();
-    private volatile ConnectorStatus _status = new(ConnectorState.Streaming, "", 0, 0, "", null);
+    private volatile ConnectorStatus _status =
+        new(ConnectorState.Streaming, "", 0, 0, "", null) { DeadLetterTopic = config.DeadLetterTopic };
+    private long _groupDueAtMs;
     private Task _watching = Task.CompletedTask;
 
     public ConnectorStatus Status => _status;
@@ -34,7 +44,8 @@ internal sealed class PipelineConnector(IConnector plain, IConnectors connectors
 
     public Task<SignalRefusal?> AskAsync(Signal signal) => plain.AskAsync(signal);
 
-    public Task ForgetAsync(CancellationToken cancellation) => Task.CompletedTask;
+    public Task ForgetAsync(CancellationToken cancellation) =>
+        PipelineGroup.DeleteAsync(config, connectors.BootstrapServers);
 
     public async ValueTask DisposeAsync()
     {
@@ -59,6 +70,7 @@ internal sealed class PipelineConnector(IConnector plain, IConnectors connectors
         using var state = new StateTopic(capture, connectors.BootstrapServers);
         using var journal = new CaptureJournal(capture, connectors.BootstrapServers);
         using var backlog = new Backlog(journal);
+        using var group = new PipelineGroup(config, connectors.BootstrapServers);
         for (; ; await Task.Delay(Interval, cancellation))
         {
             var tasks = connectors.States.FirstOrDefault(it => it.Name == config.Name)?.Tasks;
@@ -77,8 +89,51 @@ internal sealed class PipelineConnector(IConnector plain, IConnectors connectors
                     WaitingSeconds = lag,
                 })],
             };
+            if (Environment.TickCount64 >= _groupDueAtMs && ReachedOf(report, capture, backlog) is { Count: > 0 } at)
+                await ReportToGroupAsync(group, at, journal, cancellation);
             var standsStill = live?.Phase is null or RunPhase.Failed or RunPhase.Retrying;
             await backlog.CountAsync(standsStill ? report.Position : null, cancellation);
         }
+    }
+
+    /// <summary>For each topic of the group, the journal's offset before which the target has its changes.</summary>
+    private Dictionary<string, long> ReachedOf(RunReport report, ConnectorConfig capture, Backlog backlog)
+    {
+        // Until the first checkpoint, the group may have the offsets from which a released sink is taken over.
+        if (report.Position is not { Offset: var offset })
+            return [];
+        if (connectors.Properties(capture.Name)?.GetValueOrDefault(JournalProperties.WritesTopics.Name) == "false")
+            return new() { [capture[JournalProperties.Topic]] = Math.Max(offset, backlog.EmptyUpTo(table: null)) };
+        var reached = new Dictionary<string, long>();
+        foreach (var table in report.Tables)
+        {
+            if (table.Topic is { } topic)
+                reached[topic] =
+                    table.State == PipelineStatus.Following ? Math.Max(offset, backlog.EmptyUpTo(table.Name)) : 0;
+        }
+        return reached;
+    }
+
+    /// <summary>Nothing depends on the group, so no failure stops the pipeline.</summary>
+    private async Task ReportToGroupAsync(
+        PipelineGroup group, Dictionary<string, long> reached, IJournal journal, CancellationToken cancellation)
+    {
+        var pauseMs = GroupMsPerTable * reached.Count;
+        try
+        {
+            await group.ReportAsync(reached, journal, cancellation);
+        }
+        catch (ClusterException e)
+            when (e.Code is ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed)
+        {
+            pauseMs = GroupRefusalMs;
+            log($"group {config.GroupId.As("group")} does not show the lag of pipeline {config.Name.As("connector")}: "
+                + $"{e.Message.As("reason")}. 'millrace pipeline grant' gives its owner the rights");
+        }
+        catch (Exception) when (!cancellation.IsCancellationRequested)
+        {
+            pauseMs += GroupRetryMs;
+        }
+        _groupDueAtMs = Environment.TickCount64 + pauseMs;
     }
 }

@@ -1,5 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
@@ -30,8 +32,16 @@ public sealed class PipelineHost : IPipelineHost
             : [];
     }
 
+    public Task ResetAsync(IConnectors owner, string pipeline) => new PipelineControl(owner).ResyncAsync(pipeline, []);
+
+    public Task<ReplayResult> ReplayAsync(
+        IConnectors owner, ConnectorConfig config, string? topic, CancellationToken cancellation) =>
+        new LetterReplay(Connectors, config, topic).RunAsync(owner, cancellation);
+
+    public IReadOnlyDictionary<string, long> Resyncs() => TopicResyncs.Of(Connectors);
+
     public IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, ConnectorOutput output) =>
-        IsPipeline(config) ? new PipelineConnector(plain, Connectors, config)
+        IsPipeline(config) ? new PipelineConnector(plain, Connectors, config, output.Log)
         : JournalProperties.HasJournal(config.Given) ? new JournalConnector(plain, this, config, lease, output)
         : plain;
 

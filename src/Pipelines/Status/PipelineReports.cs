@@ -40,7 +40,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             {
                 IsHealthy = problem is null && state is not (Retrying or Failed),
                 Problem = problem,
-                Waiting = source.Findings.FirstOrDefault(it => it.Name == "source_wait")?.Problem ?? Run.Waiting
+                Waiting = (state == Paused && Capture.IsCopying ? PauseWait : null)
+                    ?? source.Findings.FirstOrDefault(it => it.Name == "source_wait")?.Problem ?? Run.Waiting
                     ?? (state == Copying && Run.Phase == RunPhase.Following ? TopicsWait : null),
                 LagSeconds = Run.LagSecondsAt(nowMs),
                 CopiedRows = isCopying ? rows : null,
@@ -54,11 +55,15 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 Warnings = [.. source.Findings.Concat(sink.Findings).Union(Run.Findings).Where(it => !IsHarmless(it))
                     .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
                 History = Run.History,
+                HasCopied = Run.HasCopied && Capture.Topics is not { HasCopied: false, CurrentAtMs: > 0 },
             };
         }
     }
 
     private long RequestedRepair => RepairRequest.AllOf(SourceProperties).LastOrDefault()?.Id ?? 0;
+
+    private string PauseWait => $"connector {source.Name} still reads tables, for another reader or a requested "
+        + $"snapshot. 'millrace connector pause {source.Name}' stops that, and the capture of changes too";
 
     private string TopicsWait => Capture.Topics?.Waiting ?? "the tables' topics get their rows";
 

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Cdc.Rules;
 
 namespace Millrace.Pipelines.Status;
@@ -50,6 +51,15 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
 
     /// <summary>The latest events, the oldest first.</summary>
     public IReadOnlyList<PipelineEvent> History { get; init; } = [];
+
+    /// <summary>Whether the first copies of the target and of the topics have ended.</summary>
+    internal bool HasCopied { get; init; }
+
+    /// <summary>The status for a release's scripts, which may know a later copy only by its tables.</summary>
+    public PipelineStatus For(Compatibility release) =>
+        !release.StatusNamesCopiesAndStops && HasCopied && State is Copying or Indexing
+            ? this with { State = Following, Snapshot = Snapshot ?? "tables" }
+            : this;
 }
 
 /// <summary>How far a pipeline is with one table.</summary>

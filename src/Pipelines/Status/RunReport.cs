@@ -108,6 +108,9 @@ internal sealed record RunReport
 /// <param name="Topics">The run of the tables' topics, without its tables; null if there are no topics.</param>
 internal sealed record CaptureReport(bool IsStreaming, long ActiveAtMs, RunReport? Topics)
 {
+    /// <summary>Whether it reads tables, for its topics' copy or for a snapshot that a signal has requested.</summary>
+    public bool IsCopying { get; init; }
+
     public static CaptureReport Of(ConnectorReport source) =>
         source.Detail is { } json ? StoredJson.Read<CaptureReport>(json) : new(IsStreaming: false, 0, null);
 }

@@ -38,6 +38,24 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     }
 
     [Fact]
+    public async Task APipelineRunsWithoutRightsToItsGroup()
+    {
+        const string Name = "groupless";
+        var server = await fixture.StartedAsync();
+        await server.Admin.Acls.CreateAsync(
+        [
+            Allow("team", AclOperation.All, $"/connectors/{Name}"), Allow("team", AclOperation.All, Name),
+            Allow("team", AclOperation.Write, $"millrace-connect-{Name}", AclResourceType.TransactionalId),
+        ], TestContext.Current.CancellationToken);
+        var source = await DatabaseAsync(Name, "CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t SELECT");
+
+        await RunAsync(server, "team", 0, "replicate", source, await DatabaseAsync($"{Name}_to"), "--name", Name);
+        await Poll.Until(() => server.Server.Errors.Contains($"connect-{Name} does not"), () => server.Server.Errors);
+        foreach (var verb in new[] { "verify", "delete" })
+            await RunAsync(server, "team", 0, "pipeline", verb, Name);
+    }
+
+    [Fact]
     public async Task OneCommandGivesATeamItsOwnPipelinesAndNoOthers()
     {
         var server = await fixture.StartedAsync();

@@ -12,6 +12,8 @@ internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter r
 
     public RestoreWatch Restores { get; } = new(sink, context, router, notes);
 
+    public ResyncWatch Resyncs { get; } = new(sink, context, router);
+
     /// <inheritdoc cref="RestoreNotes.Config"/>
     public SinkContext Context => context;
 

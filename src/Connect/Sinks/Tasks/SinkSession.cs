@@ -131,7 +131,10 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         for (var isFinal = false; !isFinal;)
         {
             if (!delivery.IsMidTransaction)
+            {
                 await Guards.Restores.RepairIfDueAsync(Topics, PositionOf, delivery.Confirm, ended);
+                await Guards.Resyncs.RefillIfDueAsync(Topics, PositionOf, delivery.Confirm, ended);
+            }
             var items = await feed.NextAsync(Tick, ended);
             WarnOfTruncates(items);
             var writing = delivery.WriteAsync(items, abort);

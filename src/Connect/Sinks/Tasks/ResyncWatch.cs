@@ -1,0 +1,134 @@
+using System.Globalization;
+using Millrace.Base;
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Connect.Verifying;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>
+/// Refills a keyed target after a pipeline's resync, which sends a topic only the rows that the topic lacks. Owned by
+/// one task. Invariants:
+/// 1. It deletes nothing.
+/// 2. It runs between two writes, once the sink has read the resync's records. Each key's last record is then a
+/// present row, with the table's present columns.
+/// 3. The <see cref="TopicHistory"/> has each topic's last resync that is done, so a sink that was down misses none.
+/// </summary>
+internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter router)
+{
+    private const long IntervalMs = 2000;
+
+    private readonly TopicHistory _history =
+        new(router, context.Config, _ => { }, $"/resynced/{context.Config.GroupId}");
+
+    private readonly bool _applies = sink.IsKeyed(context.Config) && !sink.KeysByOffset(context.Config)
+        && context.Config[SinkProperties.ReadServers] is var own
+        && (own is "" || own == context.WorkerBootstrapServers);
+
+    private readonly long _startedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private readonly Dictionary<string, Resync> _seen = [];
+    private readonly Dictionary<string, Finding> _findings = [];
+    private long _dueAtMs;
+
+    /// <inheritdoc cref="RestoreWatch.RepairIfDueAsync"/>
+    public async Task RefillIfDueAsync(IReadOnlyList<SubscribedTopic> topics, Func<TopicPartition, long?> positionOf,
+        Func<Task> confirm, CancellationToken cancellation)
+    {
+        if (!_applies || Environment.TickCount64 < _dueAtMs || context.Config.Context.Resyncs?.Invoke() is not { } ids)
+            return;
+        _dueAtMs = Environment.TickCount64 + IntervalMs;
+        Dictionary<string, TopicIdentity?>? done = null;
+
+        // A topic with several partitions gets all rows again.
+        foreach (var topic in topics.Where(it => it.Count == 1 && ids.ContainsKey(it.Name)))
+        {
+            var (id, partition) = (ids[topic.Name], new TopicPartition(topic.Name, 0));
+            if (positionOf(partition) is not { } position)
+                continue;
+            if (!_seen.TryGetValue(topic.Name, out var resync) || resync.Id != id)
+            {
+                var ends = await router.AllOffsetsAsync([partition], OffsetSpec.LastStable, cancellation);
+                _seen[topic.Name] = resync = new Resync(id, ends[partition]);
+            }
+            var willWriteAll = position == 0;
+            if (resync.IsDone || (position < resync.End && !willWriteAll))
+                continue;
+            done ??= await _history.ReadAsync(cancellation);
+            if (id > LastOf(done.GetValueOrDefault(topic.Name)))
+            {
+                if (!willWriteAll)
+                    Report(topic.Name, await RefillAsync(new() { [partition] = position }, confirm, cancellation));
+                await _history.WriteAsync(new() { [topic.Name] = new(0, $"{id}", topic.Count) }, cancellation);
+            }
+            _seen[topic.Name] = resync with { IsDone = true };
+        }
+    }
+
+    /// <summary>An id is a time. Without a history, each start would otherwise repeat the last refill.</summary>
+    private long LastOf(TopicIdentity? done) => !_history.IsKept ? _startedAtMs
+        : long.TryParse(done?.Id, CultureInfo.InvariantCulture, out var id) ? id : 0;
+
+    /// <summary>Returns why the target may still lack rows; null if it has all.</summary>
+    private async Task<string?> RefillAsync(
+        Dictionary<TopicPartition, long> end, Func<Task> confirm, CancellationToken cancellation)
+    {
+        try
+        {
+            await using var task = await sink.OpenAsync(context, cancellation);
+            var plugin = context.Config[SinkProperties.ConnectorClass];
+            var delivery = new Delivery(task, plugin, next: null, reject: _ => Task.CompletedTask)
+            {
+                Confirm = confirm,
+                Check = _ => Task.CompletedTask,
+                CheckConflicts = (_, _) => Task.CompletedTask,
+            };
+            var written = await FindLackingAsync(end, rows => delivery.WriteAsync(rows, cancellation), cancellation);
+            await task.FlushAsync(isFinal: true, cancellation);
+            var left = written == 0 ? 0 : await FindLackingAsync(end, _ => Task.CompletedTask, cancellation);
+            context.Log.Info($"wrote {(written - left).As("rows")} rows of {end.Keys.First().Topic.As("topic")} "
+                + $"again after a resync");
+            return left == 0 ? null : $"it has not taken {left} of them";
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested && !SinkTask.IsTransient(sink, e))
+        {
+            context.Log($"cannot refill the target after a resync: {e.Message.As("reason")}");
+            return "it cannot be compared or refilled, and the log says why";
+        }
+    }
+
+    /// <summary>Returns the number of the topic's rows that are missing or different in the target.</summary>
+    private async Task<long> FindLackingAsync(
+        Dictionary<TopicPartition, long> end, Func<SinkItem[], Task> found, CancellationToken cancellation)
+    {
+        await using var reader = await SinkPlugin.OpenReaderAsync(sink, context.Config, cancellation);
+        using var comparison = new SinkVerification(sink, reader, router, context.Config, _ => { });
+        var count = 0L;
+        await comparison.CompareUpToAsync(end, TakeAsync, cancellation);
+        return count;
+
+        Task TakeAsync(List<ExpectedRow> differing)
+        {
+            var rows = differing.Where(row => row is { Fields: not null, Record.Kind: ChangeKind.Upsert })
+                .Select(row => new SinkItem(row.Record.Partition, row.Record.Offset + 1, row.Record)).ToArray();
+            count += rows.Length;
+            return found(rows);
+        }
+    }
+
+    private void Report(string topic, string? obstacle)
+    {
+        if (_findings.Remove(topic, out var earlier))
+            context.Resolved?.Invoke(earlier);
+        if (obstacle is null)
+            return;
+        _findings[topic] = new Finding("target_not_refilled",
+            $"after a resync, the target may lack rows of topic {topic}: {obstacle}",
+            "send all rows again with 'millrace cdc snapshot'")
+        { Severity = Severity.Hint };
+        context.Found?.Invoke(_findings[topic]);
+    }
+
+    /// <param name="End">An offset before which the topic has the resync's records.</param>
+    private sealed record Resync(long Id, long End, bool IsDone = false);
+}
