@@ -125,11 +125,7 @@ internal sealed class KeyedTask(Session session, SinkContext context) : ITableSi
             return;
         table.RequireKey([]);
         await StoreAsync([_offsets[truncate.Partition] with { Truncated = truncate.Version }], cancellation);
-        await session.RunAsync($"""
-            ALTER TABLE {session.Qualified(name)} DELETE
-            WHERE {SqlText.Quoted(table.Columns[table.Version].Name)} < {Versions.OfRow(truncate.Version)}
-            SETTINGS mutations_sync = 2
-            """, cancellation);
+        await _ddl.DeleteBeforeAsync(table, Versions.OfRow(truncate.Version), cancellation);
         _ddl.WarnOfViews(table, "truncated");
     }
 }

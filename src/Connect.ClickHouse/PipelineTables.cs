@@ -25,6 +25,8 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         var name = session.Settings.TableOf(table.Topic);
         await DropStagedAsync(name, cancellation);
         var old = await ddl.Catalog.FindAsync(name, cancellation);
+        if (old is not null && table.KeptColumns is not [])
+            return new InPlaceLoad(session, ddl, await AlterInPlaceAsync(old, table, cancellation), order.Version);
         var hasReplicas = old?.Engine.StartsWith("Replicated", StringComparison.Ordinal) == true;
         if (hasReplicas && !(await ddl.Catalog.DatabaseAsync(cancellation)).IsReplicated)
             throw new ConnectorException($"table {name} has replicas that a swap of tables would not reach",
@@ -54,7 +56,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         if (table.Row is not { } row
             || await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is not { } old)
             return false;
-        var columns = SourceColumn.AllOf(row, table.Key);
+        var columns = SourceColumn.AllOf(row, table.Key).Concat(KeptOf(old, table)).ToList();
 
         // A field with the name of a presence column displaces that column.
         if (migration.Kept.SelectMany(it => new[] { it.Old, it.New }).Concat(migration.Added).Concat(migration.Dropped)
@@ -75,12 +77,34 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             && await ddl.TryAlterAsync(present, TableDdl.Difference(present, columns), cancellation) is not null;
     }
 
+    public async Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation)
+    {
+        if (table.Written is not { } written
+            || await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is not { } old)
+            return [];
+        return [.. old.Columns.Where(it => it is { Source: null, IsStored: true } && !old.IsOfEngine(it.Name))
+            .Select(it => it.Name).Except(written.SelectMany(it => new[] { it, SourceColumn.PresencePrefix + it }))];
+    }
+
+    public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
+        await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) switch
+        {
+            { Entry.Views: [_, ..] views } => $"your materialized views {views}",
+            { } old when old.HasOwnParts || old.Order.Exists(it => old.Find(it)?.Source?.IsKey != true) =>
+                "your definition",
+            _ => null,
+        };
+
     public async Task DropAsync(SinkTable table, CancellationToken cancellation)
     {
         var name = session.Settings.TableOf(table.Topic);
         await DropStagedAsync(name, cancellation);
         await ddl.DropAsync(name, cancellation);
     }
+
+    private static IEnumerable<SourceColumn> KeptOf(Table old, SinkTable table) =>
+        table.KeptColumns.SelectMany(name => new[] { name, SourceColumn.PresencePrefix + name })
+            .Select(name => old.Find(name)?.Source).OfType<SourceColumn>();
 
     /// <summary>Whether the old rows have the source's values in a column once it is added or altered.</summary>
     private static bool KeepsValues(Table table, SourceColumn column, Migration migration)
@@ -98,6 +122,23 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
     /// <summary>A hash, because a table's name may have all the length that ClickHouse allows.</summary>
     private static string StagePrefixOf(string table) =>
         $"millrace_copy_{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(table)), 0, 8)}_";
+
+    /// <summary>
+    /// A retyped column is dropped and added, because its old values may not convert. A column that ClickHouse cannot
+    /// change stays, and refuses the values that it does not hold.
+    /// </summary>
+    private async Task<Table> AlterInPlaceAsync(Table old, SinkTable table, CancellationToken cancellation)
+    {
+        if (table.Row is not { } row)
+            return old;
+        old.RequireKey(table.Key);
+        var columns = SourceColumn.AllOf(row, table.Key);
+        foreach (var column in columns.FindAll(it => old.Find(it.Name)?.Source?.Type is { } type && type != it.Type))
+            old = await ddl.TryAlterAsync(old, [$"DROP COLUMN {Quoted(column.Name)}"], cancellation) ?? old;
+        var possible = columns.Select(it => old.Find(it.Name)?.Source is { } was && was.Type != it.Type ? was : it);
+        var clauses = TableDdl.Difference(old, [.. possible, .. KeptOf(old, table)]);
+        return await ddl.TryAlterAsync(old, clauses, cancellation) ?? old;
+    }
 
     private async Task DropStagedAsync(string table, CancellationToken cancellation)
     {

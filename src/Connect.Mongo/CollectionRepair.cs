@@ -7,6 +7,7 @@ using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
+using MongoDB.Bson.Serialization;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo;
@@ -16,7 +17,7 @@ namespace Millrace.Connect.Mongo;
 /// 1. Only documents that differ are written, so an interrupted copy keeps its work.
 /// 2. The writes wait in memory for the switch. Too many for one transaction are made at once, in several.
 /// 3. A wrong document is deleted before a right one needs its unique values. If that takes the rest of the pass, a
-///    second pass inserts the documents that had to wait.
+///    second pass inserts the documents that had to wait. That would lose kept fields, so those prevent it.
 /// </summary>
 internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
 {
@@ -27,6 +28,7 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
 
     private readonly MongoConnection _mongo = setup.Mongo;
     private readonly PipelineDocuments _documents = new(setup.Sink, setup.Mongo.Settings, setup.Context);
+    private readonly Retention _retention = setup.Retained[source.Names];
     private readonly List<BsonValue> _deletes = [];
     private readonly Dictionary<Value, byte[]> _inserts = [];
     private bool _isInPlace = setup.Order.Incomplete.Contains(source.Names.FullName);
@@ -40,6 +42,9 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
 
     /// <summary>How many documents were replaced or removed.</summary>
     public long Repaired { get; private set; }
+
+    /// <summary>How many documents stay although the view lacks them.</summary>
+    public long Kept { get; private set; }
 
     public async Task StageAsync(CancellationToken cancellation)
     {
@@ -97,10 +102,14 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
         }
         if (copied is null)
             return;
-        await foreach (var stored in ReadAsync([], onlyIds: true, cancellation))
+        var extra = ReadAsync([], onlyIds: true, cancellation).Where(it => copied.IsExtra(it.Key.AsBytes.Span));
+        if (_retention.KeepsRows)
         {
-            if (!copied.IsExtra(stored.Key.AsBytes.Span))
-                continue;
+            Kept = await extra.LongCountAsync(cancellation);
+            return;
+        }
+        await foreach (var stored in extra)
+        {
             _deletes.Add(stored.Id);
             if (_deletes.Count % DocumentsAtOnce == 0)
                 await WriteIfDueAsync(session, cancellation);
@@ -122,12 +131,20 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
         {
             copied?.Add(document.Key.AsBytes.Span);
             var exists = stored.TryGetValue(document.Key, out var old);
-            if (old.AsSpan().SequenceEqual(document.Bytes))
+            var wanted = old is null || _retention.Columns is [] ? document.Bytes : WithKeptFields(document.Bytes, old);
+            if (old.AsSpan().SequenceEqual(wanted))
                 continue;
             if (exists)
                 _deletes.Add(document.Id);
-            _inserts[document.Key] = document.Bytes;
+            _inserts[document.Key] = wanted;
         }
+    }
+
+    private byte[] WithKeptFields(byte[] copied, byte[] old)
+    {
+        var document = BsonSerializer.Deserialize<BsonDocument>(copied);
+        var kept = BsonSerializer.Deserialize<BsonDocument>(old).Where(it => _retention.Columns.Contains(it.Name));
+        return document.Merge(new BsonDocument(kept)).ToBson();
     }
 
     private async IAsyncEnumerable<StoredDocument> ReadAsync(
@@ -158,8 +175,8 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
         {
             await CommitAsync(session, cancellation);
         }
-        catch (TableRefusedException refused)
-            when (!_isSecondPass && refused.InnerException is { } cause && PipelineDocuments.IsDuplicate(cause))
+        catch (TableRefusedException refused) when (!_isSecondPass && _retention.Columns is []
+            && refused.InnerException is { } cause && PipelineDocuments.IsDuplicate(cause))
         {
             if (session.IsInTransaction)
                 await session.AbortTransactionAsync(cancellation);

@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -109,7 +110,11 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         var records = batch.Records.Where(record => !_settings.Skips(record));
         if (_settings.IsKeyed && batch.Records is [{ Kind: ChangeKind.Truncate } truncate])
         {
-            await TruncateAsync(truncate, batch.Ranges, cancellation);
+            // A pipeline of an earlier release passes the unread rest of its topics through this task.
+            if (_settings.Events != MongoEvents.None && new PipelineSettings(context.Config.Given).Capture is not null)
+                _findings.DropSkipped(_settings.CollectionOf(truncate.Topic));
+            else
+                await TruncateAsync(truncate, batch.Ranges, cancellation);
             records = [];
         }
         var isPart = batch.IsPartial || session.IsInTransaction;

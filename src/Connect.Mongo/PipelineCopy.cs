@@ -11,7 +11,8 @@ namespace Millrace.Connect.Mongo;
 
 /// <summary>What the collections of one copy share. Thread-safe.</summary>
 internal sealed record CopySetup(
-    ISink Sink, MongoConnection Mongo, PipelineStore Store, TargetContext Context, CopyOrder Order)
+    ISink Sink, MongoConnection Mongo, PipelineStore Store, TargetContext Context, CopyOrder Order,
+    IReadOnlyDictionary<JournalTable, Retention> Retained)
 {
     /// <summary>A server with a cache of 256 MB refuses a transaction of 26 MB.</summary>
     private const long MaxStagedBytes = 8 << 20;
@@ -61,11 +62,14 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
         }
     }
 
-    public Task FinishAsync(CancellationToken cancellation)
+    public async Task FinishAsync(CancellationToken cancellation)
     {
         foreach (var repair in _repairs.Where(repair => repair.Repaired > 0))
             setup.Context.Repaired(repair.Table.FullName, repair.Repaired);
-        return ForEachAsync(IndexAsync, cancellation);
+        foreach (var repair in _repairs)
+            rules.Drops.ReportExtraRows(repair.Table.FullName, repair.Kept);
+        await rules.Known.CopiedAsync(setup.Order, cancellation);
+        await ForEachAsync(IndexAsync, cancellation);
     }
 
     public ValueTask DisposeAsync() => new(Closing.WithoutWaitAsync(() => _source?.Dispose()));

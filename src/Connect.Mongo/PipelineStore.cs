@@ -44,6 +44,15 @@ internal sealed class PipelineStore(MongoConnection mongo)
         return new Checkpoint(position, await reader.ReadToEndAsync(cancellation));
     }
 
+    /// <summary>Another pipeline that writes the collection of a UUID; null if there is none.</summary>
+    public async Task<string?> FindOtherAsync(BsonValue? uuid, CancellationToken cancellation)
+    {
+        if (uuid is null)
+            return null;
+        var ofOthers = new BsonDocument("uuid", uuid).Add("_id.pipeline", new BsonDocument("$ne", _pipeline));
+        return (await _documents.Find(ofOthers).FirstOrDefaultAsync(cancellation))?["_id"]["pipeline"].AsString;
+    }
+
     public Task ForgetAsync(CancellationToken cancellation) => _documents.DeleteManyAsync(All, cancellation);
 
     public async Task ClaimAsync(IClientSessionHandle session, CancellationToken cancellation)

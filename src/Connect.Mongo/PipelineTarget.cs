@@ -38,11 +38,12 @@ internal sealed class PipelineTarget(
 
     public JournalPosition? Durable { get; private set; }
 
-    private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared);
+    private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared, CountAsync);
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
         await _owners.ReadAsync(cancellation);
+        await Rules.Known.ReadAsync(cancellation);
         await _store.ClaimAsync(session, cancellation);
         var checkpoint = await _store.ReadAsync(cancellation);
         Durable = checkpoint?.Position;
@@ -114,10 +115,12 @@ internal sealed class PipelineTarget(
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
-        if (!Rules.KeepsDropped)
+        if (!context.Deletions.PredatesDrops)
             await Rules.RequireKeysAsync(order, cancellation);
         if (mongo.Settings.Events == MongoEvents.None)
             await Rules.TakeAsync(order, cancellation);
+        var uuids = await CollectionCopier.UuidsAsync(mongo.Database, cancellation);
+        var retained = new Dictionary<JournalTable, Retention>();
         foreach (var table in order.Tables.Select(described => described.Table.Names))
         {
             var name = _documents.CollectionOf(table);
@@ -125,11 +128,17 @@ internal sealed class PipelineTarget(
             if (isNew && await HasDocumentsAsync(name, cancellation))
                 throw TableRecords.NotEmpty(table, $"collection {name}");
             await RefuseCappedAsync(table, name, cancellation);
+            retained[table] = await Rules.Drops.RetentionAsync(Owned(table), null, order, cancellation);
+            if (await _store.FindOtherAsync(uuids.GetValueOrDefault(name), cancellation) is { } other)
+            {
+                retained[table] = retained[table] with { KeepsRows = true };
+                context.Found(SharedPlaces.FindingOf(other, $"collection {name}", table.FullName));
+            }
             _owners.Claim(Owned(table), order);
             order.Progress.Advance(table.FullName, 0);
         }
         await _owners.StoreAsync(cancellation);
-        return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order), session, Rules);
+        return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order, retained), session, Rules);
     }
 
     public async Task<string?> ActivityAsync(CancellationToken cancellation)
@@ -179,13 +188,12 @@ internal sealed class PipelineTarget(
         try
         {
             var truncate = records.FindLastIndex(record => record.Kind == ChangeKind.Truncate);
-            if (truncate >= 0)
+            if (truncate >= 0 && await FollowsTruncateAsync(table, name, records[truncate], cancellation))
             {
-                if (mongo.Settings.Events != MongoEvents.None)
-                    await AcceptDropAsync(table, name, cancellation);
                 await TruncateAsync(mongo.Collection(name), mayCommit: truncate == 0, cancellation);
+                records.RemoveRange(0, truncate);
             }
-            records.RemoveRange(0, truncate + 1);
+            records.RemoveAll(record => record.Kind == ChangeKind.Truncate);
             mongo.Begin(session);
             var writer = new CollectionWriter(mongo, name, session, _sinkContext, _documents.Findings);
             foreach (var run in isUnique ? MongoTask.WithoutRepeatedKeys(records) : [records])
@@ -236,18 +244,19 @@ internal sealed class PipelineTarget(
     }
 
     /// <summary>From MongoDB, a truncate stands for a collection that is dropped or renamed.</summary>
-    private async Task AcceptDropAsync(JournalTable table, string name, CancellationToken cancellation)
+    private async Task<bool> FollowsTruncateAsync(
+        JournalTable table, string name, SinkRecord truncate, CancellationToken cancellation)
     {
-        var drops = new PipelineSettings(context.Config.Given).AllowsDrops;
-        if (drops == true)
+        // The user may answer a stop by renaming or dropping the target's collection.
+        var verdict = context.Deletions.Decide(Removal.DroppedDefinition);
+        var isMoot = verdict == Verdict.Ask && !await HasDocumentsAsync(name, cancellation);
+        if (!isMoot && !await context.Kept.FollowsTruncateAsync(table, truncate.Raw, cancellation))
+            return false;
+        if (await FindOtherAsync(table, cancellation) is { } other)
+            throw SharedPlaces.TruncateRefusal(other, $"collection {name}", table.FullName);
+        if (mongo.Settings.Events != MongoEvents.None && verdict == Verdict.Delete)
             _dropped.Add(table);
-        else if (drops == false && await HasDocumentsAsync(name, cancellation))
-            throw new TableRefusedException(table.FullName,
-                $"the source has dropped or renamed {table.FullName}, which would drop data in the target")
-            {
-                Remedy = $"rename or drop the target's collection {name}, and resume. To follow all such changes, "
-                    + $"run 'millrace pipeline alter {context.Config.Name} --allow-drops'",
-            };
+        return true;
     }
 
     /// <summary>No transaction can drop a collection, so that follows the commit.</summary>
@@ -266,7 +275,14 @@ internal sealed class PipelineTarget(
     {
         foreach (var table in tables)
         {
-            await DropAsync(table.Names, table.Place, cancellation);
+            if (table.Fate == TableFate.Renamed && await LeavesRenamedAsync(table, cancellation))
+            {
+                await _store.ForgetUuidAsync(session, table.Names.FullName, cancellation);
+                continue;
+            }
+            await (await FindOtherAsync(table.Names, cancellation) is null
+                ? DropAsync(table.Names, table.Place, cancellation)
+                : _store.ForgetUuidAsync(session, table.Names.FullName, cancellation));
             await _owners.ReleaseAsync(table, cancellation);
         }
     }
@@ -278,6 +294,20 @@ internal sealed class PipelineTarget(
         _isUnique.Remove(name);
         context.Altered(new BsonDocument("drop", name).ToJson());
     }
+
+    /// <summary>The pipeline gives the collection of a table no index.</summary>
+    private async Task<bool> LeavesRenamedAsync(OwnedTable table, CancellationToken cancellation)
+    {
+        var indexes = await Catalog.IndexesAsync(mongo.Database, table.Place, cancellation);
+        var part = indexes is [var index, ..] ? $"your index {index["name"]}" : null;
+        return await Rules.Drops.LeavesRenamedAsync(table, part, cancellation);
+    }
+
+    private Task<string?> FindOtherAsync(JournalTable table, CancellationToken cancellation) =>
+        _store.FindOtherAsync(_store.Uuids.GetValueOrDefault(table.FullName), cancellation);
+
+    private async Task<long?> CountAsync(OwnedTable table, CancellationToken cancellation) =>
+        await mongo.Collection(table.Place).CountDocumentsAsync(session, new BsonDocument(), null, cancellation);
 
     private OwnedTable Owned(JournalTable table) => new(table, _documents.CollectionOf(table), table.Topic);
 

@@ -12,6 +12,10 @@ internal sealed class WriteFindings(SinkContext context)
         $"collection {collection} is capped and takes no transactions, so records may be written twice after a failure",
         "for exactly once, write to an ordinary collection");
 
+    public void DropSkipped(string collection) => Report("truncate_skipped",
+        $"collection {collection} keeps the documents of a collection that the source has dropped or renamed",
+        "none is needed. Otherwise delete them");
+
     public void IdDiffersFromKey(string collection) => Report("id_differs_from_key",
         $"documents of collection {collection} keep their value's _id, so a tombstone of their key does not find them",
         $"to take _id from the key, set {MongoProperties.OverwritesId}=true");

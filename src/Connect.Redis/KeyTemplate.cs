@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -71,6 +72,31 @@ internal sealed partial class KeyTemplate
             ? string.Concat(_parts.Select(p => IsKey(p) ? "*" : Glob().Replace(TextOf(p, topic), @"\$0")))
             : null;
     }
+
+    /// <summary>An expression for a topic's keys. Group N + 1 has the text of the key's column N.</summary>
+    /// <param name="columns">Empty if they are not known. Group 1 then has a capture for each variable.</param>
+    public Regex FormOf(string topic, KeyPart[] columns)
+    {
+        var separator = Regex.Escape(_separator);
+        var isEscaped = columns.Length > 1 && separator.Length > 0;
+        return new Regex($@"\A{string.Concat(_parts.Select(Of))}\z",
+            RegexOptions.Singleline | RegexOptions.ExplicitCapture);
+
+        string Of(TemplatePart part) => part switch
+        {
+            _ when !IsKey(part) => Regex.Escape(TextOf(part, topic)),
+            _ when columns is [] => "(?<1>.*)",
+            { Text: Key } => string.Join(separator, columns.Select(
+                (_, at) => Group(at, isEscaped ? $@"(?>\\.|(?!{separator}).)*" : ".*"))),
+            _ => Group(Array.FindIndex(columns, column => KeyField + column.Name == part.Text), ".*"),
+        };
+
+        string Group(int at, string anyText) =>
+            at < 0 ? anyText : $"(?<{at + 1}>{(columns[at].IsInteger ? @"0|-?[1-9][0-9]*|\\N" : anyText)})";
+    }
+
+    /// <summary>Splits the text of a key with several columns at the separators that are not escaped.</summary>
+    public string[] Split(string key) => Regex.Split(key, $@"(?<!\\){Regex.Escape(_separator)}");
 
     private static bool IsKey(TemplatePart part) => part is { IsVariable: true, IsTopic: false };
 

@@ -1,11 +1,12 @@
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Sinks;
+using Millrace.Schemas.Data;
 using StackExchange.Redis;
 
 namespace Millrace.Connect.Redis;
 
 /// <summary>
-/// Loads a table in place, because Redis cannot swap a prefix: it overwrites each key, and then deletes the others.
+/// Loads a table in place, because Redis cannot swap a prefix: it overwrites each key, and then deletes other rows.
 /// Each script sets the table's position to the load's version, which fences earlier tasks and loads.
 /// </summary>
 /// <param name="oldKeys">The pattern of the table's keys; null if it has none.</param>
@@ -18,20 +19,24 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
     private readonly Queue<(Task Scripts, int Bytes)> _inFlight = [];
     private long _bytesInFlight;
 
+    public required RowKeys Rows { get; init; }
+
     public bool TakesSmallBatches => true;
 
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         var scripts = new Dictionary<int, WriteScript>();
         var bytes = 0;
-        foreach (var record in rows.Records)
+        var kept = !rows.Records.Any(record => record.HasUnchangedFields) ? null
+            : await Task.WhenAll(rows.Records.Select(ReadKeptAsync)).WaitAsync(cancellation);
+        foreach (var (at, record) in rows.Records.Index())
         {
             var key = redis.Settings.Keys.KeyOf(record);
             _copied?.Add(key);
             var slot = redis.SlotOf(key);
             if (!scripts.TryGetValue(slot, out var script))
                 scripts[slot] = script = new(redis.OffsetKey(slot), redis.Settings) { HasNewKeys = oldKeys is null };
-            script.Set(key, record, stored: null);
+            script.Set(key, record, kept?[at]);
             bytes += record.Raw.OwnLength;
         }
         await DrainAsync(MaxBytesInFlight, cancellation);
@@ -44,7 +49,8 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
         await DrainAsync(0, cancellation);
         if (oldKeys is null || _copied is null)
             return;
-        var stale = RedisReader.KeysAsync(redis, oldKeys, cancellation).Where(key => _copied.IsExtra((byte[]?)key));
+        var extra = RedisReader.KeysAsync(redis, oldKeys, cancellation).Where(key => _copied.IsExtra((byte[]?)key));
+        var stale = Rows.AmongAsync(extra, cancellation);
         await foreach (var some in stale.Chunk(WriteScript.MaxKeys).WithCancellation(cancellation))
             await Task.WhenAll(some.GroupBy(redis.SlotOf).Select(DeleteAsync));
         _copied.Dispose();
@@ -59,6 +65,9 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
         _copied?.Dispose();
         return ValueTask.CompletedTask;
     }
+
+    private async Task<Dictionary<string, Value>> ReadKeptAsync(SinkRecord record) =>
+        await RedisReader.ReadAsync(redis, redis.Settings.Keys.KeyOf(record), isRow: true) ?? [];
 
     private async Task DrainAsync(int bytes, CancellationToken cancellation)
     {

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using StackExchange.Redis;
 
@@ -11,6 +12,7 @@ namespace Millrace.Connect.Redis;
 internal sealed class RedisReader(RedisConnection redis) : IRowRemover
 {
     private readonly RedisSettings _settings = redis.Settings;
+    private readonly Dictionary<string, RowShape> _shapes = [];
 
     /// <summary>A record's header can give a TTL too, which shows when its key is made.</summary>
     public bool RowsExpire { get; private set; } = redis.Settings.Ttl > 0;
@@ -56,6 +58,8 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
     public Value KeyOf(SinkRecord record)
     {
         RowsExpire |= _settings.TtlOf(record) > 0;
+        if (record.Row is not null && !_shapes.ContainsKey(record.Topic))
+            _shapes[record.Topic] = RowShape.Of(_settings.Keys, record);
         return ValueOf(_settings.Keys.KeyOf(record));
     }
 
@@ -66,9 +70,22 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
                 ?.ToDictionary(field => field.Key, field => StoredValue.Of(field.Value))))
             .WaitAsync(cancellation);
 
-    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation) =>
+    /// <summary>A pipeline leaves the application's keys alone, so they are no difference.</summary>
+    public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation)
+    {
+        if (RowsExpire || _settings.Keys.PatternOf(topic) is not { } pattern)
+            return null;
+        var keys = KeysAsync(redis, pattern, cancellation);
+        var shape = _shapes.GetValueOrDefault(topic) ?? new RowShape(_settings.Keys, topic, [], []);
+        if (_settings.Config.Given.ContainsKey(PipelineSettings.CaptureProperty))
+            keys = new RowKeys(redis, shape, found: null).AmongAsync(keys, cancellation);
+        return keys.Select(key => ValueOf((byte[]?)key ?? []).Text ?? "");
+    }
+
+    /// <summary>Any key counts, because a row of its name would replace it.</summary>
+    public async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation) =>
         !RowsExpire && _settings.Keys.PatternOf(topic) is { } pattern
-            ? KeysAsync(redis, pattern, cancellation).Select(key => ValueOf((byte[]?)key ?? []).Text ?? "") : null;
+        && await KeysAsync(redis, pattern, cancellation).AnyAsync(cancellation);
 
     public Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation) =>
         Task.WhenAll(keys.Select(key => redis.Database.KeyDeleteAsync(key))).WaitAsync(cancellation);

@@ -4,8 +4,8 @@ using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Connect.Redis;
 
-/// <summary>A pipeline's tables in Redis: each is the keys with one prefix.</summary>
-internal sealed class RedisTables(RedisConnection redis) : ISinkTables
+/// <summary>A pipeline's tables in Redis: each is the rows among the keys with one prefix.</summary>
+internal sealed class RedisTables(RedisConnection redis, Action<Finding>? found) : ISinkTables
 {
     public TargetLimits Limits => RedisScheme.Declared;
 
@@ -14,15 +14,20 @@ internal sealed class RedisTables(RedisConnection redis) : ISinkTables
         // Keys that are made of a part of the source's key may come twice.
         var isNew = redis.Settings.Keys.Fields is []
             && !await RedisReader.KeysAsync(redis, PatternOf(table), cancellation).AnyAsync(cancellation);
-        return new RedisLoad(redis, $"{table.Partition}", order.Version, isNew ? null : PatternOf(table));
+        return new RedisLoad(redis, $"{table.Partition}", order.Version, isNew ? null : PatternOf(table))
+        {
+            Rows = RowsOf(table),
+        };
     }
 
     public async Task DropAsync(SinkTable table, CancellationToken cancellation)
     {
-        var keys = RedisReader.KeysAsync(redis, PatternOf(table), cancellation);
+        var keys = RowsOf(table).AmongAsync(RedisReader.KeysAsync(redis, PatternOf(table), cancellation), cancellation);
         await foreach (var some in keys.Chunk(WriteScript.MaxKeys).WithCancellation(cancellation))
             await Task.WhenAll(some.GroupBy(redis.SlotOf).Select(slot => redis.Database.KeyDeleteAsync([.. slot])));
     }
+
+    private RowKeys RowsOf(SinkTable table) => new(redis, RowShape.Of(redis.Settings.Keys, table), found);
 
     private string PatternOf(SinkTable table) => redis.Settings.Keys.PatternOf(table.Topic)
         ?? throw new SinkRecordException("its keys cannot be told from others: begin redis.keyspace with ${topic}:");

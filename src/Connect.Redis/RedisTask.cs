@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
@@ -21,11 +22,15 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
     private readonly RedisSettings _settings = redis.Settings;
     private readonly Dictionary<TopicPartition, long> _written = [];
     private readonly Stopwatch _sinceCheck = Stopwatch.StartNew();
+    private SinkTable? _truncated;
     private bool _hasReportedPartial;
 
     public IOriginStore Origins => new RedisOrigins(redis);
 
-    public ISinkTables? Tables => _settings.Keys.PatternOf("topic") is null ? null : new RedisTables(redis);
+    public ISinkTables? Tables =>
+        _settings.Keys.PatternOf("topic") is null ? null : new RedisTables(redis, context.Found);
+
+    public void BeforeTruncate(SinkTable table) => _truncated = table;
 
     public async Task<bool> HasOffsetsAsync(CancellationToken cancellation)
     {
@@ -225,7 +230,12 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
         var pattern = _settings.Keys.PatternOf(record.Topic) ?? throw new SinkRecordException(
             "a truncate cannot tell the topic's keys from others: begin redis.keyspace with ${topic}:", null, record);
         var (position, keys) = (PositionOf(record), new List<RedisKey>());
-        await foreach (var key in RedisReader.KeysAsync(redis, pattern, cancellation))
+        var matching = RedisReader.KeysAsync(redis, pattern, cancellation);
+
+        // To invalidate is to delete the keys that the application has written.
+        if (_settings.Mode != RedisMode.Invalidate)
+            matching = new RowKeys(redis, ShapeOf(record), context.Found).AmongAsync(matching, cancellation);
+        await foreach (var key in matching)
         {
             keys.Add(key);
             if (keys.Count == WriteScript.MaxKeys)
@@ -248,6 +258,19 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
                 throw Lost($"{record.Partition}");
             keys.Clear();
         }
+    }
+
+    /// <summary>A truncate has no key, but its envelope's schema may name the columns.</summary>
+    private RowShape ShapeOf(SinkRecord truncate)
+    {
+        if (_truncated is { } table && table.Topic == truncate.Topic)
+            return RowShape.Of(_settings.Keys, table);
+        var row = !SinkPipeline.OnlyRoutes(context.Config) ? null
+            : truncate.ValueSchema?.Fields?.FirstOrDefault(field => field.Name == "after")?.Schema.Fields;
+        return new RowShape(_settings.Keys, truncate.Topic, [], [.. row?.Select(field => field.Name) ?? []])
+        {
+            RepeatsKey = false,
+        };
     }
 
     private async Task AwaitReplicasAsync()

@@ -182,7 +182,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         for (var i = 0; i < row.Values.Count; i++)
         {
             var (field, isKept) = (row.Schema.Fields![i], stored is not null && row.Values[i].IsUnchanged);
-            var value = isKept ? stored![field.Name] : row.Values[i];
+            var value = isKept ? stored!.GetValueOrDefault(field.Name) : row.Values[i];
             if (value.IsNull || value.IsUnchanged)
                 continue;
             _arguments.Add(field.Name);

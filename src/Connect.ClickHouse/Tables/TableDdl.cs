@@ -111,6 +111,12 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     public Task DropAsync(string name, CancellationToken cancellation) => session.RunAsync(
         $"DROP TABLE IF EXISTS {session.Qualified(name)} SETTINGS max_table_size_to_drop = 0", cancellation);
 
+    public Task DeleteBeforeAsync(Table table, ulong version, CancellationToken cancellation) => session.RunAsync($"""
+        ALTER TABLE {session.Qualified(table.Name)} DELETE
+        WHERE {Quoted(table.Columns[table.Version].Name)} < {version}
+        SETTINGS mutations_sync = 2
+        """, cancellation);
+
     /// <summary>A materialized view gets only inserts, so it misses what replaces or empties its table.</summary>
     public void WarnOfViews(Table table, string change)
     {

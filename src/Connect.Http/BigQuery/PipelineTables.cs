@@ -22,17 +22,19 @@ internal sealed class PipelineTables(
 
     public int MaxLoads => 4;
 
+    public bool MergesColumns => true;
+
     public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
     {
         var name = settings.TableOf(table.Topic);
         var staged = name with { Table = $"{Prefix}{order.Version}_{name.Table}" };
         await RemoveCopiesAsync(name, order.Version, cancellation);
-        var keepsOthers = order.IsFirst || new PipelineSettings(context.Config.Given).AllowsDrops is null;
+        var keepsOthers = order.IsFirst || new PipelineSettings(context.Config.Given).PredatesDrops;
         var resource = _layout.Of(table, await api.TableAsync(name, cancellation), keepsOthers);
         var hasColumns = TableLayout.FieldsOf(resource).Count > 0;
         if (hasColumns)
             await api.CreateAsync(staged, resource, cancellation);
-        return new Load(context, staged, swapping => SwapAsync(name, staged, hasColumns, swapping));
+        return new Load(context, staged, swapping => SwapAsync(table, staged, hasColumns, swapping));
     }
 
     public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
@@ -50,6 +52,24 @@ internal sealed class PipelineTables(
             return false;
         await ExtendAsync(name, present, wanted, cancellation);
         return true;
+    }
+
+    public async Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation)
+    {
+        if (table.Written is not { } written)
+            return [];
+        string[] own = [.. written.Select(settings.ColumnOf), settings.KeyColumn, settings.DataColumn];
+        var fields = TableLayout.FieldsOf(await api.TableAsync(settings.TableOf(table.Topic), cancellation));
+        return [.. fields.Select(field => $"{field?["name"]}").Except(own, StringComparer.OrdinalIgnoreCase)];
+    }
+
+    public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation)
+    {
+        var name = settings.TableOf(table.Topic);
+        if (await api.TableAsync(name, cancellation) is not { } present)
+            return null;
+        return (present["timePartitioning"] ?? present["rangePartitioning"]) is not null ? "your partitions"
+            : await api.HasRowPoliciesAsync(name, cancellation) == true ? "your row access policies" : null;
     }
 
     public async Task DropAsync(SinkTable table, CancellationToken cancellation)
@@ -78,8 +98,9 @@ internal sealed class PipelineTables(
         await api.PatchAsync(name, present, cancellation);
     }
 
-    private async Task SwapAsync(TableName name, TableName staged, bool hasColumns, CancellationToken cancellation)
+    private async Task SwapAsync(SinkTable table, TableName staged, bool hasColumns, CancellationToken cancellation)
     {
+        var name = settings.TableOf(table.Topic);
         var present = await api.TableAsync(name, cancellation);
         if (await api.TableAsync(staged, cancellation) is not { } loaded)
         {
@@ -89,6 +110,10 @@ internal sealed class PipelineTables(
             return;
         }
         var script = offsets.RequireOwner(new Script(), context.Partitions);
+        var old = new Column(present?["schema"]);
+        var kept = table.KeptColumns.Select(settings.ColumnOf).Where(column => old.IndexOf(column) >= 0).ToList();
+        if (kept is not [])
+            script.CopyColumns(staged, new Column(loaded["schema"]), settings.KeyColumn, kept, name);
         if (present is not null && TableLayout.Extends(loaded, present))
         {
             await ExtendAsync(name, present, loaded, cancellation);

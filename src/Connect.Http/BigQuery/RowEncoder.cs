@@ -75,9 +75,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partit
         var isFlat = settings.Upserts || record.Operation is null;
         var hasOwnNulls = record.Kind == ChangeKind.Upsert && (settings.Upserts || record.UnchangedFields().IsNull);
         _sourceRow = hasOwnNulls && !_emptiesNulls ? (isFlat ? row : record.Row) : null;
-        var kept = keepsStored && row.Values.Contains(Value.Unchanged)
-            ? string.Concat(places.Take(table.Fields.Count)
-                .Select(at => at >= 0 && row.Values[at].IsUnchanged ? '1' : '0')) : "";
+        var kept = keepsStored ? KeptOf(record, row, places) : "";
         Unknown = null;
         Partition = null;
         _output.Clear();
@@ -107,6 +105,19 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partit
 
         static bool IsComparable(Column column) =>
             column is { IsRepeated: false, Type: not ("JSON" or "GEOGRAPHY") } && column.Fields.All(IsComparable);
+    }
+
+    /// <summary>A pipeline also keeps the columns that its table lacks. A document's absent field is null.</summary>
+    private string KeptOf(SinkRecord record, Struct row, int[] places)
+    {
+        var keepsOthers = record is { Kind: ChangeKind.Upsert, Operation: not null } && places.Contains(-1)
+            && settings.IsPipeline;
+        if (!keepsOthers && !row.Values.Contains(Value.Unchanged))
+            return "";
+        var kept = new StringBuilder();
+        foreach (var (column, at) in table.Fields.Zip(places))
+            kept.Append((at < 0 ? keepsOthers && !column.IsRequired : row.Values[at].IsUnchanged) ? '1' : '0');
+        return kept.ToString();
     }
 
     /// <summary>The index of each column's field, or -1. The fields that have no column follow.</summary>

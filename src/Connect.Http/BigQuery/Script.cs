@@ -33,6 +33,16 @@ internal sealed class Script
         .Add($"INSERT INTO {Quote(name)} ({Names(table)}) SELECT {Names(table)} FROM {Quote(source)}")
         .Add("COMMIT TRANSACTION");
 
+    /// <summary>Gives a table's rows the values that another table has for their keys in some columns.</summary>
+    public Script CopyColumns(TableName name, Column table, string key, IEnumerable<string> columns, TableName source)
+    {
+        var assignments = columns.Select(Quote).Select(column => $"{column} = _s.{column}");
+        var sameKey = Leaves(table.Fields[table.IndexOf(key)]).Select(path => Quote(key) + path)
+            .Select(leaf => $"_t.{leaf} = _s.{leaf}");
+        return Add($"MERGE {Quote(name)} AS _t USING {Quote(source)} AS _s ON {string.Join(" AND ", sameKey)}"
+            + $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", assignments)}");
+    }
+
     /// <param name="rows">At most one for each key.</param>
     public Script Merge(TableName name, Column table, string key, IEnumerable<byte[]> rows) =>
         Add($"MERGE {Quote(name)} AS _t USING {Source(table, rows)} ON {SameKey(table, key, rows)}"
@@ -69,10 +79,10 @@ internal sealed class Script
         return string.Join(" AND ",
             Leaves(table.Fields[at]).Select(path => $"_t.{Quote(table.Fields[at].Name)}{path} = _s.c{at}{path}")
                 .Concat(KeyFilter.Of(table, at, rows)));
-
-        static IEnumerable<string> Leaves(Column column) => column.Type != "RECORD" ? [""]
-            : column.Fields.SelectMany(field => Leaves(field).Select(path => $".{Quote(field.Name)}{path}"));
     }
+
+    private static IEnumerable<string> Leaves(Column column) => column.Type != "RECORD" ? [""]
+        : column.Fields.SelectMany(field => Leaves(field).Select(path => $".{Quote(field.Name)}{path}"));
 
     /// <summary>The expression that turns a JSON value into the column's type.</summary>
     private static string Read(Column column, string json, int depth) => !column.IsRepeated ? Item(column, json, depth)

@@ -19,15 +19,16 @@ internal sealed class TableLayout(BigQuerySettings settings)
         .All(field => JsonNode.DeepEquals(field.Item, FieldsOf(table).ElementAtOrDefault(field.Index)));
 
     /// <summary>A present column stays as it is if its type suits, since the user may have chosen that.</summary>
-    /// <param name="keepsOthers">Whether the columns stay that the source does not have.</param>
+    /// <param name="keepsOthers">Whether the columns stay that the source no longer has. The user's always do.</param>
     public JsonObject Of(SinkTable table, JsonObject? present, bool keepsOthers)
     {
         var (wanted, fields) = (FieldsFor(table), new JsonArray());
+        var obsolete = table.Obsolete.Select(settings.ColumnOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var field in FieldsOf(present).OfType<JsonNode>())
         {
             var own = Find(wanted, $"{field["name"]}");
             wanted.Remove(own);
-            if (own is null && !keepsOthers && table.Row is not null && $"{field["name"]}" != settings.DataColumn)
+            if (own is null && !keepsOthers && obsolete.Contains($"{field["name"]}"))
                 continue;
             var isKept = own is null || Suits(new Column(field), new Column(own));
             fields.Add(isKept ? field.DeepClone() : own);

@@ -6,7 +6,7 @@ using static Millrace.Connect.Http.Search.SearchProperties;
 namespace Millrace.Connect.Http.Search;
 
 /// <summary>Signs the requests to a domain of Amazon OpenSearch Service.</summary>
-internal sealed class AmazonLogin(ConnectorConfig config)
+internal sealed class AmazonLogin(ConnectorConfig config, Action<Finding>? found)
 {
     private const string Service = "es";
     private static readonly string[] Domains = [".es.amazonaws.com", ".es.amazonaws.com.cn"];
@@ -14,10 +14,15 @@ internal sealed class AmazonLogin(ConnectorConfig config)
     private readonly RequestSigner _signer = new(Service, config[AwsRegion], config[AwsAccessKey],
         config[AwsSecretKey], config[AwsSessionToken], new SinkStoreContext(config.Context));
 
+    private bool _hasSigned;
+
+    /// <summary>Why requests are not signed; null if they are. A domain's policy may admit unsigned ones.</summary>
+    public SinkUnavailableException? Lack { get; private set; }
+
     /// <summary>Null if requests are not signed. The server's own credentials go only to Amazon.</summary>
-    public static AmazonLogin? Of(SearchSettings settings) => settings.Config is var config
-        && config[AwsRegion].Length > 0 && !HasOtherLogin(config)
-        && (config[AwsAccessKey].Length > 0 || settings.Nodes.All(IsAmazons)) ? new(config) : null;
+    public static AmazonLogin? Of(SearchSettings settings, Action<Finding>? found = null) =>
+        settings.Config is var config && config[AwsRegion].Length > 0 && !HasOtherLogin(config)
+        && (config[AwsAccessKey].Length > 0 || settings.Nodes.All(IsAmazons)) ? new(config, found) : null;
 
     public static void Check(SearchSettings settings, ConfigReport report)
     {
@@ -34,13 +39,26 @@ internal sealed class AmazonLogin(ConnectorConfig config)
                 + "es.amazonaws.com, and no other login");
     }
 
-    public Task SignAsync(HttpRequestMessage request, Uri url, CancellationToken cancellation)
+    public async Task SignAsync(HttpRequestMessage request, Uri url, CancellationToken cancellation)
     {
+        if (Lack is not null)
+            return;
         var canonical = url.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries)
             .Select(pair => pair.Split('=', 2)).OrderBy(pair => pair[0], StringComparer.Ordinal)
             .Select(pair => $"{pair[0]}={Uri.EscapeDataString(pair[1])}");
         request.RequestUri = new UriBuilder(url) { Query = string.Join('&', canonical) }.Uri;
-        return _signer.SignAsync(request, cancellation);
+        try
+        {
+            await _signer.SignAsync(request, cancellation);
+            _hasSigned = true;
+        }
+        catch (SinkUnavailableException lack) when (!_hasSigned)
+        {
+            Lack = lack;
+            found?.Invoke(new Finding("requests_unsigned", "there are no AWS credentials, so requests are not signed",
+                $"give the server credentials, set {AwsAccessKey}, or remove {AwsRegion}")
+            { Severity = Severity.Hint });
+        }
     }
 
     private static bool HasOtherLogin(ConnectorConfig config) => config[Username].Length + config[ApiKey].Length > 0;

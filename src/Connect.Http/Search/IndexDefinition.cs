@@ -27,6 +27,10 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
 
     public JsonObject Aliases => Body["aliases"] as JsonObject ?? [];
 
+    public bool HasAnalyzers =>
+        (Body["settings"] as JsonObject ?? []).Any(it => it.Key.StartsWith("index.analysis.", StringComparison.Ordinal))
+        || (Body["mappings"]?["properties"] as JsonObject ?? []).Any(it => it.Value?["analyzer"] is not null);
+
     /// <summary>Returns the indices that a name, an alias or a pattern stands for.</summary>
     public static async Task<List<IndexDefinition>> ReadAsync(
         SearchClient client, string name, CancellationToken cancellation)

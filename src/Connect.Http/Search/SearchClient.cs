@@ -33,11 +33,11 @@ internal sealed class SearchClient : IDisposable
     private bool _refusesVectorOption;
 
     /// <summary>Takes a random node, so that a task that starts again after a failure gets to another.</summary>
-    public SearchClient(SearchSettings settings)
+    public SearchClient(SearchSettings settings, Action<Finding>? found = null)
     {
         var config = settings.Config;
         _http = NewClient(config);
-        _amazon = AmazonLogin.Of(settings);
+        _amazon = AmazonLogin.Of(settings, found);
         _http.BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)];
         var login = $"{config[SearchProperties.Username]}:{config[SearchProperties.Password]}";
         _http.DefaultRequestHeaders.Authorization =
@@ -260,6 +260,11 @@ internal sealed class SearchClient : IDisposable
             var json = Parse(await response.Content.ReadAsByteArrayAsync(cancellation));
             if (response.StatusCode == HttpStatusCode.RequestEntityTooLarge)
                 throw new SinkRecordException("the document is larger than the server accepts");
+
+            // The credentials may be missing only for a moment, and the next task looks for them again.
+            if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+                && _amazon?.Lack is { } lack)
+                throw new SinkUnavailableException(lack.Message, lack);
             return (response.IsSuccessStatusCode && !json.TryGetProperty("error", out _))
                 || (expected is not null && TypeOf(json) == expected)
                 ? json : throw Failure((int)response.StatusCode, json);

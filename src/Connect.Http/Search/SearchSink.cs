@@ -28,8 +28,8 @@ public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Conflu
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         var settings = new SearchSettings(config);
-        using var client = new SearchClient(settings);
         var findings = new List<Finding>();
+        using var client = new SearchClient(settings, findings.Add);
         await client.GetAsync(config[SearchProperties.DeletedIndex], ["preflight"], cancellation);
         if (flavor == SearchFlavor.Aiven && IsKeyed(config) && !config.Given.ContainsKey(SearchProperties.Tombstones))
             findings.Add(new Finding("tombstones_ignored", "a tombstone leaves its document in the index, as with "
@@ -59,7 +59,7 @@ public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Conflu
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation)
     {
         var settings = new SearchSettings(context.Config);
-        return Task.FromResult<ISinkTask>(new SearchTask(settings, new SearchClient(settings), context));
+        return Task.FromResult<ISinkTask>(new SearchTask(settings, new SearchClient(settings, context.Found), context));
     }
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>

@@ -10,8 +10,8 @@ namespace Millrace.Connect.Http.Search;
 
 /// <summary>
 /// A pipeline's indices. A table's first index has the table's name, so templates and an index that the user has
-/// prepared apply. With index.managed, a later copy fills a successor, and the name becomes its alias. Without it, or
-/// behind the user's own alias, a copy overwrites the documents and then deletes the older ones.
+/// prepared apply. With index.managed, a later copy fills a successor, and the name becomes its alias. Without it,
+/// behind the user's own alias, or with kept columns, a copy overwrites the documents and then deletes the older ones.
 /// </summary>
 internal sealed class SearchTables(SearchSettings settings, SearchClient client, SinkContext context) : ISinkTables
 {
@@ -26,10 +26,10 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         var present = _isManaged ? await IndexDefinition.ReadAsync(client, name, cancellation) : [];
         await RemoveSuccessorsAsync(name, order.Version, cancellation);
         var replaced = present is [var only] && IsOwn(name, only) && !(order.IsFirst && only.Columns is null)
-            && !settings.Merges ? only : null;
+            && !settings.Merges && table.KeptColumns is [] ? only : null;
         var index = replaced is null ? name : $"{name}{Infix}{order.Version}";
         var uuid = await CreateAsync(index, replaced?.SuccessorFor(table) ?? [], table, cancellation);
-        await MapAsync(index, table, cancellation);
+        await MapAsync(index, table, table.KeptColumns is [] ? null : present.FirstOrDefault()?.Columns, cancellation);
 
         // Dead letters are written by one thread.
         var writers = Enumerable.Range(0, context.Config.ToleratesErrors ? 1 : IndexLoad.MaxRequests)
@@ -60,11 +60,21 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
 
         // OpenSearch indexes vectors only with a setting that an index gets at its creation.
         var columns = IndexDefinition.ColumnsOf(table);
-        if (!mapped.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
+        var followed = mapped.ExceptBy(table.KeptColumns, column => column.Key);
+        if (!followed.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
             || !IndexDefinition.VectorsOf(table).Keys.All(mapped.ContainsKey))
             return false;
-        await MapAsync(name, table, cancellation);
+        await MapAsync(name, table, mapped, cancellation);
         return true;
+    }
+
+    public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation)
+    {
+        var name = settings.IndexOf(table.Topic);
+        if (await IndexDefinition.ReadAsync(client, name, cancellation) is not [var index, ..])
+            return null;
+        var alias = index.Aliases.Select(it => it.Key).FirstOrDefault(it => it != name || !IsOwn(name, index));
+        return alias is not null ? $"your alias {alias}" : index.HasAnalyzers ? "your analyzers" : null;
     }
 
     public async Task DropAsync(SinkTable table, CancellationToken cancellation)
@@ -112,14 +122,18 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         return await client.EnsureAsync(index, definition, cancellation);
     }
 
-    private async Task MapAsync(string index, SinkTable table, CancellationToken cancellation)
+    /// <param name="mapped">The columns that the index has already, and whose mappings therefore stay.</param>
+    private async Task MapAsync(string index, SinkTable table, JsonObject? mapped, CancellationToken cancellation)
     {
         if (!_isManaged)
             return;
         if (table.Row is { } row && settings.MapsSchemas(table.Topic))
             await new IndexMapping(client, index, context) { Vectors = IndexDefinition.VectorsOf(table) }
                 .MapAsync(row, cancellation);
-        await client.SetMetaAsync(index, IndexDefinition.ColumnsMeta, IndexDefinition.ColumnsOf(table), cancellation);
+        var columns = IndexDefinition.ColumnsOf(table);
+        foreach (var (column, type) in mapped ?? [])
+            columns[column] = type?.DeepClone();
+        await client.SetMetaAsync(index, IndexDefinition.ColumnsMeta, columns, cancellation);
     }
 
     /// <summary>The request is atomic, and fails if a later copy has replaced the old index.</summary>

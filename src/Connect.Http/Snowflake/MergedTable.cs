@@ -42,6 +42,7 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
     public static readonly MergedColumn KeyColumn = new("MILLRACE_KEY", "VARCHAR");
 
     private readonly Cells _cells = new(settings.Config.AllowedLosses);
+    private readonly HashSet<int> _written = [];
     private (Schema? Schema, int[] Fields) _last = (null, []);
 
     public string Qualified => settings.Qualified(name);
@@ -59,7 +60,9 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
     public static async Task<MergedTable?> DescribeAsync(
         SnowflakeSettings settings, SnowflakeApi api, string name, CancellationToken cancellation) =>
         await api.SqlAsync($"DESCRIBE TABLE {settings.Qualified(name)}", cancellation) is { } rows
-            ? new(settings, name, rows.ConvertAll(row => new MergedColumn($"{row[0]}", $"{row[1]}"))) : null;
+            ? new(settings, name, [.. rows.OrderBy(row => row[0] != KeyColumn.Name)
+                .Select(row => new MergedColumn($"{row[0]}", $"{row[1]}"))])
+            : null;
 
     /// <param name="row">Null if only the records show the columns.</param>
     public static MergedTable Of(SnowflakeSettings settings, string topic, Schema? row)
@@ -69,6 +72,9 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
         return table.Columns.CountBy(column => column.Name).FirstOrDefault(it => it.Value > 1).Key is { } repeated
             ? throw new FormatException($"two columns would be named {repeated}") : table;
     }
+
+    /// <summary>Whether the records set a column. A document also sets the columns of the fields it lacks.</summary>
+    public bool IsWritten(int at) => IsOfCopy || HasKeyColumn || _written.Contains(at);
 
     public int IndexOf(string field)
     {
@@ -144,6 +150,7 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
                 fields[at] = fields[at] < 0 && !(HasKeyColumn && at == 0) ? i
                     : throw new FieldException(field.Name, "two fields have this column");
         }
+        _written.UnionWith(fields.Index().Where(it => it.Item >= 0).Select(it => it.Index));
         _last = (schema, fields);
         return fields;
     }

@@ -6,11 +6,16 @@ using static Millrace.Connect.Http.Snowflake.SnowflakeSettings;
 
 namespace Millrace.Connect.Http.Snowflake;
 
-/// <summary>A pipeline's tables. A copy is streamed to the stage, and one statement puts it in place.</summary>
+/// <summary>A pipeline's tables. A copy is streamed to the stage, and then overwrites the altered table.</summary>
 internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api, Stage stage, SinkContext context)
     : ISinkTables
 {
+    /// <summary>Begins the name of a retyped column until its successor exists: a table needs a column.</summary>
+    private const string OldPrefix = "_MILLRACE_OLD_";
+
     public TargetLimits Limits => SnowflakeScheme.Declared;
+
+    public bool MergesColumns => true;
 
     public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
     {
@@ -46,6 +51,8 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
             clauses.Add($"RENAME COLUMN {columns[at].Quoted} TO {Quote(settings.ColumnOf(now.Name))}");
             columns[at] = columns[at] with { Name = settings.ColumnOf(now.Name) };
         }
+        if (migration.Added.Any(column => present.IndexOf(column.Name) >= 0))
+            return false;
         var wanted = MergedTable.Of(settings, table.Topic, table.Row);
         var added = wanted.Columns.ExceptBy(columns.Select(it => it.Name), it => it.Name).ToList();
         columns.AddRange(added);
@@ -56,32 +63,70 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         return true;
     }
 
+    public async Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation) =>
+        table.Written is { } written && await DescribeAsync(table, cancellation) is { } present
+            ? [.. present.Columns.Where(it => !IsLeftover(it)).Select(it => it.Name)
+                .Except(written.Select(settings.ColumnOf))]
+            : [];
+
     public Task DropAsync(SinkTable table, CancellationToken cancellation) =>
         api.SqlAsync($"DROP TABLE IF EXISTS {settings.Qualified(settings.TableOf(table.Topic))}", cancellation);
 
-    private static bool HasColumnsOf(MergedTable present, MergedTable wanted) =>
-        present.Columns.Count == wanted.Columns.Count && wanted.Columns.TrueForAll(
-            column => present.Columns.Exists(it => it.Name == column.Name && it.HasTypeOf(column)));
+    private static bool HasColumnsOf(MergedTable present, MergedTable wanted) => wanted.Columns.TrueForAll(
+        column => present.Columns.Exists(it => it.Name == column.Name && it.HasTypeOf(column)));
+
+    private static bool IsLeftover(MergedColumn column) =>
+        column.Name == MergedTable.KeyColumn.Name || column.Name.StartsWith(OldPrefix, StringComparison.Ordinal);
 
     private Task<MergedTable?> DescribeAsync(SinkTable table, CancellationToken cancellation) =>
         MergedTable.DescribeAsync(settings, api, settings.TableOf(table.Topic), cancellation);
 
-    /// <summary>A replaced table loses its policies, and then its grants would show what those have hidden.</summary>
     private async Task SwapAsync(SinkTable table, StagedBatch staged, CancellationToken cancellation)
     {
         await stage.AwaitAsync(cancellation);
-        var present = await DescribeAsync(table, cancellation);
-        if (present is not null && HasColumnsOf(present, staged.Table))
+        if (await DescribeAsync(table, cancellation) is not { } present)
+        {
+            await api.RunAsync(staged.Create(stage.Owned), cancellation);
+            return;
+        }
+        await FitAsync(table, present, staged.Table, cancellation);
+        if (table.KeptColumns is [] || staged.Count == 0)
         {
             await api.RunAsync(staged.Overwrite(stage.Owned), cancellation);
             return;
         }
-        var keepsGrants = present is not null && !await MayHavePoliciesAsync(present, cancellation);
-        if (present is not null && !keepsGrants)
-            context.Found?.Invoke(new Finding("policies_lost", $"table {present.Qualified} has got other columns, and "
-                + "has lost its grants and any policies", "set its policies again, and then its grants")
-            { Severity = Severity.Hint });
-        await api.RunAsync(staged.Replace(stage.Owned, keepsGrants), cancellation);
+        await api.RunAsync(staged.Merge(), cancellation);
+        await api.RunAsync(staged.DeleteOthers(stage.Owned), cancellation);
+    }
+
+    /// <summary>Gives a table the columns of a copy. Snowflake cannot convert a column, so a new one takes its place.
+    /// </summary>
+    private async Task FitAsync(
+        SinkTable table, MergedTable present, MergedTable wanted, CancellationToken cancellation)
+    {
+        // Kept values are found by their key, so its columns stay as they are.
+        var key = table.KeptColumns is [] ? [] : table.Key.Select(settings.ColumnOf).ToList();
+        var added = wanted.Columns.FindAll(column => present.Columns.Find(it => it.Name == column.Name) is not { } old
+            || !(old.HasTypeOf(column) || key.Contains(old.Name)));
+        var retyped = present.Columns.IntersectBy(added.Select(it => it.Name), it => it.Name)
+            .ToDictionary(it => it.Quoted, _ => Quote($"{OldPrefix}{Guid.NewGuid():N}"));
+        var dropped = present.Columns.ExceptBy(wanted.Columns.Select(it => it.Name), it => it.Name)
+            .Where(it => IsLeftover(it) || table.Obsolete.Select(settings.ColumnOf).Contains(it.Name))
+            .Select(it => it.Quoted).Concat(retyped.Values).ToList();
+        var statements = retyped.Select(it => $"RENAME COLUMN {it.Key} TO {it.Value}")
+            .Concat(added.Select(it => $"ADD COLUMN {it.Definition}")).Concat(dropped.Select(it => $"DROP COLUMN {it}"))
+            .Select(clause => $"ALTER TABLE {present.Qualified} {clause}").ToList();
+
+        // The table's grants would show what a policy of the old column has hidden.
+        if (added is not [] && dropped is not [] && await MayHavePoliciesAsync(present, cancellation))
+            throw new ConnectorException($"table {present.Qualified} may have policies that its new columns would lack",
+                $"run {string.Join("; ", statements)}. Then set the policies, and run "
+                + $"'millrace pipeline resume {context.Name}'");
+        foreach (var statement in statements)
+        {
+            await stage.RequireOwnerAsync(cancellation);
+            await api.RunAsync(statement, cancellation);
+        }
     }
 
     /// <summary>Snowflake answers with an error if the role has no privilege on policies.</summary>

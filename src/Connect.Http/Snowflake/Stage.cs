@@ -101,6 +101,12 @@ internal sealed class Stage(SnowflakeSettings settings, SnowflakeApi api, SinkCo
             throw new SinkUnavailableException($"table {Changes} lacks streamed rows, or another task has taken over");
     }
 
+    public async Task RequireOwnerAsync(CancellationToken cancellation)
+    {
+        if (await api.RunAsync($"SELECT COUNT(*) {Owned}", cancellation) == "0")
+            throw Fenced();
+    }
+
     public async Task DropAsync(CancellationToken cancellation)
     {
         await api.SqlAsync($"DROP TABLE IF EXISTS {Offsets}", cancellation);

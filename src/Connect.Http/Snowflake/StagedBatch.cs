@@ -49,9 +49,13 @@ internal sealed class StagedBatch(MergedTable table, string stage)
     public string Overwrite(string owned) => $"INSERT OVERWRITE INTO {table.Qualified} ({Names}) {Copy(owned)}";
 
     /// <inheritdoc cref="Overwrite"/>
-    public string Replace(string owned, bool keepsGrants) =>
-        $"CREATE OR REPLACE TABLE {table.Qualified} ({List((column, _) => column.Definition)})"
-        + $"{(keepsGrants ? " COPY GRANTS" : "")} AS {Copy(owned)}";
+    public string Create(string owned) =>
+        $"CREATE TABLE {table.Qualified} ({List((column, _) => column.Definition)}) AS {Copy(owned)}";
+
+    /// <inheritdoc cref="Overwrite"/>
+    public string DeleteOthers(string owned) => $"DELETE FROM {table.Qualified} WHERE EXISTS (SELECT 1 {owned})"
+        + $" AND ({string.Join(", ", Key.Select(at => table.Columns[at].Quoted))})"
+        + $" NOT IN (SELECT {string.Join(", ", Key.Select(at => ValueOf(at, Cell(at))))} {Source})";
 
     private static string Cell(int at) => $"AS_VARCHAR(GET(CELLS, {at}))";
 
@@ -64,5 +68,7 @@ internal sealed class StagedBatch(MergedTable table, string stage)
 
     private string ValueOf(int at, string cell) => table.Columns[at].From($"SUBSTR(NULLIF({cell}, ''), 2)");
 
-    private string List(Func<MergedColumn, int, string> item) => string.Join(", ", table.Columns.Select(item));
+    /// <summary>No statement names the user's columns, so they keep their values and get their defaults.</summary>
+    private string List(Func<MergedColumn, int, string> item) =>
+        string.Join(", ", table.Columns.Select(item).Where((_, at) => table.IsWritten(at) || Key.Contains(at)));
 }

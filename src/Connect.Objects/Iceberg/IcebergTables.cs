@@ -15,7 +15,7 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
     {
         var name = NameOf(table);
         var stored = await FindAsync(table, cancellation);
-        if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates))
+        if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates) || table.KeptColumns is not [])
             return new UpsertingLoad(name, stored, catalog, settings, context) { Source = table };
         if (stored is null)
         {
@@ -25,7 +25,7 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
             stored = await FindAsync(table, cancellation)
                 ?? throw new SinkUnavailableException($"table {name} was dropped");
         }
-        var shape = wanted.Replacing(stored, order.IsFirst);
+        var shape = wanted.Replacing(stored, order.IsFirst, UsersColumnsOf(stored, table));
         if (SourceColumns.FindLostLayout(stored, shape) is { } column)
             throw new SinkRecordException($"table {name} is partitioned or sorted by column {column}, which the source "
                 + "has renamed, dropped or changed. First give the column its new name in Iceberg, or drop that table "
@@ -39,6 +39,19 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
         && (shape.SchemaId == stored.SchemaId || await catalog.CommitAsync(
             stored, Evolution.Requirements(stored), Evolution.Updates(stored, shape), cancellation));
 
+    public async Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation) =>
+        await FindAsync(table, cancellation) is { } stored ? [.. UsersColumnsOf(stored, table).Select(it => it.Name)]
+            : [];
+
+    public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
+        await FindAsync(table, cancellation) switch
+        {
+            { } stored when stored.NamedSnapshots.Count() > 1 => "your tags or branches",
+            { } stored when stored.LayoutIds.Any() => "your partitions or sort order",
+            { } stored when stored.Snapshots.Count() > 1 && !allowsDrops => "the earlier snapshots",
+            _ => null,
+        };
+
     public async Task DropAsync(SinkTable table, CancellationToken cancellation)
     {
         if (await FindAsync(table, cancellation) is { } stored)
@@ -48,6 +61,10 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
     public async Task<long?> NextVersionAsync(SinkTable table, CancellationToken cancellation) =>
         ReplacesTable(table) && await FindAsync(table, cancellation) is { } stored
             ? TableOffsets.NextOfHead(stored, TableOffsets.KeyOf(context.Name, table.Partition)) : null;
+
+    private static IEnumerable<Column> UsersColumnsOf(Table stored, SinkTable table) =>
+        table.Written?.Select(stored.Root.IndexOfField).ToHashSet() is { } written
+            ? stored.Root.Children.Where((_, at) => !written.Contains(at)) : [];
 
     private string NameOf(SinkTable table) => settings.OfTopic(table.Topic)[0];
 

@@ -24,7 +24,7 @@ internal sealed record SourceColumns(Column Root, Schema Row, IReadOnlyList<stri
 
     /// <summary>The table for a load, which replaces all of its files.</summary>
     /// <param name="isFirst">Whether no migration has come since a user has made the table.</param>
-    public Table Replacing(Table stored, bool isFirst)
+    public Table Replacing(Table stored, bool isFirst, IEnumerable<Column> usersColumns)
     {
         var mayBeUsers = !stored.Properties.ContainsKey(DerivedProperty);
         var columns = new List<Column>();
@@ -39,7 +39,8 @@ internal sealed record SourceColumns(Column Root, Schema Row, IReadOnlyList<stri
             columns.Add(column with { IsRequired = ids.Contains(column.Name) || StaysRequired(column, wanted) });
         }
         var own = mayBeUsers && isFirst ? stored.Root.Children : [];
-        var all = own.Select(old => columns.Find(column => column.Id == old.Id) ?? old).Union(columns);
+        var all = own.Select(old => columns.Find(column => column.Id == old.Id) ?? old).Union(columns)
+            .Union(usersColumns);
         return stored.With(stored.Root with { Children = [.. all] }, ids);
     }
 

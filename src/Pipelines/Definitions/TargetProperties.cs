@@ -90,7 +90,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         if (FollowsMigrations)
             properties["migrations.enabled"] = "true";
         if (DropsInStore)
-            properties[PipelineSettings.DropsProperty] = "false";
+            properties[PipelineSettings.DropsProperty] = PipelineSettings.DefaultDrops;
         if (RunsSourceCode)
         {
             properties[CodeEnabled] = "false";

@@ -10,6 +10,11 @@ internal interface ITableSinkTask : ISinkTask
 {
     /// <summary>Null if the sink's settings allow none of that. Copies then arrive as ordinary records.</summary>
     ISinkTables? Tables { get; }
+
+    /// <summary>Describes a table before its truncate, for a target that must tell its rows from other data.</summary>
+    void BeforeTruncate(SinkTable table)
+    {
+    }
 }
 
 /// <summary>
@@ -25,6 +30,21 @@ internal interface ISinkTables
 
     /// <summary>How many tables may begin, write and complete their loads at once, on different threads.</summary>
     int MaxLoads => 1;
+
+    /// <summary>
+    /// Whether writes and loads keep the values of <see cref="SinkTable.KeptColumns"/> by themselves. Otherwise a
+    /// copied row has an unchanged field for each such value.
+    /// </summary>
+    bool MergesColumns => false;
+
+    /// <summary>The stored columns that the user has added; null if the target's rows are documents.</summary>
+    Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation) =>
+        Task.FromResult<List<string>?>(null);
+
+    /// <summary>Names anything else that a table has and a new one would lack, such as "the alias all".</summary>
+    /// <param name="allowsDrops">Whether the user accepts the loss of its earlier versions.</param>
+    Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
+        Task.FromResult<string?>(null);
 
     /// <summary>Begins an empty table beside the present one, and removes what earlier loads of it have left.</summary>
     Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation);
@@ -82,6 +102,19 @@ internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
 
     /// <summary>Null if the source gives none, or if <see cref="Row"/> is null.</summary>
     public TableDefinition? Definition { get; init; }
+
+    /// <summary>What the pipeline has written to it; null if only records show that.</summary>
+    public KnownColumns? Known { get; init; }
+
+    /// <summary>The columns that the source lacks, and whose stored values must stay.</summary>
+    public IReadOnlyList<string> KeptColumns { get; init; } = [];
+
+    /// <summary>The fields that the pipeline writes or has written; null if they are not known.</summary>
+    public IEnumerable<string>? Written =>
+        Row?.Fields?.Select(it => it.Name).Union(Known?.Names ?? []) ?? Known?.Names;
+
+    /// <summary>The fields that it has written earlier, and whose columns a load removes.</summary>
+    public IEnumerable<string> Obsolete => Known?.Former.Except(KeptColumns) ?? [];
 }
 
 /// <param name="Version">

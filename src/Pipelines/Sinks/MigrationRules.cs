@@ -8,27 +8,28 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Sinks;
 
 /// <summary>
-/// Decides how a keyed target that is not relational follows migrations: in place, by a copy, or after the user has
-/// allowed a drop. Owned by one session.
+/// Decides how a keyed target that is not relational follows migrations: in place, or by a copy.
+/// Owned by one session.
 /// 1. A table that a migration has outdated gets no change until its copy.
 /// 2. A table is dropped only after the commit of its drop, and after the copies that may take its place.
 /// </summary>
 /// <param name="limits">Null if the target's tables can be neither altered nor dropped.</param>
-internal sealed class MigrationRules(TargetContext context, TableOwners owners, TargetLimits? limits)
+internal sealed class MigrationRules(TargetContext context, TableOwners owners, TargetLimits? limits, RowCounter count)
 {
-    private const string KeylessNote = "keyless", ColumnsNote = "columns";
+    private const string KeylessNote = "keyless";
 
     /// <summary>Migrations often add a table's key in a later statement.</summary>
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly bool? _drops = limits is null ? null : new PipelineSettings(context.Config.Given).AllowsDrops;
+    private readonly DeletionRule _rule =
+        limits is null ? context.Deletions with { AllowsDrops = null, PredatesDrops = true } : context.Deletions;
     private readonly Alterations _alters = limits?.Alters ?? Alterations.AddColumn | Alterations.WidenColumn;
     private readonly HashSet<string> _outdated = [];
-    private Dictionary<string, KnownColumns>? _columns;
     private bool _hasRetired;
 
-    /// <summary>Whether dropped tables and columns stay in the target, as in pipelines of earlier releases.</summary>
-    public bool KeepsDropped => _drops is null;
+    public KnownTables Known { get; } = new(context.Notes, owners);
+
+    public Drops Drops => field ??= new(context, _rule, owners, Known, count);
 
     public bool IsOutdated(string table) => _outdated.Contains(table);
 
@@ -41,11 +42,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         if (migration is not { After: { } after, IsDeparture: false })
             return false;
         var keepsKeys = migration.Before?.HasKeysOf(after) == true && !migration.ChangesKey;
-        var keepsValues = !migration.FillsRows
+        var followed = Drops.Followed(migration);
+        var keepsValues = !followed.FillsRows
             && migration.Kept.All(column => ColumnTypes.KeepsValues(column.Old.Type, column.New.Type));
-        var possible = !HasKeptColumns(migration) ? _alters
-            : (_alters | Alterations.DropColumn) & ~Alterations.RenameColumn;
-        return migration.RenamesTable || !keepsKeys || !keepsValues || !possible.HasFlag(AlterationsOf(migration));
+        return migration.RenamesTable || !keepsKeys || !keepsValues || !_alters.HasFlag(AlterationsOf(followed));
     }
 
     /// <summary>Takes a migration of a followed table. Returns whether the table is to be altered now.</summary>
@@ -54,7 +54,13 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     {
         if (migration.IsDeparture)
             return false;
-        RequireConsent((migration.Before ?? migration.Table).FullName, DroppedBy(migration));
+        var name = migration.Table.FullName;
+        await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
+        if (migration.After is { } after && !NeedsRows(migration) && Drops.ReusesName(after))
+            throw new TableRefusedException(name, $"table {name} reuses the name of a dropped column")
+            {
+                IsOfMigration = true,
+            };
         if (migration is { Before: { } before } and ({ After: null } or { RenamesTable: true }))
         {
             Retire(before.FullName, migration.After is null ? TableFate.Dropped : TableFate.Renamed);
@@ -62,11 +68,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             _hasRetired = true;
             await owners.StoreAsync(cancellation);
         }
-        await NoteColumnsAsync(migration.After is { } after ? [after] : [], cancellation);
+        await Known.NoteAsync([migration], copied: [], cancellation);
         if (NeedsRows(migration))
-            _outdated.Add(migration.Table.FullName);
-        return !IsOutdated(migration.Table.FullName) && !HasKeptColumns(migration)
-            && AlterationsOf(migration) != Alterations.None;
+            _outdated.Add(name);
+        return !IsOutdated(name) && AlterationsOf(Drops.Followed(migration)) != Alterations.None;
     }
 
     /// <summary>Takes the migrations that a copy makes up for. Call it before the copy claims its places.</summary>
@@ -74,16 +79,21 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public async Task TakeAsync(CopyOrder order, CancellationToken cancellation)
     {
         var unwritten = order.Incomplete.Concat(order.Foreign).ToHashSet();
+        var firstNames = new Dictionary<string, string>();
         foreach (var migration in order.Missed)
         {
             var name = migration.Table.FullName;
-            if (migration.Before is null || unwritten.Contains(migration.Before.FullName))
+            if (migration.Before is not { FullName: var before } || unwritten.Contains(before))
+            {
                 unwritten.Add(name);
-            else
-                RequireConsent(name, DroppedBy(migration));
+                continue;
+            }
+            firstNames[name] = firstNames.GetValueOrDefault(before, before);
+            await Drops.TakeAsync(new(name, firstNames[name]), migration, cancellation);
         }
         var copied = order.Tables.Select(it => it.Creation?.After).OfType<TableDefinition>().ToList();
-        await RequireColumnsAsync(copied.Where(it => !unwritten.Contains(it.FullName)), order, cancellation);
+        foreach (var table in copied.Where(it => !unwritten.Contains(it.FullName)))
+            await Drops.TakeUnannouncedAsync(table, order, cancellation);
         var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before?.FullName).OfType<string>();
         foreach (var table in renamed.Except(order.Current))
             Retire(table, TableFate.Renamed);
@@ -91,12 +101,14 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         // A target that has lost its position begins without tables, and so has missed no known drop.
         var forgotten = owners.Tables.Where(it => it.Fate == TableFate.Present && order.IsAbsent(it.Names.FullName)
             && order.Incomplete.IsSupersetOf(order.Current));
-        foreach (var table in order.Dropped.Union(forgotten.Select(it => it.Names)).ToList())
+        var dropped = order.Dropped.Union(forgotten.Select(it => it.Names)).Select(it => it.FullName)
+            .Union(context.Kept.Released.Keys.Where(order.IsAbsent));
+        foreach (var table in dropped.Where(table => !IsDroppedCollection(table)).ToList())
         {
-            RequireConsent(table.FullName, "the table");
-            Retire(table.FullName, TableFate.Dropped);
+            await Drops.TakeTableAsync(new(table), cancellation);
+            Retire(table, TableFate.Dropped);
         }
-        await NoteColumnsAsync(copied, cancellation);
+        await Known.NoteAsync(order.Missed, copied, cancellation);
     }
 
     /// <exception cref="TableRefusedException">A table has been without a key for some seconds.</exception>
@@ -149,54 +161,17 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             | (widens ? Alterations.WidenColumn : Alterations.None);
     }
 
-    /// <summary>Null if the target loses nothing. It has no columns that the events lack.</summary>
-    private static string? DroppedBy(Migration migration) => migration.After is null ? "the table"
-        : migration.Dropped.Where(it => it.Generated is null).Select(it => $"column {it.Name}").FirstOrDefault();
-
-    /// <summary>The journal lacks the migrations of a gap. To exclude a column is consent to its drop.</summary>
-    private async Task RequireColumnsAsync(
-        IEnumerable<TableDefinition> tables, CopyOrder order, CancellationToken cancellation)
-    {
-        var known = await ColumnsAsync(cancellation);
-        foreach (var table in tables.Where(it => known.ContainsKey(it.FullName)))
-        {
-            var dropped = known[table.FullName].DroppedIn(table, order.Missed)
-                .Where(column => !new TableSelection(context.Capture).Omits(table.FullName, column));
-            RequireConsent(table.FullName, dropped.Select(column => $"column {column}").FirstOrDefault());
-        }
-    }
-
-    private async Task NoteColumnsAsync(List<TableDefinition> tables, CancellationToken cancellation)
-    {
-        if (KeepsDropped || tables.Count == 0)
-            return;
-        var known = await ColumnsAsync(cancellation);
-        foreach (var gone in owners.Tables.Where(it => it.Fate == TableFate.Gone))
-            known.Remove(gone.Names.FullName);
-        foreach (var table in tables)
-            known[table.FullName] = KnownColumns.Of(table);
-        await context.Notes.WriteAsync(ColumnsNote, StoredJson.Write(known), cancellation);
-    }
-
-    private async Task<Dictionary<string, KnownColumns>> ColumnsAsync(CancellationToken cancellation) =>
-        _columns ??= StoredJson.Read<Dictionary<string, KnownColumns>>(
-            await context.Notes.ReadAsync(ColumnsNote, cancellation) ?? "{}");
-
-    private bool HasKeptColumns(Migration migration) => KeepsDropped && migration.Dropped.Any();
+    /// <summary>Its truncate has been decided already, and leaves an empty table.</summary>
+    private bool IsDroppedCollection(string table) =>
+        (context.Kept.Of(table) ?? context.Kept.Released.GetValueOrDefault(table))?.Truncate is not null;
 
     private void Retire(string table, TableFate fate)
     {
-        if (!KeepsDropped)
+        var isRenamed = fate == TableFate.Renamed;
+        if (_rule.Decide(isRenamed ? Removal.RenamedTable : Removal.DroppedDefinition) == Verdict.Delete)
             owners.Retire(table, fate);
-    }
-
-    private void RequireConsent(string table, string? dropped)
-    {
-        if (_drops == false && dropped is not null)
-            throw new TableRefusedException(table, $"a migration of {table} would drop data in the target ({dropped})")
-            {
-                Remedy = $"save what you need of it. To follow all such migrations, run {Alter("--allow-drops")}",
-            };
+        else if (isRenamed)
+            Drops.ReportRenamed(table, reason: "");
     }
 
     private string Alter(string option) => $"'millrace pipeline alter {context.Config.Name} {option}'";

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Millrace.Connect;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Targets;
 
@@ -16,6 +17,15 @@ internal sealed class SharedPlaces(TargetContext context)
 
     private HashSet<string>? _own;
     private ILookup<string, string>? _others;
+
+    public static Finding FindingOf(string other, string place, string table) => new("target_shared",
+        $"pipeline {other} also writes {place}, so the copy of table {table} has deleted no rows there, and equal keys "
+        + "replace each other", "give one of the tables another name with --rename")
+    { Severity = Severity.Hint };
+
+    public static TableRefusedException TruncateRefusal(string other, string place, string table) => new(table,
+        $"a truncate of {table} would empty {place}, which also has the rows of pipeline {other}. First delete the "
+        + "truncated rows");
 
     /// <summary>Replaces this pipeline's places. Those of the others are read again after it.</summary>
     public Task SetAsync(IEnumerable<SinkTargetName?> places, CancellationToken cancellation) =>

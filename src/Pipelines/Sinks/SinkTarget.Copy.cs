@@ -32,6 +32,9 @@ internal sealed partial class SinkTarget
         foreach (var table in unnoted.Where(table => _writer.Stored.GetValueOrDefault(new(table.Topic, 0)) > 0))
             _owners.Claim(Owned(table), order);
         var filled = await FilledAsync(tables, order, cancellation);
+        var retained = new Dictionary<string, Retention>();
+        foreach (var described in order.Tables)
+            retained[described.Table.Names.FullName] = await RetentionAsync(described, order, cancellation);
         foreach (var table in tables)
         {
             _owners.Claim(Owned(table), order);
@@ -40,7 +43,7 @@ internal sealed partial class SinkTarget
         await _owners.StoreAsync(cancellation);
         await _places.AddAsync(tables.Select(NameOf), cancellation);
         await _progress.NoteAsync(cancellation);
-        return new Copy(this, order, filled);
+        return new Copy(this, order, filled, retained);
     }
 
     /// <summary>Returns the tables that may have rows in the target.</summary>
@@ -67,12 +70,14 @@ internal sealed partial class SinkTarget
         return filled;
     }
 
-    private async Task OverwriteAsync(ViewTable source, CopyOrder order, bool isFilled, CancellationToken cancellation)
+    private async Task OverwriteAsync(
+        ViewTable source, CopyOrder order, bool isFilled, Retention retention, CancellationToken cancellation)
     {
         var table = source.Names;
         var mayDelete = isFilled && !KeepsHistory && AppliesTruncates(table);
         var other = mayDelete ? await _places.FindOtherAsync(NameOf(table), cancellation) : null;
-        mayDelete &= other is null;
+        mayDelete &= other is null && !retention.KeepsRows;
+        await using var kept = await KeptValuesAsync(retention.Columns, cancellation);
         var emptiesFirst = mayDelete && order.Incomplete.Contains(table.FullName);
         if (emptiesFirst)
             await TruncateAsync(table, cancellation);
@@ -80,7 +85,7 @@ internal sealed partial class SinkTarget
         await foreach (var rows in order.View.ReadAsync(source, null, cancellation))
         {
             if (rows.Count > 0)
-                await WriteAsync(table, rows, cancellation);
+                await WriteAsync(table, rows, kept, cancellation);
             await FlushAsync(isFinal: false, cancellation);
             order.Progress.Advance(table.FullName, rows.Count);
             count += rows.Count;
@@ -90,9 +95,9 @@ internal sealed partial class SinkTarget
         if (mayDelete && count == 0)
             await TruncateAsync(table, cancellation);
         else if (other is not null)
-            Warn("target_shared", $"pipeline {other} also writes {PlaceOf(table)}, so the copy of table "
-                + $"{table.FullName} has deleted no rows there, and equal keys replace each other",
-                "give one of the tables another name with --rename");
+            _context.Found(SharedPlaces.FindingOf(other, PlaceOf(table), table.FullName));
+        else if (retention.KeepsRows)
+            Rules.Drops.ReportExtraRows(table.FullName, await CountAsync(Owned(table), cancellation) - count);
         else
             ReportOldRows(table.FullName);
         if (!KeepsHistory && !order.Incomplete.Contains(table.FullName))
@@ -138,11 +143,14 @@ internal sealed partial class SinkTarget
         }
         await _writer.OpenAsync([], cancellation);
         await _writer.SkipAsync(loaders.Select(it => (it.Table.Topic, it.Order.Version + 1)), cancellation);
-        foreach (var topic in loaders.Select(loader => loader.Table.Topic))
+
+        // A load in place may neither store a position nor give the table all of its columns.
+        foreach (var topic in loaders.Where(it => it.Target.KeptColumns is []).Select(it => it.Table.Topic))
             _notes[topic] = _notes[topic] with { IsLoaded = true };
     }
 
-    private sealed class Copy(SinkTarget target, CopyOrder order, HashSet<JournalTable> filled) : ITableCopy
+    private sealed class Copy(SinkTarget target, CopyOrder order, HashSet<JournalTable> filled,
+        Dictionary<string, Retention> retained) : ITableCopy
     {
         private readonly List<TableLoader> _loaders = [];
 
@@ -150,25 +158,15 @@ internal sealed partial class SinkTarget
 
         public async Task StageAsync(CancellationToken cancellation)
         {
-            foreach (var described in order.Tables)
+            try
             {
-                var table = described.Table.Names;
-                if (await target.TablesForAsync(table, cancellation) is null)
-                {
-                    await target.OverwriteAsync(described.Table, order, filled.Contains(table), cancellation);
-                    continue;
-                }
-                var version = await target._progress.TakeAsync(table.Topic, 1, cancellation);
-                var load = new LoadOrder(version) { IsFirst = order.Incomplete.Contains(table.FullName) };
-                _loaders.Add(new TableLoader(target._writer, order, described, load));
+                await StageAllAsync(cancellation);
             }
-            if (target.Tables is not { } tables)
-                return;
-            await target.FlushAsync(isFinal: true, cancellation);
-            var jobs = Math.Min(order.Jobs, target.MaxLoads);
-            await Parallel.ForEachAsync(
-                _loaders, new ParallelOptions { MaxDegreeOfParallelism = jobs, CancellationToken = cancellation },
-                async (loader, token) => await loader.StageAsync(tables, target.NewRecords(), token));
+            catch (TableRefusedException refused) when (refused.Remedy is null
+                && retained.GetValueOrDefault(refused.Table, Retention.None) != Retention.None)
+            {
+                throw target.RefusalInPlace(refused);
+            }
         }
 
         public async Task SwitchAsync(CancellationToken cancellation)
@@ -180,6 +178,7 @@ internal sealed partial class SinkTarget
 
         public async Task FinishAsync(CancellationToken cancellation)
         {
+            await target.Rules.Known.CopiedAsync(order, cancellation);
             foreach (var table in order.Tables.Select(described => described.Table.Names))
             {
                 await target.HasSameTableAsync(table, cancellation);
@@ -191,6 +190,41 @@ internal sealed partial class SinkTarget
         {
             foreach (var loader in _loaders)
                 await loader.DisposeAsync();
+        }
+
+        private async Task StageAllAsync(CancellationToken cancellation)
+        {
+            foreach (var described in order.Tables)
+            {
+                var table = described.Table.Names;
+                var retention = retained[table.FullName];
+                if (retention.KeepsRows || await target.TablesForAsync(table, cancellation) is null)
+                {
+                    await target.OverwriteAsync(
+                        described.Table, order, filled.Contains(table), retention, cancellation);
+                    continue;
+                }
+                var version = await target._progress.TakeAsync(table.Topic, 1, cancellation);
+                var load = new LoadOrder(version) { IsFirst = order.Incomplete.Contains(table.FullName) };
+                var noted = target.WithNotes(target._records.Describe(described), table);
+                _loaders.Add(new TableLoader(target._writer, order, described, load)
+                {
+                    Target = noted with { KeptColumns = retention.Columns },
+                });
+            }
+            if (target.Tables is not { } tables)
+                return;
+            await target.FlushAsync(isFinal: true, cancellation);
+            var jobs = Math.Min(order.Jobs, target.MaxLoads);
+            await Parallel.ForEachAsync(
+                _loaders, new ParallelOptions { MaxDegreeOfParallelism = jobs, CancellationToken = cancellation },
+                (loader, token) => LoadAsync(loader, tables, token));
+        }
+
+        private async ValueTask LoadAsync(TableLoader loader, ISinkTables tables, CancellationToken cancellation)
+        {
+            await using var kept = await target.KeptValuesAsync(loader.Target.KeptColumns, cancellation);
+            await loader.StageAsync(tables, target.NewRecords(), kept, cancellation);
         }
     }
 }

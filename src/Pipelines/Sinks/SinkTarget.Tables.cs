@@ -17,7 +17,7 @@ internal sealed partial class SinkTarget
 
     private ISinkTables? Tables => KeepsHistory ? null : _writer.Tables;
 
-    private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits);
+    private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits, CountAsync);
 
     /// <summary>A list of changes has a new table's rows as its inserts, and keeps old rows as they were.</summary>
     public bool NeedsRows(Migration migration) => KeepsHistory
@@ -71,7 +71,7 @@ internal sealed partial class SinkTarget
         if (Tables is null)
             return;
         var tables = await TablesForAsync(table, cancellation);
-        var after = _records.Describe(table, migration.Table, change.Record);
+        var after = WithNotes(_records.Describe(table, migration.Table, change.Record), table);
         var isAltered = false;
         if (tables is not null && after.Row is not null)
         {
@@ -110,11 +110,13 @@ internal sealed partial class SinkTarget
             _progress.Restart(table.Names.Topic);
             _writer.Forget(table.Names.Topic);
             await _progress.NoteAsync(cancellation);
+            var dropped = WithNotes(new SinkTable(table.RoutedTopic, new(table.Names.Topic, 0)), table.Names);
+            if (table.Fate == TableFate.Renamed && await LeavesRenamedAsync(tables, table, dropped, cancellation))
+                continue;
             var name = _writer.Current.TargetOf(table.RoutedTopic, null);
             if (name is { AppliesTruncates: true, IsRouted: false } && name.Stored == table.Place
                 && await _places.FindOtherAsync(name, cancellation) is null)
             {
-                var dropped = new SinkTable(table.RoutedTopic, new(table.Names.Topic, 0));
                 await _writer.RunAsync(isSlow: true, () => tables.DropAsync(dropped, cancellation), cancellation);
                 _context.Altered($"drop {table.Place}");
             }
@@ -127,7 +129,7 @@ internal sealed partial class SinkTarget
     }
 
     private bool HasGotAllColumns(string topic) =>
-        _notes[topic].IsLoaded && _records.DeliversAll && !Rules.KeepsDropped;
+        _notes[topic].IsLoaded && _records.DeliversAll && !_context.Deletions.PredatesDrops;
 
     /// <summary>A write creates a dropped table again, so only its id shows the loss. The first id is noted.</summary>
     private async Task<bool> HasSameTableAsync(JournalTable table, CancellationToken cancellation)

@@ -60,6 +60,7 @@ internal sealed partial class SinkTarget : ITarget
         await _notes.ReadAsync(cancellation);
         await _owners.ReadAsync(cancellation);
         await _writer.OpenAsync(_notes.Topics.Keys, cancellation);
+        await Rules.Known.ReadAsync(cancellation);
         if (_notes.HasOffsets && !(_writer.HasMark && _progress.Fits(_writer.Stored)))
             _progress.Reset(_writer.Stored);
 
@@ -114,7 +115,7 @@ internal sealed partial class SinkTarget : ITarget
             if (!await Rules.TakeAsync(migration, cancellation))
                 continue;
             await ClaimAsync(table, cancellation);
-            await AlterAsync(table, migration, changes[i], cancellation);
+            await AlterAsync(table, Rules.Drops.Followed(migration), changes[i], cancellation);
         }
         await ApplyRowsAsync(changes.Skip(start), cancellation);
     }
@@ -126,7 +127,7 @@ internal sealed partial class SinkTarget : ITarget
             if (rows.Key is not { } table || Rules.IsOutdated(table.FullName))
                 continue;
             await ClaimAsync(table, cancellation);
-            await WriteAsync(table, [.. rows], cancellation);
+            await WriteAsync(table, [.. rows], kept: null, cancellation);
         }
     }
 
@@ -140,7 +141,8 @@ internal sealed partial class SinkTarget : ITarget
             await AssignAsync([table.Topic], cancellation);
     }
 
-    private async Task WriteAsync(JournalTable table, IReadOnlyList<ChangeEntry> rows, CancellationToken cancellation)
+    private async Task WriteAsync(
+        JournalTable table, IReadOnlyList<ChangeEntry> rows, KeptValues? kept, CancellationToken cancellation)
     {
         var first = await _progress.TakeAsync(table.Topic, rows.Count, cancellation);
         var items = new SinkItem[rows.Count];
@@ -150,6 +152,12 @@ internal sealed partial class SinkTarget : ITarget
             if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory
                 && !await PassesTruncateAsync(table, rows[i], cancellation))
                 items[i] = new SinkItem(items[i].Partition, items[i].To);
+        }
+        if (kept is not null)
+        {
+            var marked = new Queue<SinkRecord>(
+                await kept.MarkAsync(items.Select(item => item.Record).OfType<SinkRecord>(), cancellation));
+            items = Array.ConvertAll(items, it => it.Record is null ? it : it with { Record = marked.Dequeue() });
         }
         await _writer.WriteAsync(table, items, cancellation);
     }
@@ -162,8 +170,8 @@ internal sealed partial class SinkTarget : ITarget
         else if (!await _context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
             return false;
         else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
-            throw new TableRefusedException(table.FullName, $"a truncate of {table.FullName} would empty "
-                + $"{PlaceOf(table)}, which also has the rows of pipeline {other}. First delete the truncated rows");
+            throw SharedPlaces.TruncateRefusal(other, PlaceOf(table), table.FullName);
+        (_writer.Current as ITableSinkTask)?.BeforeTruncate(WithNotes(_records.Describe(table), table));
         return true;
     }
 

@@ -14,6 +14,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     private ITableLoad? _load;
     private RowTemplate? _template;
+    private KeptValues? _kept;
+
+    public required SinkTable Target { get; init; }
 
     public JournalTable Table => source.Table.Names;
 
@@ -24,11 +27,12 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
     private ITableLoad Load => _load ?? throw new InvalidOperationException("The load has not begun.");
 
     /// <param name="records">Used by no other task meanwhile.</param>
-    public async Task StageAsync(ISinkTables tables, TableRecords records, CancellationToken cancellation)
+    public async Task StageAsync(
+        ISinkTables tables, TableRecords records, KeptValues? kept, CancellationToken cancellation)
     {
-        var table = records.Describe(source);
+        _kept = kept;
         await RunAsync(
-            isSlow: true, async () => _load = await tables.BeginLoadAsync(table, order, cancellation), cancellation);
+            isSlow: true, async () => _load = await tables.BeginLoadAsync(Target, order, cancellation), cancellation);
         await WriteAllAsync(records, cancellation);
         await RunAsync(isSlow: true, () => Load.CompleteAsync(cancellation), cancellation);
     }
@@ -99,8 +103,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
             cancellation.ThrowIfCancellationRequested();
             if (failures.Count > 0)
                 await writer.RejectAsync(Table, failures, cancellation);
+            var marked = _kept is null ? rows : await _kept.MarkAsync(rows, cancellation);
             if (rows.Count > 0)
-                await Load.WriteAsync(new SinkBatch(rows, [], RejectAsync), cancellation);
+                await Load.WriteAsync(new SinkBatch(marked, [], RejectAsync), cancellation);
             Rows += rows.Count;
         }
         copy.Progress.Advance(Table.FullName, Rows - before);

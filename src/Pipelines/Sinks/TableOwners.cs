@@ -53,6 +53,8 @@ internal sealed class TableOwners(TargetContext context)
     /// <summary>Whether this pipeline has written to a place.</summary>
     public bool IsKnown(string place) => _owners.ContainsKey(place);
 
+    public string? OwnerOf(string place) => _owners.GetValueOrDefault(place);
+
     /// <param name="order">Says which tables have left the pipeline; null if that is not known.</param>
     /// <exception cref="TableRefusedException">Another table has the place.</exception>
     public void Claim(OwnedTable table, CopyOrder? order = null)
@@ -107,6 +109,15 @@ internal sealed class TableOwners(TargetContext context)
         _tables[table.Names.FullName] = table with { Fate = TableFate.Gone };
         foreach (var oldest in Tables.Where(it => it.Fate == TableFate.Gone).SkipLast(MaxGone).ToList())
             _tables.Remove(oldest.Names.FullName);
+        _owners.Remove(table.Place);
+        _hasChanged = true;
+        return StoreAsync(cancellation);
+    }
+
+    /// <summary>Leaves a table to the user, so that nothing drops or replaces it.</summary>
+    public Task AbandonAsync(OwnedTable table, CancellationToken cancellation)
+    {
+        _tables.Remove(table.Names.FullName);
         _owners.Remove(table.Place);
         _hasChanged = true;
         return StoreAsync(cancellation);

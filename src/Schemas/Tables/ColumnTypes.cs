@@ -30,6 +30,8 @@ internal static partial class ColumnTypes
             && old.Name is "numeric" or "decimal" or "varbinary" or "char" or "character";
     }
 
+    public static bool IsInteger(string type) => Integers.Contains(Parts(type).Name);
+
     public static bool IsText(string type) =>
         Parts(type).Name is var name && (Texts.Contains(name) || name is "char" or "character" or "tinytext");
 

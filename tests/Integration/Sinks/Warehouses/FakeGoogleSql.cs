@@ -92,6 +92,13 @@ internal sealed class FakeGoogleSql
         }
     }
 
+    private static void CopyColumns(Table table, Table source, string sql)
+    {
+        var stored = source.Rows.ToDictionary(row => KeyOf(sql, row));
+        foreach (var name in Regex.Matches(sql, @" `(\w+)` = _s\.").Select(it => it.Groups[1].Value))
+            table.Rows.ForEach(row => row[name] = stored.GetValueOrDefault(KeyOf(sql, row))?[name]?.DeepClone());
+    }
+
     private static IEnumerable<string?[]> Lookup(Table table, string sql, Dictionary<string, string> parameters) =>
         Source(table, sql, parameters).Join(Scan(table, sql), given => KeyOf(sql, given.Row), row => KeyOf(sql, row),
             (given, row) => given.Row.Select(cell => row[cell.Key]?.ToJsonString() ?? "null")
@@ -116,6 +123,9 @@ internal sealed class FakeGoogleSql
                 if (Source(table, sql, parameters).DistinctBy(given => $"{given.Row[day]}").Count() > 4000)
                     throw new InvalidOperationException("Too many partitions produced by query, allowed 4000");
                 table.Rows.AddRange(Source(table, sql, parameters).Select(given => given.Row));
+                return [];
+            case ["MERGE", _, "AS", "_t", "USING", ['`', ..] other, ..]:
+                CopyColumns(table, Tables[other.Trim('`').Split('.')[^1]], sql);
                 return [];
             case ["MERGE", ..]:
                 Merge(table, sql, parameters);

@@ -25,7 +25,7 @@ internal sealed class FakeWarehouse : IAsyncDisposable
         ("^DESCRIBE TABLE .*", "FROM ($0)"),
         ("^SHOW TERSE TABLES .*", "SELECT comment, table_name FROM duckdb_tables() WHERE comment IS NOT NULL"),
         (@"^CREATE TABLE IF NOT EXISTS (\S+) .*", "$0; COMMENT ON TABLE $1 IS 'created'"),
-        (@"^(CREATE OR REPLACE TABLE (\S+) .*?)(?: COPY GRANTS)? AS (SELECT .*)",
+        (@"^(CREATE TABLE (\S+) .*?) AS (SELECT .*)",
             "BEGIN; $1; COMMENT ON TABLE $2 IS 'copied'; INSERT INTO $2 $3; COMMIT"),
         (@"^INSERT OVERWRITE (INTO (\S+) .*)", "BEGIN; DELETE FROM $2; INSERT $1; COMMIT"),
         (@"^UPDATE (\S+) SET .* (WHERE .*)", "SELECT COUNT(*) FROM $1 $2; $0"),

@@ -1,0 +1,195 @@
+using Millrace.Connect;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Sinks;
+
+/// <summary>Counts a table's rows in the target; null if it has an unknown number.</summary>
+internal delegate Task<long?> RowCounter(OwnedTable table, CancellationToken cancellation);
+
+/// <summary>The full name of a table from which the source has dropped something.</summary>
+/// <param name="Former">Its name before the renames that the target has missed.</param>
+internal sealed record DropSubject(string Name, string? Former = null);
+
+/// <summary>What a copy must leave in a table that has rows.</summary>
+/// <param name="KeepsRows">Whether the rows stay that the source lacks.</param>
+/// <param name="Columns">Those that the source lacks, and whose values stay.</param>
+internal sealed record Retention(bool KeepsRows, IReadOnlyList<string> Columns)
+{
+    public static Retention None { get; } = new(KeepsRows: false, []);
+}
+
+/// <summary>
+/// Carries out the <see cref="DeletionRule"/> for what the source drops, in a target that is not relational. Each
+/// method throws a <see cref="TableRefusedException"/> where the user must decide. Owned by one session.
+/// </summary>
+internal sealed class Drops(
+    TargetContext context, DeletionRule rule, TableOwners owners, KnownTables known, RowCounter count)
+{
+    private KeptData Kept => context.Kept;
+
+    private bool Asks => rule.Decide(Removal.KeptData) == Verdict.Ask;
+
+    /// <summary>A migration without the drops that the target does not follow.</summary>
+    public Migration Followed(Migration migration)
+    {
+        if (TablePartitions.DroppedBy(migration) is not null && rule.Decide(Removal.DroppedPartition) == Verdict.Keep)
+            migration = migration with { RemovedRows = null };
+        return migration is { Before: { } before } && rule.Decide(Removal.DroppedDefinition) == Verdict.Keep
+            ? migration with { Before = before with { Columns = [.. before.Columns.Except(migration.Dropped)] } }
+            : migration;
+    }
+
+    /// <summary>Takes the drops of a migration. The target has no columns that the events lack.</summary>
+    public async Task TakeAsync(DropSubject table, Migration migration, CancellationToken cancellation)
+    {
+        if (migration.After is null)
+            await TakeTableAsync(table, cancellation);
+        await TakePartitionAsync(table, TablePartitions.DroppedBy(migration), cancellation);
+        var columns = migration.Dropped.Where(it => it.Generated is null).Select(it => it.Name);
+        await TakeColumnsAsync(table, [.. columns], cancellation);
+    }
+
+    /// <summary>The journal lacks the migrations of a gap. To exclude a column is consent to its drop.</summary>
+    public async Task TakeUnannouncedAsync(TableDefinition table, CopyOrder order, CancellationToken cancellation)
+    {
+        if (known.Of(table.FullName) is not { } before)
+            return;
+        if (string.Join(", ", before.PartitionsDroppedIn(table, order.Missed)) is [_, ..] partitions)
+            await TakePartitionAsync(new(table.FullName), $"partition {partitions}", cancellation);
+        var columns = before.DroppedIn(table, order.Missed)
+            .Where(column => !new TableSelection(context.Capture).Omits(table.FullName, column));
+        await TakeColumnsAsync(new(table.FullName), [.. columns], cancellation);
+    }
+
+    public Task TakeTableAsync(DropSubject table, CancellationToken cancellation) =>
+        TakeAsync(table, Removal.DroppedDefinition, "the table", new() { IsWhole = true }, cancellation);
+
+    /// <summary>Whether a table has a new column of a name under which the target keeps other values.</summary>
+    public bool ReusesName(TableDefinition table) =>
+        Kept.Of(table.FullName)?.Columns.Any(name => table.Find(name) is not null) == true;
+
+    /// <summary>Decides what a copy leaves of a table. Call it before the copy claims the table's place.</summary>
+    /// <param name="usersColumns">Null in a target without columns, which can have rows under any keys.</param>
+    public async Task<Retention> RetentionAsync(
+        OwnedTable table, IReadOnlyList<string>? usersColumns, CopyOrder order, CancellationToken cancellation)
+    {
+        var name = table.Names.FullName;
+        if (owners.OwnerOf(table.Place) is { } former && former != name && Kept.Of(former) is { } inherited)
+        {
+            await Kept.KeepAsync(name, inherited, cancellation);
+            await Kept.SetAsync(former, null, cancellation);
+        }
+        if (Kept.Of(name) is null && !order.KeepsExtraRows(name) && usersColumns is null or [])
+            return Retention.None;
+        var rows = await count(table, cancellation);
+        var kept = rows == 0 ? new KeptTable() : Surviving(table, rows);
+        var hasOldKeys = rows != 0 && known.Of(name)?.HasOldKeys == true;
+        if (hasOldKeys && (usersColumns is not null || (Kept.Of(name) is not null && Asks)))
+            throw Obstacle(table, rows, "its key has changed, so the rows and values that only the target has would "
+                + "be lost");
+        if (Kept.Of(name) is not null)
+            await Kept.SetAsync(name, kept, cancellation);
+        return rows == 0 ? Retention.None
+            : new(kept.HasRows || hasOldKeys || order.KeepsExtraRows(name), [.. kept.Columns, .. usersColumns ?? []]);
+    }
+
+    /// <summary>Before the drop of a renamed table: leaves it to the user if it has more than its successor.</summary>
+    /// <param name="usersPart">See <see cref="ISinkTables.UsersPartAsync"/>.</param>
+    public async Task<bool> LeavesRenamedAsync(OwnedTable table, string? usersPart, CancellationToken cancellation)
+    {
+        var name = table.Names.FullName;
+        if ((usersPart ?? Kept.Of(name)?.Describe(name)) is not { } part)
+            return false;
+        ReportRenamed(name, $", because only that has {part}");
+        await owners.AbandonAsync(table, cancellation);
+        await Kept.SetAsync(name, null, cancellation);
+        return true;
+    }
+
+    public void ReportRenamed(string table, string reason) => Warn("renamed_table_kept",
+        $"the source has renamed table {table}. The target keeps the old table, which gets no more changes{reason}",
+        "move what you need to the new table, and drop the old one");
+
+    /// <param name="rows">Null if the number is not known.</param>
+    public void ReportExtraRows(string table, long? rows)
+    {
+        var subject = $"the copy of table {table} has";
+        context.Withdraw(it => it.Name == "rows_kept" && it.Problem.StartsWith(subject, StringComparison.Ordinal));
+        if (rows is not <= 0)
+            Warn("rows_kept", $"{subject} kept {TextOf(rows)} that only the target has",
+                $"none is needed. 'millrace pipeline verify {context.Config.Name}' names them");
+    }
+
+    private static string TextOf(long? rows) => rows switch { null => "all rows", 1 => "1 row", _ => $"{rows} rows" };
+
+    /// <summary>What can stay of a table's kept data, now that the source may have used its names again.</summary>
+    private KeptTable Surviving(OwnedTable table, long? rows)
+    {
+        var name = table.Names.FullName;
+        var kept = Kept.Of(name) ?? new KeptTable();
+        var reused = kept.Columns.Where(column => known.Of(name)?.Ids.ContainsKey(column) == true).ToList();
+        var replaced = (kept with { HasRows = false, Columns = reused }).Describe(name);
+        if ((kept.IsWhole || reused is not []) && Asks)
+            throw Obstacle(table, rows, $"the source has a new {replaced}, and the target keeps the dropped one");
+        if (reused is not [])
+            Warn("kept_data_replaced", $"the source's new {replaced} replaces the dropped one", "none is needed");
+        return kept with
+        {
+            IsWhole = false,
+            HasRows = kept.HasRows || kept.IsWhole,
+            Columns = [.. kept.Columns.Except(reused)],
+        };
+    }
+
+    private TableRefusedException Obstacle(OwnedTable table, long? rows, string reason)
+    {
+        var name = table.Names.FullName;
+        return new(name, $"a copy of table {name} would replace {TextOf(rows)} in {table.Place}: {reason}")
+        {
+            Remedy = "rename that table in the target, or save and drop it. Then " + (Kept.Of(name) is null
+                ? $"run 'millrace pipeline resume {context.Config.Name}'" : $"resume. Or {Kept.Consent}"),
+        };
+    }
+
+    private Task TakeColumnsAsync(DropSubject table, List<string> columns, CancellationToken cancellation) =>
+        columns is [] ? Task.CompletedTask : TakeAsync(
+            table, Removal.DroppedDefinition, $"column {columns[0]}", new() { Columns = columns }, cancellation);
+
+    private Task TakePartitionAsync(DropSubject table, string? partition, CancellationToken cancellation) =>
+        partition is null ? Task.CompletedTask
+            : TakeAsync(table, Removal.DroppedPartition, partition, new() { HasRows = true }, cancellation);
+
+    private async Task TakeAsync(
+        DropSubject table, Removal removal, string dropped, KeptTable data, CancellationToken cancellation)
+    {
+        var holders = HoldersOf(table.Former ?? table.Name);
+        var verdict = rule.Decide(removal);
+        foreach (var holder in verdict == Verdict.Keep ? holders : [])
+            await Kept.KeepAsync(holder.Names.FullName, data, cancellation);
+        if (verdict != Verdict.Ask)
+            return;
+        long? rows = 0;
+        foreach (var holder in holders)
+            rows += await count(holder, cancellation);
+        if (rows == 0 && removal == Removal.DroppedPartition)
+            return;
+        throw new TableRefusedException(table.Name,
+            $"a migration of {table.Name} would drop data in the target ({dropped}), from at most {TextOf(rows)}")
+        {
+            Remedy = $"save what you need of it, and {Kept.Consent}. To continue and keep the data, run "
+                + $"'millrace pipeline alter {context.Config.Name} --keep-dropped'",
+        };
+    }
+
+    /// <summary>Until its copy, a renamed table's rows are under its former name.</summary>
+    private List<OwnedTable> HoldersOf(string table) =>
+    [
+        .. owners.Tables.Where(it => it.Names.FullName == table ? it.Fate != TableFate.Gone
+            : it.Fate == TableFate.Renamed && known.Of(it.Names.FullName)?.TableId == known.Of(table)?.TableId),
+    ];
+
+    private void Warn(string name, string problem, string cure) =>
+        context.Found(new Finding(name, problem, cure) { Severity = Severity.Hint });
+}

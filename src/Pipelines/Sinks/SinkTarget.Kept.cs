@@ -1,0 +1,69 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Sinks;
+
+// Finds what only the target has, so that copies and renames leave it there.
+internal sealed partial class SinkTarget
+{
+    private SinkTable WithNotes(SinkTable table, JournalTable names) => table with
+    {
+        Known = SinkPipeline.OnlyRoutes(_context.Config) ? Rules.Known.Of(names.FullName) : null,
+        KeptColumns = _context.Kept.Of(names.FullName)?.Columns ?? [],
+    };
+
+    private async Task<Retention> RetentionAsync(
+        DescribedTable described, CopyOrder order, CancellationToken cancellation)
+    {
+        if (KeepsHistory)
+            return Retention.None;
+        var table = described.Table.Names;
+        var columns = Tables is not { } tables || !AppliesTruncates(table) ? null
+            : await tables.UsersColumnsAsync(WithNotes(_records.Describe(described), table), cancellation);
+        order.Progress.Advance(table.FullName, 0);
+        return await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
+    }
+
+    private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>
+        columns is not [] && Tables?.MergesColumns != true
+        && await _sink.OpenReaderAsync(_context.Config, cancellation) is { } reader ? new(reader, columns) : null;
+
+    private async Task<bool> LeavesRenamedAsync(
+        ISinkTables tables, OwnedTable owned, SinkTable table, CancellationToken cancellation)
+    {
+        var allowsDrops = _context.Deletions.Decide(Removal.DroppedDefinition) == Verdict.Delete;
+        var part = await tables.UsersColumnsAsync(table, cancellation) is [var column, ..] ? $"your column {column}"
+            : await tables.UsersPartAsync(table, allowsDrops, cancellation);
+        return await Rules.Drops.LeavesRenamedAsync(owned, part, cancellation);
+    }
+
+    /// <inheritdoc cref="RowCounter"/>
+    private async Task<long?> CountAsync(OwnedTable table, CancellationToken cancellation)
+    {
+        await FlushAsync(isFinal: true, cancellation);
+        await using var reader = await _sink.OpenReaderAsync(_context.Config, cancellation);
+        if (reader is not { RowsExpire: false })
+            return null;
+        long? count = null;
+        await _writer.RunAsync(isSlow: true, async () =>
+        {
+            count = await reader.CountAsync(table.RoutedTopic, cancellation);
+            if (count is null && !await reader.HasRowsAsync(table.RoutedTopic, cancellation))
+                count = 0;
+            else if (count is null && reader.KeysAsync(table.RoutedTopic, cancellation) is { } keys)
+                count = await keys.LongCountAsync(cancellation) is > 0 and var listed ? listed : null;
+        }, cancellation);
+        return count;
+    }
+
+    /// <summary>A table that is written in place keeps its columns' types, so a further copy would fail too.</summary>
+    private TableRefusedException RefusalInPlace(TableRefusedException refused) =>
+        new(refused.Table, $"{refused.Message}. The table is copied in place, to keep what only the target has",
+            refused)
+        {
+            Remedy = "make the target's table fit, or rename it there to get a new one. Then run "
+                + $"'millrace pipeline resume {_context.Config.Name}'",
+        };
+}
