@@ -54,6 +54,12 @@ internal sealed class CollectionWriter(
     {
         if (records.Select(_settings.OverriddenIdOf).OfType<BsonValue>().ToList() is not [_, ..] ids)
             return;
+        if (await mongo.KeyIds.ApplyToAsync(_collection, records, cancellation))
+        {
+            await mongo.KeyIds.NoteAsync(areUsed: true, cancellation);
+            findings.IdsFromKeys(name);
+            return;
+        }
         if ((await MongoConnection.FindAsync(_collection, session, ids, onlyIds: true, cancellation)).Count > 0)
             throw new ConnectorException(
                 $"collection {name} has a document under the key of a record whose value has another _id",

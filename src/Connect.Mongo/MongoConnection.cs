@@ -40,6 +40,8 @@ internal sealed class MongoConnection : IDisposable
 
     public IMongoDatabase Database { get; }
 
+    public KeyIds KeyIds => field ??= new(Settings, Collection(Settings.Config[MongoProperties.OffsetsCollection]));
+
     /// <summary>False for a server that is not in a replica set.</summary>
     public bool HasTransactions { get; private set; }
 
@@ -128,8 +130,10 @@ internal sealed class MongoConnection : IDisposable
     {
         var texts = records.Select(Settings.TextIdOf).ToList();
         var stored = await FindAsync(collection, session, texts.OfType<BsonValue>(), onlyIds: true, cancellation);
-        return [.. records.Zip(
-            texts, (record, text) => text is not null && stored.ContainsKey(text) ? text : Settings.IdOf(record))];
+        var prefersKeys = await KeyIds.ApplyToAsync(collection, records, cancellation);
+        return [.. records.Zip(texts, (record, text) => text is not null && stored.ContainsKey(text) ? text
+            : prefersKeys && Settings.OverriddenIdOf(record) is { } ofKey ? MongoSettings.Valid(ofKey, record)
+            : Settings.IdOf(record))];
     }
 
     /// <summary>Reads documents by _id. As on the server, numbers of different types can be equal.</summary>

@@ -55,6 +55,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         var stored = new Dictionary<TopicPartition, long>();
         if (!mongo.HasTransactions)
             return stored;
+        await mongo.KeyIds.BeginAsync(cancellation);
         var earlier = await _offsets.Find(MongoConnection.Among(context.Partitions.Select(IdOf)))
             .ToListAsync(cancellation);
         var owners = new BsonArray(earlier.Where(offset => offset.Contains("owner")).Select(offset => offset["owner"]));

@@ -20,6 +20,10 @@ internal sealed class WriteFindings(SinkContext context)
         $"documents of collection {collection} keep their value's _id, so a tombstone of their key does not find them",
         $"to take _id from the key, set {MongoProperties.OverwritesId}=true");
 
+    public void IdsFromKeys(string collection) => Report("ids_from_keys",
+        $"collection {collection} has the ids of release 0.3.0, so a key's _id replaces that of its value",
+        $"none is needed. {MongoProperties.OverwritesId}=true has the same effect, and ends this warning");
+
     public void IdLeftOut(string collection) => Report("fields_left_out",
         $"rows for collection {collection} have a field _id that is not their key, so that field is left out",
         "rename the field in the source or with a transform");

@@ -72,7 +72,7 @@ internal sealed record DeletionRule
         Removal.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
         Removal.DroppedPartition or Removal.KeptData =>
             OfDrop(byDefault: Defaults.StopsAtDroppedPartition && !PredatesDrops ? Verdict.Ask : Verdict.Keep),
-        Removal.RenamedTable when !PredatesDrops => Decide(Removal.ExtraRows),
+        Removal.RenamedTable when !PredatesDrops && !SkipsDeletes && Defaults.CopyDeletesExtraRows => Verdict.Delete,
         Removal.ExtraRows when !SkipsDeletes => Verdict.Delete,
         _ => Verdict.Keep,
     };

@@ -47,8 +47,9 @@ internal sealed class Definition
             yield return option;
             yield return value;
         }
-        if (AllowsDrops)
-            yield return "--allow-drops";
+
+        // By default a store keeps what is dropped, and then does not equal its source.
+        yield return AllowsDrops ? "--allow-drops" : "--allow-drops=false";
         if (SetsIdentities)
             yield return "--set-replica-identity";
         if (!HasTopics)

@@ -24,7 +24,7 @@ public sealed class CollectionCutoverTests
             "{create: 'readings', timeseries: {timeField: 't', metaField: 'm', granularity: 'hours'}}",
             "{insert: 'readings', documents: [{t: ISODate('2024-01-01T00:00:00Z'), m: 1, v: 1}]}");
         var url = $"mongodb://127.0.0.1:{mongo.Port}";
-        await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy", "--no-topics");
+        await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy", "--no-topics", "--allow-drops=false");
         await RunAsync(source, "{createIndexes: 'users', indexes: [{name: 'n', key: {name: 1}, unique: true}]}",
             "{create: 'tags', collation: {locale: 'en', strength: 2}}", "{insert: 'tags', documents: [{_id: 'A'}]}",
             "{createIndexes: 'tags', indexes: [{name: 'w', key: {n: 'text'}, collation: {locale: 'simple'}}]}",

@@ -58,6 +58,33 @@ public sealed class DocumentStoreTests(DocumentServers source) : IClassFixture<D
         await DropAsync(() => redis.Database.KeyExistsAsync("things:1"));
     }
 
+    [Theory]
+    [InlineData("mongodb")]
+    [InlineData("redis")]
+    public async Task ADroppedCollectionStaysUntilDropsAreAllowed(string product)
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        source.Mongo ??= await StoreTarget.StartAsync(new MongoTarget());
+        var copy = Database.Client.GetDatabase($"{_name}_copy").GetCollection<BsonDocument>("things");
+        await ReplicateAsync(product == "redis" ? $"redis://127.0.0.1:{redis.Port}"
+            : $"mongodb://127.0.0.1:{source.Mongo.Port}/{_name}_copy", "{_id: 1}");
+
+        await Database.DropCollectionAsync("things", Token);
+        await InsertAsync("{_id: 2}");
+        await CommandAsync(1, "verify", "--repair");
+        Assert.Equal(2, await CountAsync());
+        Assert.Contains("the target keeps rows of", await CommandAsync(0, "status"));
+        await Database.DropCollectionAsync("things", Token);
+        await CommandAsync(0, "verify");
+        await CommandAsync(0, "alter", "--allow-drops");
+        await CommandAsync(0, "verify");
+        Assert.Equal(0, await CountAsync());
+        await CommandAsync(0, "delete");
+
+        Task<long> CountAsync() => product == "redis" ? redis.Database.KeyExistsAsync(["things:1", "things:2"])
+            : copy.CountDocumentsAsync("{}", null, Token);
+    }
+
     [Fact(Explicit = true)]
     public async Task ACopyGivesSnowflakeAColumnOfText()
     {
@@ -140,6 +167,7 @@ public sealed class DocumentStoreTests(DocumentServers source) : IClassFixture<D
 
     private async Task DropAsync(Func<Task<bool>> hasRows)
     {
+        await CommandAsync(0, "alter", "--allow-drops=false");
         await Database.DropCollectionAsync("things", Token);
         Assert.Contains($"alter {_name} --allow-drops", await CommandAsync(1, "verify"));
         Assert.True(await hasRows());

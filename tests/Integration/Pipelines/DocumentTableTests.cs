@@ -55,7 +55,8 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         Assert.Equal(["7|NULL|10115", "NULL|NULL|01067"], await target.LinesAsync("SELECT id, x, zip FROM things"));
 
         await Collection("things").Database.DropCollectionAsync("things", Token);
-        Assert.Contains($"alter {_name} --allow-drops", await CommandAsync(1, "verify"));
+        await CommandAsync(0, "verify");
+        Assert.Contains($"alter {_name} --allow-drops", await CommandAsync(0, "status"));
         Assert.Equal(["2"], await target.LinesAsync("SELECT count(*) FROM things"));
         await CommandAsync(0, "alter", "--allow-drops");
         await CommandAsync(0, "verify");

@@ -43,6 +43,26 @@ public sealed class MongoOriginalTests(MongoOriginalTests.Server server) : IClas
         await AssertDocumentsAsync(rig, "{_id:1,n:1}", "{_id:'two'}", "{_id:'three'}");
     }
 
+    [Theory]
+    [InlineData(true, "{_id:2,n:2}")]
+    [InlineData(false, "{_id:'two',n:2}")]
+    public async Task OnlyASinkOfRelease03KeepsTheIdsOfItsKeys(bool hasRun, string added)
+    {
+        await using var rig = Rig(NoHandler, Strategy + "ProvidedInKeyStrategy");
+        await StoreAsync(rig, "{_id:1,n:0}");
+        if (hasRun)
+        {
+            await using var earlier = Rig($"name={rig.Topic}");
+            await earlier.OpenAsync();
+        }
+        await WriteAsync(await rig.OpenAsync(), rig.Record("""{"_id":2}""", """{"_id":"two","n":2}"""));
+        await AssertDocumentsAsync(rig, "{_id:1,n:0}", added);
+
+        var update = WriteAsync(await rig.OpenAsync(), rig.Record("""{"_id":1}""", """{"_id":"one","n":1}"""));
+        await (hasRun ? update : Assert.ThrowsAsync<ConnectorException>(() => update));
+        await AssertDocumentsAsync(rig, hasRun ? "{_id:1,n:1}" : "{_id:1,n:0}", added);
+    }
+
     [Fact]
     public async Task AKeyOfJsonTextIsADocumentUnlessItIsStoredAsText()
     {

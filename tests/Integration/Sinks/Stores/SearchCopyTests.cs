@@ -120,6 +120,25 @@ public sealed class SearchCopyTests(Servers servers, SearchReportTests.Server se
         Assert.Null(AmazonLogin.Of(new SearchSettings(rig.Config)));
     }
 
+    /// <summary>The variables stay set: no test may use the machine's credentials or a metadata service.</summary>
+    [Fact]
+    public async Task WithoutCredentialsARequestStaysUnsignedWithAWarning()
+    {
+        foreach (var name in Environment.GetEnvironmentVariables().Keys.Cast<string>())
+            Assert.SkipWhen(name.Split('_') is ["AWS", "ACCESS" or "CONTAINER" or "WEB", ..], $"{name} is set.");
+        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
+        Environment.SetEnvironmentVariable("AWS_PROFILE", "millrace-absent");
+        await using var rig = new StoreRig(new SearchSink(), [], "connection.url=https://127.0.0.1:1", "aws.region=r");
+        var login = new AmazonLogin(rig.Config, finding => rig.Found.Add(finding.Name));
+        using var request = new HttpRequestMessage();
+
+        await login.SignAsync(request, new Uri("https://127.0.0.1:1/a"), Cancellation);
+        await login.SignAsync(request, new Uri("https://127.0.0.1:1/b"), Cancellation);
+
+        Assert.Empty(request.Headers);
+        Assert.Equal(["requests_unsigned"], rig.Found);
+    }
+
     private static async Task<ITableLoad> LoadAsync(StoreRig rig, SinkTable table, string key)
     {
         var row = rig.Record(key, "{}");

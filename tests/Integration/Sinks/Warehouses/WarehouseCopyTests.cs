@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Pipelines;
 using Millrace.Shared;
@@ -16,6 +17,9 @@ public sealed class WarehouseCopyTests(Servers servers)
         ALTER TABLE docs ALTER body SET STORAGE EXTERNAL;
         INSERT INTO docs (id, body) SELECT i, repeat('x', 3000 + i) FROM generate_series(1, 9) i
         """;
+
+    private const string Small =
+        "CREATE TABLE t (id int, part int, n int, gone int, PRIMARY KEY (id, part)); INSERT INTO t VALUES (1, 1, 1, 7)";
 
     private static readonly string[] Steps =
     [
@@ -40,8 +44,7 @@ public sealed class WarehouseCopyTests(Servers servers)
         await using var warehouse = new FakeWarehouse();
         await using var fake = new FakeSnowflake { Warehouse = warehouse };
         await using var server = await StartAsync(fake, Tables);
-        var url = $"snowflake://loader:{Uri.EscapeDataString(FakeCloud.PrivateKey)}@{new Uri(fake.Url).Authority}"
-            + $"/shop/data?snowflake.url.name={fake.Url}&snowflake.merge.warehouse=w&snowflake.merge.interval.ms=100";
+        var url = UrlOf(fake);
         Assert.Contains("merged every", await server.RunAsync(0, "replicate", Source, url, "--allow-drops"));
 
         fake.LoseResponseTo = "MAX_BY(IS_DELETE";
@@ -106,6 +109,48 @@ public sealed class WarehouseCopyTests(Servers servers)
         }
     }
 
+    [Fact]
+    public async Task SnowflakeKeepsTheUsersColumnAndADroppedOne()
+    {
+        await using var warehouse = new FakeWarehouse();
+        await using var fake = new FakeSnowflake { Warehouse = warehouse };
+        await using var server = await StartAsync(fake, Small);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+        lock (fake.Gate)
+            warehouse.Run("ALTER TABLE SHOP.DATA.T ADD MINE VARCHAR; UPDATE SHOP.DATA.T SET MINE = 'mine'; "
+                + "INSERT INTO SHOP.DATA.T (ID, PART) VALUES (9, 1)");
+
+        await MigrateSmallAsync(server);
+
+        lock (fake.Gate)
+            Assert.Equal(["1 n2 7 mine", "2"], warehouse
+                .Run("SELECT concat_ws(' ', ID, N, GONE, MINE) FROM SHOP.DATA.T ORDER BY 1").Select(row => row[0]));
+    }
+
+    [Fact]
+    public async Task BigQueryKeepsTheUsersColumnAndADroppedOne()
+    {
+        await using var fake = new FakeBigQuery();
+        await using var server = await StartAsync(fake, Small);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+        lock (fake.Gate)
+        {
+            fake.Sql.Tables["t"].Resource["schema"]!["fields"]!.AsArray()
+                .Add(JsonNode.Parse("""{"name":"mine","type":"STRING"}"""));
+            fake.Sql.Tables["t"].Rows[0]["mine"] = "mine";
+        }
+
+        await MigrateSmallAsync(server);
+
+        lock (fake.Gate)
+            Assert.Equal(["1 n2 7 mine", "2"], fake.Sql.Tables["t"].Rows
+                .Select(row => $"{row["id"]} {row["n"]} {row["gone"]} {row["mine"]}".Trim()).Order());
+    }
+
+    private static string UrlOf(FakeSnowflake fake) =>
+        $"snowflake://loader:{Uri.EscapeDataString(FakeCloud.PrivateKey)}@{new Uri(fake.Url).Authority}"
+        + $"/shop/data?snowflake.url.name={fake.Url}&snowflake.merge.warehouse=w&snowflake.merge.interval.ms=100";
+
     private static string UrlOf(FakeBigQuery fake) => $"bigquery://:{Uri.EscapeDataString(fake.Properties["keyfile"])}"
         + $"@shop-1/data?bigquery.endpoint={fake.Url}&mergeIntervalMs=100";
 
@@ -128,6 +173,16 @@ public sealed class WarehouseCopyTests(Servers servers)
                 _name, "SELECT array_agg(concat_ws(' ', id, n, length(body))) FROM docs");
             Assert.Equivalent(rows, read(), strict: true);
         }
+    }
+
+    /// <summary>A copy that retypes a column, and then a merge.</summary>
+    private async Task MigrateSmallAsync(MillraceServer server)
+    {
+        await servers.Postgres.SqlAsync(_name, "ALTER TABLE t DROP gone, ALTER n TYPE text USING 'n' || n");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+        await servers.Postgres.SqlAsync(_name, "UPDATE t SET n = 'n2'; INSERT INTO t VALUES (2, 1)");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+        await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
     private async Task RepairAsync(MillraceServer server)

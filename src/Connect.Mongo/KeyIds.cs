@@ -1,0 +1,61 @@
+using Millrace.Connect.Sinks;
+using MongoDB.Bson;
+using MongoDB.Driver;
+
+namespace Millrace.Connect.Mongo;
+
+/// <summary>
+/// Release 0.3.0 preferred a key's _id to the value's, and a sink that it has run continues so. It stored no version,
+/// so the documents must show that. The result is noted beside the offsets. Owned by one task.
+/// </summary>
+internal sealed class KeyIds(MongoSettings settings, IMongoCollection<BsonDocument> offsets)
+{
+    private const string Field = "ids_from_keys";
+
+    private bool? _areUsed;
+
+    private bool IsUndecided => settings is { IsKeyed: true, HandlesRows: false, Events: MongoEvents.None }
+        && !settings.Config.Given.ContainsKey(MongoProperties.OverwritesId.Name);
+
+    private BsonDocument Id => new("_id", new BsonDocument("connector", settings.Config.Name));
+
+    /// <summary>Notes that a sink is new. Call it before its first offset is stored.</summary>
+    public async Task BeginAsync(CancellationToken cancellation)
+    {
+        var earlier = new BsonDocument("_id.connector", settings.Config.Name);
+        if (IsUndecided && !await offsets.Find(earlier).AnyAsync(cancellation))
+            await NoteAsync(areUsed: false, cancellation);
+    }
+
+    /// <summary>Whether the keys' ids apply to the records whose values have others. It writes nothing.</summary>
+    public async Task<bool> ApplyToAsync(
+        IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    {
+        if (!IsUndecided || _areUsed is not null)
+            return _areUsed == true;
+        if (records.Where(record => settings.OverriddenIdOf(record) is not null).ToList() is not [_, ..] differing)
+            return false;
+        _areUsed = (await offsets.Find(Id).FirstOrDefaultAsync(cancellation))?[Field].AsBoolean;
+        if (_areUsed is { } noted)
+            return noted;
+        var ofKeys = differing.Select(settings.OverriddenIdOf).OfType<BsonValue>().ToList();
+        var ofValues = differing.ConvertAll(settings.IdOf);
+        return await HasOnlyAsync(MongoConnection.Among) || await HasOnlyAsync(OfSameTypes);
+
+        async Task<bool> HasOnlyAsync(Func<List<BsonValue>, BsonDocument> filterOf) =>
+            await collection.Find(filterOf(ofKeys)).AnyAsync(cancellation)
+            && !await collection.Find(filterOf(ofValues)).AnyAsync(cancellation);
+    }
+
+    public async Task NoteAsync(bool areUsed, CancellationToken cancellation)
+    {
+        if (_areUsed is not null)
+            return;
+        var note = new BsonDocument("$setOnInsert", new BsonDocument(Field, areUsed));
+        await offsets.UpdateOneAsync(Id, note, new UpdateOptions { IsUpsert = true }, cancellation);
+        _areUsed = areUsed;
+    }
+
+    private static BsonDocument OfSameTypes(List<BsonValue> ids) =>
+        new("_id", new BsonDocument("$type", new BsonArray(ids.Select(id => (int)id.BsonType).Distinct())));
+}

@@ -1,0 +1,185 @@
+using Millrace.Integration.Connect;
+using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
+using Millrace.Integration.Sinks.Stores;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>What only a store has survives drops and copies. Each store's own client reads the result.</summary>
+public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
+{
+    private const string Partitioned = """
+        CREATE TABLE e (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE e1 PARTITION OF e FOR VALUES IN (1);
+        CREATE TABLE e2 PARTITION OF e DEFAULT; INSERT INTO e VALUES (1), (2)
+        """;
+
+    private readonly string _name = "k" + Guid.NewGuid().ToString("N")[..8];
+    private MillraceServer? _server;
+
+    private MillraceServer Server => _server ?? throw new InvalidOperationException("not started");
+
+    public async ValueTask InitializeAsync()
+    {
+        servers.Require();
+        await servers.Postgres.CreateDatabaseAsync(_name);
+        await servers.Postgres.SqlAsync(
+            _name, $"CREATE ROLE {_name} LOGIN REPLICATION PASSWORD 'secret'; ALTER DATABASE {_name} OWNER TO {_name}");
+        _server = await MillraceServer.StartWithEnvironment("AWS_EC2_METADATA_DISABLED=true");
+    }
+
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? default;
+
+    [Theory]
+    [InlineData("redis")]
+    [InlineData("mongodb", Explicit = true)]
+    [InlineData("clickhouse", Explicit = true)]
+    [InlineData("opensearch", Explicit = true)]
+    [InlineData("iceberg", Explicit = true)]
+    public async Task DroppedDataSurvivesCopiesUntilDropsAreAllowed(string product)
+    {
+        await using var shared = new SharedServers();
+        await using var store = TargetStores.Of(product, shared);
+        await store.StartAsync();
+        await ReplicateAsync(store.Url, $"""
+            {Partitioned}; CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1);
+            CREATE TABLE t (id int PRIMARY KEY, old int); INSERT INTO t VALUES (1, 7)
+            """);
+
+        await SqlAsync("ALTER TABLE t DROP old; DROP TABLE a; INSERT INTO t VALUES (2)");
+        await CommandAsync(0, "verify");
+        await SqlAsync("DROP TABLE e1");
+        Assert.Matches($@"(?s)e1\), from at most 2 rows.*{_name} --keep-dropped'", await CommandAsync(1, "verify"));
+        await CommandAsync(0, "alter", "--keep-dropped");
+        await SqlAsync("ALTER TABLE t ADD n int DEFAULT 5; ALTER TABLE e ADD n int DEFAULT 5");
+        await CommandAsync(1, "verify");
+        await RequireAsync(store, "a(id=1) e(id=1) e(id=2 n=5) t(id=1 n=5 old=7) t(id=2 n=5)");
+        var status = await CommandAsync(0, "status");
+        Assert.All(["table public.a", "rows of table public.e", "column old of"],
+            kept => Assert.Contains($"the target keeps {kept}", status));
+
+        await SqlAsync("ALTER TABLE t ADD old int");
+        Assert.Contains("has a new column old", await CommandAsync(1, "verify"));
+        await CommandAsync(0, "alter", "--allow-drops");
+        await CommandAsync(0, "verify");
+        await RequireAsync(store, "e(id=2 n=5) t(id=1 n=5) t(id=2 n=5)");
+        Assert.DoesNotContain("the target keeps", await CommandAsync(0, "status"));
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task APartitionThatIsDroppedInAGapStopsTheCopy()
+    {
+        await using var store = new RedisStore();
+        await store.StartAsync();
+        await ReplicateAsync(store.Url, Partitioned, "--on-gap", "resync");
+        var slots = $"FROM pg_replication_slots WHERE database = '{_name}'";
+        await Server.RunAsync(0, "connector", "pause", $"{_name}-source");
+        await Poll.Until(() => servers.Postgres.ScalarAsync<bool>(_name, $"SELECT NOT bool_or(active) {slots}"),
+            () => Server.Errors);
+        await SqlAsync($"SELECT pg_drop_replication_slot(slot_name) {slots}; DROP TABLE e1; INSERT INTO e VALUES (3)");
+        await Server.RunAsync(0, "connector", "resume", $"{_name}-source");
+
+        await Poll.Until(() => Server.Errors.Contains("--keep-dropped", StringComparison.Ordinal), () => Server.Errors);
+        await CommandAsync(0, "alter", "--keep-dropped");
+        await RequireAsync(store, "e(id=1) e(id=2) e(id=3)");
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task RedisKeepsTheApplicationsKeys()
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await ReplicateAsync($"redis://127.0.0.1:{redis.Port}", """
+            CREATE TABLE t (id text PRIMARY KEY, n int); INSERT INTO t VALUES ('a:b', 1);
+            CREATE TABLE u (id int, at time, s text, PRIMARY KEY (id, at, s)); INSERT INTO u VALUES (1, '1:2', 'a:\')
+            """, "--allow-drops");
+        await redis.Database.StringSetAsync("t:count", 3);
+        await redis.Database.HashSetAsync("t:stats", "n", 7);
+        await redis.Database.HashSetAsync("t:a:views", "id", "a");
+        await redis.Database.HashSetAsync("u:1:views", "id", 1);
+        await redis.Database.HashSetAsync("t:stale", "id", "stale");
+
+        await CommandAsync(0, "verify", "--repair");
+        Assert.False(await redis.Database.KeyExistsAsync("t:stale"));
+        Assert.Contains("are not its rows: 3", await CommandAsync(0, "status"));
+        await SqlAsync("TRUNCATE u; ALTER TABLE t RENAME TO v");
+        await RequireKeysAsync("t:a:views t:count t:stats u:1:views v:a:b");
+        await SqlAsync("DROP TABLE u, v");
+        await RequireKeysAsync("t:a:views t:count t:stats u:1:views");
+        await CommandAsync(0, "delete");
+
+        Task RequireKeysAsync(string keys) => Poll.Until(() => Keys() == keys, () => Keys() + Server.Errors);
+
+        string Keys() => string.Join(' ', redis.Server.Keys(pattern: "?:*").Select(key => key.ToString()).Order());
+    }
+
+    [Fact]
+    public async Task ClickHouseKeepsTheUsersColumnInACopyAndARename()
+    {
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await ReplicateAsync(target.UrlOf(), "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)");
+        await target.QueryAsync("ALTER TABLE t ADD COLUMN mine Int32");
+        await target.QueryAsync("ALTER TABLE t UPDATE mine = 7 WHERE true SETTINGS mutations_sync = 1");
+        await target.QueryAsync("INSERT INTO t (id) VALUES (9)");
+
+        await SqlAsync("ALTER TABLE t ALTER n TYPE text USING 'n' || n");
+        await CommandAsync(0, "verify");
+        await SqlAsync("ALTER TABLE t RENAME TO u");
+        await CommandAsync(0, "verify");
+
+        Assert.Equal("1\tn1\t7", await target.QueryAsync("SELECT id, n, mine FROM t FINAL"));
+        Assert.Contains("your column mine", await CommandAsync(0, "status"));
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task MongoDbKeepsTheDocumentsOfAnotherPipeline()
+    {
+        await using var store = new MongoStore();
+        await store.StartAsync();
+        await ReplicateAsync(store.Url, """
+            CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int PRIMARY KEY);
+            INSERT INTO t VALUES (1); INSERT INTO u VALUES (2)
+            """, "--tables", "t");
+        await ReplicateAsync(
+            store.Url, "SELECT", "--name", $"{_name}2", "--tables", "u", "--rename", "u=t", "--adopt");
+
+        await RequireAsync(store, "t(id=1) t(id=2)");
+        Assert.Contains($"pipeline {_name} also writes", Server.Errors);
+        await Server.RunAsync(0, "pipeline", "delete", $"{_name}2");
+        await CommandAsync(0, "delete");
+    }
+
+    private static async Task<string> ContentsAsync(Store store)
+    {
+        var rows = new List<string>();
+        foreach (var table in (await store.TablesAsync()).Where(name => name.Length == 1))
+        {
+            foreach (var row in await store.RowsAsync(new Table(0, table, KeyKind.Number)))
+            {
+                var fields = row.Where(field => field.Value is not null).Select(field => $"{field.Key}={field.Value}");
+                rows.Add($"{table}({string.Join(' ', fields.Order())})");
+            }
+        }
+        return string.Join(' ', rows.Order());
+    }
+
+    private Task RequireAsync(Store store, string expected)
+    {
+        var found = "";
+        return Poll.Until(async () => (found = await ContentsAsync(store)) == expected, () => found + Server.Errors);
+    }
+
+    private async Task ReplicateAsync(string target, string schema, params string[] options)
+    {
+        await SqlAsync(schema);
+        var source = $"postgresql://{_name}:secret@127.0.0.1:{servers.Postgres.Port}/{_name}";
+        await Server.RunAsync(0, ["replicate", source, target, .. options]);
+    }
+
+    private Task<string> CommandAsync(int code, string verb, params string[] options) =>
+        Server.RunAsync(code, ["pipeline", verb, _name, .. options]);
+
+    private Task SqlAsync(string sql) => servers.Postgres.SqlAsync(_name, $"SET ROLE {_name}; {sql}; RESET ROLE");
+}
