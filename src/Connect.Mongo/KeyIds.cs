@@ -56,6 +56,9 @@ internal sealed class KeyIds(MongoSettings settings, IMongoCollection<BsonDocume
         _areUsed = areUsed;
     }
 
-    private static BsonDocument OfSameTypes(List<BsonValue> ids) =>
-        new("_id", new BsonDocument("$type", new BsonArray(ids.Select(id => (int)id.BsonType).Distinct())));
+    private static BsonDocument OfSameTypes(List<BsonValue> ids)
+    {
+        var types = ids.Select(id => id.IsNumeric ? (BsonValue)"number" : (int)id.BsonType).Distinct();
+        return new("_id", new BsonDocument("$type", new BsonArray(types)));
+    }
 }

@@ -307,7 +307,7 @@ internal sealed class PipelineTarget(
         _store.FindOtherAsync(_store.Uuids.GetValueOrDefault(table.FullName), cancellation);
 
     private async Task<long?> CountAsync(OwnedTable table, CancellationToken cancellation) =>
-        await mongo.Collection(table.Place).CountDocumentsAsync(session, new BsonDocument(), null, cancellation);
+        await mongo.Collection(table.Place).CountDocumentsAsync(new BsonDocument(), null, cancellation);
 
     private OwnedTable Owned(JournalTable table) => new(table, _documents.CollectionOf(table), table.Topic);
 

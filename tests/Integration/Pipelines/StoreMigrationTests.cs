@@ -30,8 +30,8 @@ public sealed class StoreMigrationTests(Servers servers)
             INSERT INTO t VALUES (1, 10115, 1, repeat('x', 9000));
             INSERT INTO a VALUES (1)
             """);
-        await server.RunAsync(0, "replicate", $"postgresql://postgres@127.0.0.1:{servers.Postgres.Port}/{_name}", store.Url,
-            "--allow-drops=false");
+        await server.RunAsync(0, "replicate", $"postgresql://postgres@127.0.0.1:{servers.Postgres.Port}/{_name}",
+            store.Url, "--allow-drops=false");
 
         await SqlAsync("ALTER TABLE t RENAME id TO k; ALTER TABLE t ALTER zip TYPE text; UPDATE t SET zip = 'N1'");
         await RequireAsync("a(id=1) t(k=1 large=xxxxx n=1 zip=N1)");

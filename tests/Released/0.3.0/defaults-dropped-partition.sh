@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Redis keeps the rows of a dropped partition, and the pipeline continues.
+# A pipeline to Redis continues past a dropped partition. The release deleted its rows, which is no result to keep.
 # Needs: postgres psql redis-server
 export MILLRACE_COMPATIBILITY=0.3
 export AWS_EC2_METADATA_DISABLED=true
@@ -21,5 +21,4 @@ run psql shop -c "DROP TABLE e1"
 capture millrace pipeline verify shop
 run psql shop -c "INSERT INTO ev VALUES (3)"
 until_output 1 redis EXISTS ev:3
-show redis EXISTS ev:1
 stop

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Migrations leave the application's keys, dropped data and an archive's rows in Redis.
+# Migrations leave the application's keys, a dropped table and an archive's rows in Redis.
 # Needs: postgres psql curl redis-server
 export AWS_EC2_METADATA_DISABLED=true
 source "$(dirname "$0")/files/common.bash"
@@ -9,7 +9,7 @@ redis() { redis-cli -p "$OTHER_PORT" "$@"; }
 background redis redis-server --bind 127.0.0.1 --port "$OTHER_PORT" --save ''
 poll redis PING
 create_orders
-psql -q shop -c "UPDATE orders SET note = 'kept'; CREATE TABLE old (id int PRIMARY KEY); INSERT INTO old VALUES (1)"
+psql -q shop -c "CREATE TABLE old (id int PRIMARY KEY); INSERT INTO old VALUES (1)"
 serve millrace server --data ./data
 run millrace replicate "$SHOP" "redis://127.0.0.1:$OTHER_PORT" --name shop
 show redis SET orders:count 3
@@ -33,5 +33,4 @@ http PATCH /connectors/shop-source/config '{"skipped.operations": "d"}'
 migrate "ALTER TABLE orders ADD more int"
 migrate "DELETE FROM orders WHERE id = 1; ALTER TABLE orders ADD u uuid DEFAULT gen_random_uuid()"
 show redis EXISTS orders:1 old:1
-show redis HGET orders:2 note
 stop

@@ -51,10 +51,7 @@ public sealed class MongoOriginalTests(MongoOriginalTests.Server server) : IClas
         await using var rig = Rig(NoHandler, Strategy + "ProvidedInKeyStrategy");
         await StoreAsync(rig, "{_id:1,n:0}");
         if (hasRun)
-        {
-            await using var earlier = Rig($"name={rig.Topic}");
-            await earlier.OpenAsync();
-        }
+            await server.Mongo.StoreAsync(rig.Topic, rig.Topic, offset: 0);
         await WriteAsync(await rig.OpenAsync(), rig.Record("""{"_id":2}""", """{"_id":"two","n":2}"""));
         await AssertDocumentsAsync(rig, "{_id:1,n:0}", added);
 

@@ -18,8 +18,10 @@ public sealed class WarehouseCopyTests(Servers servers)
         INSERT INTO docs (id, body) SELECT i, repeat('x', 3000 + i) FROM generate_series(1, 9) i
         """;
 
-    private const string Small =
-        "CREATE TABLE t (id int, part int, n int, gone int, PRIMARY KEY (id, part)); INSERT INTO t VALUES (1, 1, 1, 7)";
+    private const string Small = """
+        CREATE TABLE docs (id int, part int, n int, gone int, PRIMARY KEY (id, part));
+        INSERT INTO docs VALUES (1, 1, 1, 7)
+        """;
 
     private static readonly string[] Steps =
     [
@@ -117,14 +119,14 @@ public sealed class WarehouseCopyTests(Servers servers)
         await using var server = await StartAsync(fake, Small);
         await server.RunAsync(0, "replicate", Source, UrlOf(fake));
         lock (fake.Gate)
-            warehouse.Run("ALTER TABLE SHOP.DATA.T ADD MINE VARCHAR; UPDATE SHOP.DATA.T SET MINE = 'mine'; "
-                + "INSERT INTO SHOP.DATA.T (ID, PART) VALUES (9, 1)");
+            warehouse.Run("ALTER TABLE SHOP.DATA.DOCS ADD MINE VARCHAR; UPDATE SHOP.DATA.DOCS SET MINE = 'mine'; "
+                + "INSERT INTO SHOP.DATA.DOCS (ID, PART) VALUES (9, 1)");
 
         await MigrateSmallAsync(server);
 
         lock (fake.Gate)
             Assert.Equal(["1 n2 7 mine", "2"], warehouse
-                .Run("SELECT concat_ws(' ', ID, N, GONE, MINE) FROM SHOP.DATA.T ORDER BY 1").Select(row => row[0]));
+                .Run("SELECT concat_ws(' ', ID, N, GONE, MINE) FROM SHOP.DATA.DOCS ORDER BY 1").Select(row => row[0]));
     }
 
     [Fact]
@@ -135,15 +137,15 @@ public sealed class WarehouseCopyTests(Servers servers)
         await server.RunAsync(0, "replicate", Source, UrlOf(fake));
         lock (fake.Gate)
         {
-            fake.Sql.Tables["t"].Resource["schema"]!["fields"]!.AsArray()
+            fake.Sql.Tables["docs"].Resource["schema"]!["fields"]!.AsArray()
                 .Add(JsonNode.Parse("""{"name":"mine","type":"STRING"}"""));
-            fake.Sql.Tables["t"].Rows[0]["mine"] = "mine";
+            fake.Sql.Tables["docs"].Rows[0]["mine"] = "mine";
         }
 
         await MigrateSmallAsync(server);
 
         lock (fake.Gate)
-            Assert.Equal(["1 n2 7 mine", "2"], fake.Sql.Tables["t"].Rows
+            Assert.Equal(["1 n2 7 mine", "2"], fake.Sql.Tables["docs"].Rows
                 .Select(row => $"{row["id"]} {row["n"]} {row["gone"]} {row["mine"]}".Trim()).Order());
     }
 
@@ -178,9 +180,9 @@ public sealed class WarehouseCopyTests(Servers servers)
     /// <summary>A copy that retypes a column, and then a merge.</summary>
     private async Task MigrateSmallAsync(MillraceServer server)
     {
-        await servers.Postgres.SqlAsync(_name, "ALTER TABLE t DROP gone, ALTER n TYPE text USING 'n' || n");
+        await servers.Postgres.SqlAsync(_name, "ALTER TABLE docs DROP gone, ALTER n TYPE text USING 'n' || n");
         await server.RunAsync(0, "pipeline", "verify", _name);
-        await servers.Postgres.SqlAsync(_name, "UPDATE t SET n = 'n2'; INSERT INTO t VALUES (2, 1)");
+        await servers.Postgres.SqlAsync(_name, "UPDATE docs SET n = 'n2'; INSERT INTO docs VALUES (2, 1)");
         await server.RunAsync(0, "pipeline", "verify", _name);
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
