@@ -99,6 +99,13 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(sink, cancellation);
+        var others = new OtherOwners(database, sink);
+        await others.ReadAsync(cancellation);
+        var refusal = new SchemaPlan();
+        refusal.Findings.AddRange(
+            tables.Select(it => others.ConflictOf(it.Table.Names, exists: false)).OfType<Finding>());
+        if (refusal.Findings.Count > 0)
+            return refusal;
         var objects = await ObjectPlan.OfAsync(ObjectReaders.Of(database, scheme, capture), sink.Name,
             new PipelineSettings(sink.Given).FollowsObjects, cancellation);
         return objects.AddTo(

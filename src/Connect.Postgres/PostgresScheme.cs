@@ -6,6 +6,7 @@ using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Copying;
 using Millrace.Connect.Postgres.Migrations.Io;
+using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Pipelines.Filters;
@@ -137,10 +138,13 @@ public sealed partial class PostgresScheme() : SourceScheme("postgresql")
     internal override async Task<string?> LeftoverAsync(ConnectorConfig capture, CancellationToken cancellation)
     {
         var name = PostgresEndpoint.Literal(capture.Given.GetValueOrDefault(Publication, ""));
+        var ownName = PostgresEndpoint.Literal(PropertiesOf(capture[CaptureProperties.TopicPrefix])[Publication]);
+        var mark = PostgresEndpoint.Literal(PublicationReaders.Mark(capture));
         return await QueryAsync(capture, $"""
             SELECT format('publication %1$I stays in the source. To remove it, run as %2$s: DROP PUBLICATION %1$I;',
               pubname, pubowner::regrole)
-            FROM pg_publication WHERE pubname = {name} AND NOT pg_has_role(pubowner, 'USAGE')
+            FROM pg_publication WHERE pubname = {name} AND NOT (pg_has_role(pubowner, 'USAGE')
+              AND (pubname = {ownName} OR obj_description(oid, 'pg_publication') IS NOT DISTINCT FROM {mark}))
             """, cancellation) as string;
     }
 

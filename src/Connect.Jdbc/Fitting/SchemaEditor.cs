@@ -17,6 +17,9 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
         Deletions = context.Deletions,
     };
 
+    /// <summary>The tables whose rows a copy cannot bring back.</summary>
+    public IReadOnlySet<string> Archives { get; set; } = new HashSet<string>();
+
     /// <summary>Makes a change in one transaction, where DDL has transactions.</summary>
     public async Task AtomicallyAsync(Func<Task> change, CancellationToken cancellation)
     {
@@ -32,6 +35,8 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     {
         if (steps.Exists(step => step.Drops is not null) && !await database.HasRowsAsync(name, cancellation))
             steps = steps.ConvertAll(step => step with { Drops = null });
+        if (Archives.Contains(table) && steps.Exists(RemovesRows))
+            throw await RefusedArchiveAsync(table, name, cancellation);
         await _runner.RequireConsentAsync(table, name, steps, cancellation);
     }
 
@@ -97,4 +102,13 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     /// <param name="options">Those of <c>pipeline alter</c>.</param>
     public Exception Refused(string table, string problem, string advice, string options) =>
         _runner.Stop(table, problem, $"{advice} run {_runner.Command("alter", options)}");
+
+    public async Task<Exception> RefusedArchiveAsync(string table, TableName name, CancellationToken cancellation) =>
+        _runner.Stop(table, $"the copy of {table} must rebuild the target's {name}, but its rows "
+            + $"({await database.CountRowsAsync(name, cancellation)}) may include some that only the target has",
+            "copy the rows to another table, empty this one, and "
+            + $"run 'millrace pipeline resume {database.Settings.Connector}'");
+
+    private static bool RemovesRows(MigrationStep step) =>
+        step.Drops is not null && step.Sql.Split(' ') is ["DELETE", ..] or ["DROP", "TABLE", ..];
 }

@@ -79,8 +79,9 @@ internal sealed class TargetChecks(Database database, bool adopts, List<Finding>
             return;
         var drop = $"or drop {quoted} in the target, so that it is created as in the source";
         if (!adopts && await database.HasRowsAsync(copy.Name, cancellation))
-            Refuse("target_not_empty", $"the target's table {copy.Name} has rows",
-                $"give --adopt to replace those that differ, empty it, {drop}");
+            Refuse("target_not_empty",
+                $"the target's table {copy.Name} has rows ({await database.CountRowsAsync(copy.Name, cancellation)})",
+                $"give --adopt to replace those that differ and delete those that the source lacks, empty it, {drop}");
         foreach (var difference in differences)
             Refuse("column_differs", difference, $"alter the table, {drop}");
         var names = new Tables(database, _ => { });

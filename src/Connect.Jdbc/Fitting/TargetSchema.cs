@@ -17,10 +17,8 @@ namespace Millrace.Connect.Jdbc.Fitting;
 /// 2. Only what has come from the source is dropped, and data only with the user's consent.
 /// </summary>
 /// <param name="store">Holds texts in the target, and writes them in the open transaction if there is one.</param>
-/// <param name="otherWriter">Names another pipeline that has written a table of the target, if there is one.</param>
 internal sealed class TargetSchema(
-    Database database, TargetContext context, Func<JournalTable, TableName> nameOf, IOriginStore store,
-    Func<TableName, CancellationToken, Task<string?>> otherWriter)
+    Database database, TargetContext context, Func<JournalTable, TableName> nameOf, IOriginStore store)
 {
     private readonly SchemaEditor _editor = new(database, context);
     private readonly TargetDefinitions _catalog = new(database);
@@ -44,6 +42,7 @@ internal sealed class TargetSchema(
     public async Task PrepareAsync(CopyOrder order, CancellationToken cancellation)
     {
         _progress = order.Progress;
+        _editor.Archives = order.Archives;
         _copied.UnionWith(order.Tables.Select(table => table.Table.Names.FullName));
         var wanted = await WantedTables.OfAsync(
             database, [.. order.Tables, .. await OthersAsync(order, cancellation)], nameOf, cancellation);
@@ -214,14 +213,10 @@ internal sealed class TargetSchema(
     {
         if (await database.DescribeAsync(table.Name, cancellation) is null)
             return;
-        if (await otherWriter(table.Name, cancellation) is { } other)
-            throw _editor.Refused(table.FullName,
-                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} is pipeline {other}'s",
-                $"give it another name with --rename, or use --adopt if {other} no longer writes it, or",
-                $"--exclude {NameList.Argument(table.FullName)}");
         if (await database.HasRowsAsync(table.Name, cancellation))
             throw _editor.Refused(table.FullName,
-                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already",
+                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already "
+                + $"({await database.CountRowsAsync(table.Name, cancellation)})",
                 "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");
     }
 

@@ -210,6 +210,16 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public async Task<bool> HasRowsAsync(Table table, CancellationToken cancellation) => await QueryAsync(
         $"SELECT CASE WHEN EXISTS (SELECT 1 FROM {Dialect.RowsOf(table)}) THEN 1 ELSE 0 END", cancellation) is [["1"]];
 
+    /// <summary>The number of a table's rows for a message. It reads only the beginning of a large table.</summary>
+    public async Task<string> CountRowsAsync(TableName name, CancellationToken cancellation)
+    {
+        const int Limit = 1_000_000;
+        var rows = settings.Url.Product == Product.SqlServer ? $"TOP {Limit} 1 AS n FROM {Dialect.Quote(name)}"
+            : $"1 AS n FROM {Dialect.Quote(name)} LIMIT {Limit}";
+        var count = (await QueryAsync($"SELECT COUNT(*) FROM (SELECT {rows}) counted", cancellation))[0][0];
+        return count == $"{Limit}" ? $"at least {count}" : $"{count} in all";
+    }
+
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);
 

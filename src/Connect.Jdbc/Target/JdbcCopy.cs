@@ -34,6 +34,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     public async Task PrepareAsync(CancellationToken cancellation)
     {
+        var own = await target.Claims.ClaimAsync(order, cancellation);
         await _loaders.RegisterAsync(cancellation);
         await Stage.DropAllAsync(Database, cancellation);
         await objects.BeforeCopyAsync(order, cancellation);
@@ -43,12 +44,21 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         {
             var (fullName, name) = (table.Table.Names.FullName, NameOf(table));
             var exists = present.ContainsKey(catalog.KeyOf(name));
-            var hasNoReaders = !exists || order.Incomplete.Contains(fullName);
-            if (!LacksKey(table))
-                _loads.Add(new TableLoad(table, name, order, _loaders) { MayLoadInPlace = hasNoReaders });
+            if (exists && order.Archives.Contains(fullName) && GetsOtherKeys(fullName)
+                && await Database.HasRowsAsync(name, cancellation))
+                throw await new SchemaEditor(Database, target.Context)
+                    .RefusedArchiveAsync(fullName, name, cancellation);
+            if (LacksKey(table))
+                continue;
+            _loads.Add(new TableLoad(table, name, order, _loaders)
+            {
+                // A table that keeps its rows gets earlier changes, which must precede the copied rows.
+                MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.KeepsExtraRows(fullName)),
+                Extra = new ExtraRows(Database, target.Context, order, table),
+            });
         }
         await Suspension.SuspendAsync(cancellation);
-        await _schema.PrepareAsync(order, cancellation);
+        await _schema.PrepareAsync(own, cancellation);
         target.ForgetCatalog();
         foreach (var table in order.Tables.Where(LacksKey))
             target.Context.Found(WithoutKey(table.Table.Names.FullName));
@@ -71,6 +81,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         objects.IsCopying = false;
         return _loaders.DisposeAsync();
     }
+
+    /// <summary>The copied rows would then replace unrelated ones.</summary>
+    private bool GetsOtherKeys(string table) => order.Missed.Any(it => it.Table.FullName == table && it.ReplacesKeys);
 
     private bool LacksKey(DescribedTable table) =>
         table is { Row: not null, Key.Count: 0 } && !Database.Settings.TakesKeyless;
@@ -104,6 +117,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     private async Task FinishAllAsync(CancellationToken cancellation)
     {
+        _loads.ForEach(load => load.Extra.Report());
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
         {
             if (load.Repaired > 0)

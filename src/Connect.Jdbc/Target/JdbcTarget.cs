@@ -18,6 +18,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public bool RefusesPartialRows => true;
 
+    public bool ComparesRows => true;
+
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
         Func<Database> create, ISink sink, TargetContext context, CancellationToken cancellation)

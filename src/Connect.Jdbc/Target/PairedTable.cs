@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Copies;
 using Millrace.Connect.Jdbc.Mapping;
@@ -32,7 +33,8 @@ internal sealed record PairedTable(
     public static PairedTable? Of(DescribedTable table, Table copy, Database target, TargetContext context)
     {
         var keepsValues = target.Settings.KeepsFields && !context.Capture.Family("transforms.").Any()
-            && !context.Capture.Family("snapshot.select.statement.overrides.").Any();
+            && !context.Capture.Family("snapshot.select.statement.overrides.").Any()
+            && context.Capture.Regexes(SnapshotProperties.IncludeCollectionList).Count == 0;
         if (table is not { Creation: { } creation, Row.Fields: { } fields } || !keepsValues || fields.Any(IsAltered)
             || target.Dialect is not (PostgresDialect or MySqlDialect))
             return null;
@@ -67,10 +69,10 @@ internal sealed record PairedTable(
         return new PairedColumn(source, stored, mapped with { IsComparable = isComparable });
     }
 
-    private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };
-
-    private static bool IsAltered(Field field) =>
+    public static bool IsAltered(Field field) =>
         field.Schema.Parameters?.Any(parameter => parameter.Key is "masked" or "truncateLength") == true;
+
+    private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };
 
     /// <summary>The target names a domain by its base type, and leaves out a schema of its search path.</summary>
     private static bool HasType(Column stored, ColumnDefinition defined) => stored.Declared == defined.BaseType

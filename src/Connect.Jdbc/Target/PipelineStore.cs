@@ -86,12 +86,6 @@ internal sealed class PipelineStore(Database database)
         return texts;
     }
 
-    /// <summary>The name of another pipeline that has an item with this beginning; null if none has.</summary>
-    public async Task<string?> OtherWithAsync(string item, string beginning, CancellationToken cancellation) =>
-        (await database.QueryAsync($"SELECT pipeline FROM {Name} WHERE pipeline <> {Pipeline} AND part = 0 "
-            + $"AND item = {Dialect.Literal(item)} AND content LIKE '{beginning}%'", cancellation))
-        .FirstOrDefault()?[0];
-
     /// <summary>Replaces a text, in the open transaction or a new one that stays open.</summary>
     public async Task WriteAsync(string item, string text, CancellationToken cancellation)
     {

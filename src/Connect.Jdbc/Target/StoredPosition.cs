@@ -19,5 +19,6 @@ internal sealed record StoredPosition(JournalPosition? Position, long? AppliedTh
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(StoredPosition))]
+[JsonSerializable(typeof(TableClaim))]
 [JsonSerializable(typeof(Dictionary<string, string?>))]
 internal sealed partial class TargetJson : JsonSerializerContext;

@@ -38,11 +38,14 @@ internal sealed class SwitchSql(SqlDialect dialect, Product product, StagedTable
     }
 
     /// <param name="rows">What follows WHERE, for the staged rows.</param>
-    public string Insert(IReadOnlyList<Column> columns, string rows)
+    public string Insert(IReadOnlyList<Column> columns, string rows) => InsertFrom(columns, $"{Staged} WHERE {rows}");
+
+    /// <param name="rows">What follows FROM.</param>
+    public string InsertFrom(IReadOnlyList<Column> columns, string rows)
     {
         var names = dialect.Quote(columns);
         var sql = $"INSERT INTO {Table} ({names}) {(product == Product.Postgres ? "OVERRIDING SYSTEM VALUE " : "")}"
-            + $"SELECT {names} FROM {Staged} WHERE {rows}";
+            + $"SELECT {names} FROM {rows}";
         return product == Product.SqlServer && columns.Any(column => column.IsIdentity)
             ? $"SET IDENTITY_INSERT {Table} ON; {sql}; SET IDENTITY_INSERT {Table} OFF" : sql;
     }

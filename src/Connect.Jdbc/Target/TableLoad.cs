@@ -26,6 +26,8 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     /// <summary>Whether no reader relies on the table, so that rows may appear before the switch.</summary>
     public required bool MayLoadInPlace { get; init; }
 
+    public required ExtraRows Extra { get; init; }
+
     public DescribedTable Table => table;
 
     public string FullName => table.Table.Names.FullName;
@@ -55,8 +57,12 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     }
 
     public async Task SwitchAsync(Database database, CancellationToken cancellation) => Repaired =
-        await new TableSwitch(database, table.Table.Names, name, order.Progress) { HasChildren = _hasChildren }
-            .RunAsync(_stage, _replaced, cancellation);
+        await new TableSwitch(database, table.Table.Names, name, order.Progress)
+        {
+            HasChildren = _hasChildren,
+            Extra = Extra,
+            AddedColumns = order.AddedColumnsOf(FullName),
+        }.RunAsync(_stage, _replaced, cancellation);
 
     public Task DropStageAsync(Database database, CancellationToken cancellation) =>
         _stage.DropAsync(database, cancellation);

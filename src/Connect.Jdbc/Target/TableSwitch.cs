@@ -19,6 +19,13 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
     /// <inheritdoc cref="Table.HasChildren"/>
     public bool HasChildren { get; init; }
 
+    public required ExtraRows Extra { get; init; }
+
+    /// <summary>The columns that do not identify a row without a key, because the table lacks their values.</summary>
+    public IReadOnlyList<string> AddedColumns { get; init; } = [];
+
+    private long Deleted => Extra.AreKept ? 0 : Extra.Count;
+
     private Product Product => database.Settings.Url.Product;
 
     /// <summary>Returns how many rows it has added, replaced or removed.</summary>
@@ -33,7 +40,7 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
                 return await DeleteAsync(ranges, cancellation);
             var sql = new SwitchSql(database.Dialect, Product, staged);
             if (staged.Key.Count == 0)
-                return await ReplaceAllAsync([.. staged.Original.Columns.Where(stage.IsWritten)], sql, cancellation);
+                return await ReplaceKeylessAsync(stage, staged, sql, cancellation);
             if (Product == Product.Postgres)
                 await RunAsync($"ANALYZE {sql.Staged} ({database.Dialect.Quote(staged.Key)})", cancellation);
             var extra = ranges.Select(range => $"{range} AND {sql.IsOnlyIn(sql.Table)}");
@@ -47,24 +54,32 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
 
     private async Task<long> DeleteAsync(IEnumerable<string> conditions, CancellationToken cancellation)
     {
-        var deleted = 0L;
         var own = (HasChildren ? "ONLY " : "") + database.Dialect.Quote(name);
-        foreach (var rows in conditions.Select(condition => $"{own} WHERE {condition}"))
-        {
-            var count = await CountAsync(rows, cancellation);
-            if (count > 0)
-                await RunAsync($"DELETE FROM {rows}", cancellation);
-            deleted += count;
-        }
-        return deleted;
+        foreach (var rows in await Extra.ReleaseAsync(name, conditions.Select(it => $"{own} WHERE {it}"), cancellation))
+            await RunAsync($"DELETE FROM {rows}", cancellation);
+        return Deleted;
     }
 
-    /// <summary>The stage of a table without a key has all rows.</summary>
-    private async Task<long> ReplaceAllAsync(List<Column> written, SwitchSql sql, CancellationToken cancellation)
+    /// <summary>The stage of a table without a key has all rows, and gets those that are kept.</summary>
+    private async Task<long> ReplaceKeylessAsync(
+        Stage stage, StagedTable staged, SwitchSql sql, CancellationToken cancellation)
     {
-        var deleted = await DeleteAsync(["1 = 1"], cancellation);
-        await RunAsync(sql.Insert(written, "1 = 1"), cancellation);
-        return Math.Max(deleted, await CountAsync(sql.Staged, cancellation));
+        var written = staged.Original.Columns.Where(stage.IsWritten).ToList();
+        var older = written.FindAll(column => !AddedColumns.Contains(column.Name, StringComparer.OrdinalIgnoreCase));
+        var extra = new KeylessSql(database.Dialect, Product, staged, older).Extra;
+        await Extra.ReleaseAsync(name, [extra], cancellation);
+        var names = database.Dialect.Quote(written);
+        if (Extra is { AreKept: true, Count: > 0 })
+            await RunAsync($"INSERT INTO {sql.Staged} ({names}) SELECT {names} FROM {extra}", cancellation);
+
+        var whole = new KeylessSql(database.Dialect, Product, staged, written);
+        if (Deleted > 0 || older.Count < written.Count)
+            await RunAsync(whole.DeleteExtra, cancellation);
+        var missing = await CountAsync(sql.Staged, cancellation)
+            - await CountAsync(database.Dialect.RowsOf(staged.Original), cancellation);
+        if (missing > 0)
+            await RunAsync(sql.InsertFrom(written, whole.Missing), cancellation);
+        return Math.Max(Deleted, missing);
     }
 
     private async Task<long> ReplaceAsync(

@@ -11,6 +11,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -42,6 +43,7 @@ internal sealed class TargetWriter
     {
         (Database, _sink, Context) = (database, sink, context);
         Store = new PipelineStore(database);
+        Claims = new TableClaims(database, context);
         _catalog = new TargetCatalog(database);
         _watched = new WatchedTables(_catalog, Store);
         _tables = new Tables(database, context.Log)
@@ -61,6 +63,8 @@ internal sealed class TargetWriter
     public TargetContext Context { get; }
 
     public PipelineStore Store { get; }
+
+    public TableClaims Claims { get; }
 
     public JournalPosition? Durable => _stored.Position;
 
@@ -93,7 +97,7 @@ internal sealed class TargetWriter
         new(Context.Config, Context.Log, _sink, Context.Found) { Sources = SharedSources.For(_sink, Context.Config) };
 
     public TargetSchema NewSchema() =>
-        new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions), OtherWriterAsync);
+        new(Database, Context, NameOf, new StoredTexts(Database, StoredTexts.Definitions));
 
     public TableName NameOf(JournalTable table) => _tables.NameOf(table);
 
@@ -102,6 +106,7 @@ internal sealed class TargetWriter
         await Store.ClaimAsync(cancellation);
         await Stage.DropAllAsync(Database, cancellation);
         await _watched.LoadAsync(cancellation);
+        await Claims.LoadAsync(cancellation);
         Database.Altered = Context.Altered;
         _stored = StoredPosition.Parse(await Store.ReadAsync(PipelineStore.Position, cancellation));
         return Durable is { } position ? new(position, await Store.ReadAsync(State, cancellation)) : null;
@@ -133,7 +138,10 @@ internal sealed class TargetWriter
             await _watched.SaveAsync(cancellation);
         }
         if (state is not null)
+        {
             await Store.WriteAsync(State, state, cancellation);
+            await Claims.FollowAsync(TargetState.Parse(state), cancellation);
+        }
         var appliedThrough = position.Journal == Durable?.Journal ? _stored.AppliedThrough : null;
         await CommitAsync(new StoredPosition(position, appliedThrough), cancellation);
     }
@@ -181,10 +189,6 @@ internal sealed class TargetWriter
         ForgetCatalog();
     }
 
-    private async Task<string?> OtherWriterAsync(TableName table, CancellationToken cancellation) =>
-        await Store.OtherWithAsync($"{StoredTexts.Definitions}{await _streamed.QualifiedAsync(table, cancellation)}",
-            FollowedTables.Format, cancellation);
-
     private async Task CommitAsync(StoredPosition next, CancellationToken cancellation)
     {
         await _rows.CommitAsync(Store.Advance(PipelineStore.Position, 0, _commits, next.ToJson()), cancellation);
@@ -198,6 +202,7 @@ internal sealed class TargetWriter
         {
             if (change.Table is not { } table || change.Record.Offset <= _stored.AppliedThrough)
                 continue;
+            await Claims.AdmitAsync(table, cancellation);
             if (change.Migration is { } migration)
             {
                 await MigrateAsync(table, change, Database.Settings.Casts.Apply(migration), cancellation);
@@ -226,11 +231,12 @@ internal sealed class TargetWriter
             migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
         await _rows.FlushAsync(cancellation);
         var name = NameOf(table);
-        if (migration.Before is null && await OtherWriterAsync(name, cancellation) is { } other)
-            throw new TableRefusedException(table.FullName, $"the new table {table.FullName} is left to a copy")
+        var rebuildsTable = !Database.Settings.TakesKeyless && (migration.ChangesKey || migration.ReplacesKeys);
+        if (rebuildsTable && Context.Deletions.SkipsDeletes)
+            throw new TableRefusedException(table.FullName, $"the new key of {table.FullName} is left to a copy")
             {
                 IsOfMigration = true,
-                CopyReason = $"pipeline {other} has written a table of its name",
+                CopyReason = "its key has changed",
             };
         if (!Database.HasTransactionalDdl)
             await PrepareImplicitCommitAsync(name, migration, cancellation);

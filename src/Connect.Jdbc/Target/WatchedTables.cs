@@ -9,7 +9,7 @@ namespace Millrace.Connect.Jdbc.Target;
 /// </summary>
 internal sealed class WatchedTables(TargetCatalog catalog, PipelineStore store)
 {
-    private const string Item = "tables";
+    public const string Item = "tables";
 
     /// <summary>The tables whose ids the next commit reads and stores.</summary>
     private readonly HashSet<TableName> _renewed = [];

@@ -117,7 +117,7 @@ internal sealed class PostgresView : IRawCopyView
 
     public bool CanCopy(ViewTable table) =>
         _catalog.IsUtf8 && _context.Config[CaptureProperties.Transforms].Count == 0
-        && _catalog.ReadOf(table)?.Table is { } found
+        && _catalog.ReadOf(table) is { Select: null, Table: var found }
         && !_context.Filter.Columns.Rules.Any(rule => rule is { Hides: true, Kind: not ColumnRuleKind.Exclude }
             && found.Columns.Any(column => rule.Selects(found, column)));
 
@@ -173,6 +173,8 @@ internal sealed class PostgresView : IRawCopyView
     private async IAsyncEnumerable<Memory<byte>> BlocksAsync(
         TableRead read, string columns, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
     {
+        if (!SnapshotSelect.Included(_context.Config)(read.Table))
+            yield break;
         using var turn = await _numbers.AcquireAsync(cancellation);
         var reader = _readers[turn.Number];
         try

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Postgres.Checks;
@@ -109,6 +110,8 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     private static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
 
+    private string? SelectOf(TableDescription table) => hasRows ? SnapshotSelect.Override(context.Config, table) : null;
+
     private uint OidOf(ViewTable table) => _chosen[table.Names.FullName].Oid;
 
     private async Task<List<ViewTable>> ListAsync(CancellationToken cancellation)
@@ -139,7 +142,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         var tables = await new Catalog(_sql).TablesAsync(oids, cancellation);
         var publication = context.Config[PostgresProperties.PublicationName];
         var reads = await new ReadPlanner(_sql, context.Schemas, publication, inTransaction: true)
-            .PlanAsync(tables.ConvertAll(table => new SnapshotTable(table)), cancellation);
+            .PlanAsync(tables.ConvertAll(table => new SnapshotTable(table, SelectOf(table))), cancellation);
         if (hasRows && ReadFindings.Of(reads, context.Endpoint.User).ToList() is { Count: > 0 } obstacles)
             throw new ConnectorException(obstacles);
         foreach (var read in reads)

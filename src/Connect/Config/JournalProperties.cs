@@ -64,13 +64,6 @@ internal static class JournalProperties
         }
         if (values[Secret.Name].Length == 0)
             report.Add(Secret.Name, null, $"is required with {Topic.Name}");
-        string[] choosingRows =
-        [
-            "snapshot.select.statement.overrides", "snapshot.include.collection.list",
-            "snapshot.collection.filter.overrides",
-        ];
-        foreach (var name in choosingRows.Where(name => values.GetValueOrDefault(name, "").Length > 0))
-            report.Warn(name, "a pipeline stops before it copies such a table; use --where or --exclude");
         if (values[SnapshotProperties.Mode] is "initial" or "when_needed")
             return;
         report.Warn(SnapshotProperties.Mode, "a pipeline's targets copy their tables by themselves");

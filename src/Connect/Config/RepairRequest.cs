@@ -17,6 +17,10 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     /// <summary>Lets a source that has gone back in time overwrite the target of that pipeline.</summary>
     public bool OverwritesTarget { get; init; }
 
+    /// <summary>Whether the command resync has made it, and not a comparison or a changed definition.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsResync { get; init; }
+
     /// <summary>Whether a restore of the server has made it, and no user.</summary>
     [JsonIgnore]
     public bool IsOfRestore => Pipeline is "";
@@ -58,7 +62,7 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     {
         var kept = requests.TakeLast(MaxKept).ToList();
         if (requests.Count > MaxKept)
-            kept[0] = kept[0] with { Tables = null };
+            kept[0] = kept[0] with { Tables = null, IsResync = false };
 
         // A dollar sign is escaped, so that no table's name is taken for a reference to a secret.
         return JsonSerializer.Serialize(kept).Replace("$", @"\u0024", StringComparison.Ordinal);

@@ -5,7 +5,9 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;
 
@@ -56,6 +58,12 @@ internal sealed class DatabaseIdentities(IConnectors connectors, CancellationTok
         return await state.ReportOfAsync(pipeline, timeout) is { Position: { } at }
             && await source.FindRewindAsync(source.Parse(at.Source), timeout) is null;
     });
+
+    /// <exception cref="ConnectorException">A pipeline of that name has written it from another source.</exception>
+    public Task RequireOwnAsync(
+        Checkpoint checkpoint, string pipeline, KnownDatabase source, ConnectorConfig capture) =>
+        new Namesake(pipeline, new(source.Address, source.Identity), SourceOf(capture))
+            .RequireNoneAsync(checkpoint.Position, Core.TargetState.Parse(checkpoint.State), cancellation);
 
     private ICopySource SourceOf(ConnectorConfig capture) =>
         ((ICapturePlugin)connectors.Plugins.Of(capture.Given)).CopySourceOf(capture, _ => { });

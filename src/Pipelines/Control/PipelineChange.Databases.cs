@@ -82,7 +82,10 @@ internal sealed partial class PipelineChange
             _found.AddRange(await target.PreflightAsync(cancellation));
             if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
                 throw new ConnectorException(unusable.Problem, LoginRemedy);
-            _hasOtherTarget = hasMoved && await target.CheckpointAsync(cancellation) is null;
+            var checkpoint = hasMoved ? await target.CheckpointAsync(cancellation) : null;
+            if (checkpoint is not null)
+                await Identities.RequireOwnAsync(checkpoint, stored.Name, stored.Definition.Source, capture.Resolve());
+            _hasOtherTarget = hasMoved && checkpoint is null;
             if (_hasOtherTarget && IsRepeated)
                 throw new PipelineException(RefusalKind.Conflict,
                     $"pipeline {stored.Name} has its position in {known.Address}, and none in {url}",

@@ -96,7 +96,7 @@ public sealed class PipelineControl(IConnectors connectors)
             return;
         }
         var named = tables.Count == 0 ? null : await FullNamesAsync(Status(name), tables);
-        await PipelineRepairs.RequestAsync(connectors, name, named, overwritesTarget);
+        await PipelineRepairs.RequestAsync(connectors, name, named, overwritesTarget, isResync: true);
     }
 
     /// <summary>Compares the target's tables and rows with the source's, while both may change.</summary>

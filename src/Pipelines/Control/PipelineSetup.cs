@@ -87,6 +87,8 @@ internal sealed partial class PipelineSetup(
         var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
+        if (checkpoint is not null)
+            await Identities.RequireOwnAsync(checkpoint, name, definition.Source, capture);
         if (checkpoint is not null && Given == request && WithListsOf(checkpoint) is { } kept)
             return await new PipelineSetup(connectors, kept with { Name = name }, cancellation) { Given = request }
                 .CreateAsync(isDryRun);

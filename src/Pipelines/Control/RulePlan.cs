@@ -63,7 +63,8 @@ internal sealed class RulePlan(
         var adopts = new Targets.PipelineSettings(sink.Given).Adopts && !pair.Target.IsRelational;
         var plan = await new TargetChecks(connectors, pair, sink).PlanAsync(capture, renamed, adopts, cancellation);
         return [.. plan.Findings.Where(finding => finding.Name is "target_not_empty" or "name_not_possible")
-            .Select(finding => finding with { Cure = "give another name, or first rename or drop that table" })];
+            .Select(finding => finding with { Cure = "give another name, or first rename or drop that table" })
+            .Concat(plan.Findings.Where(finding => finding.Name == "table_owned"))];
     }
 
     private string PlaceOf(SurveyedTable table, ImmutableDictionary<string, TableRule> rules) =>

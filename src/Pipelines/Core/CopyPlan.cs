@@ -51,7 +51,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// <summary>The state to store at the target's position before the copy changes its tables.</summary>
     public TargetState Ordered => Names.Union(Migrated).Union(Retired)
         .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
-        .Aggregate(Start, (state, same) => state.Order(same, same.Key));
+        .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true));
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
     public TargetState Begun => Tables.Aggregate(
@@ -79,7 +79,7 @@ internal sealed record CopyPlan(TargetState Start)
     public CopyPlan Choose(IReadOnlyList<ViewTable> all, IEnumerable<IReadOnlyList<string>> linked)
     {
         var names = all.Select(table => table.Names.FullName).ToHashSet();
-        var state = AtView.CopiesAll is { } reason ? AtView.Order(names, reason) : AtView;
+        var state = AtView.CopiesAll is { } reason ? AtView.Order(names.Except(AtView.Due), reason) : AtView;
         var due = state.Due.Union(Migrated).ToHashSet();
         foreach (var group in linked.Where(due.Overlaps))
             state = state.Order(group.Where(names.Contains), "cascades link it to a table that is copied");
@@ -115,7 +115,7 @@ internal sealed record CopyPlan(TargetState Start)
         foreach (var table in Tables)
         {
             state = state.Change([table.Names.FullName], it => Owned(it, table) with
-            { Phase = TablePhase.Stale, WasComplete = true, Former = null });
+            { Phase = TablePhase.Stale, WasComplete = true, Former = null, DroppedPartition = null });
         }
 
         var forgotten = Gone.Where(name => !state.Tables[name].IsOwned).Union(Dropped.Select(it => it.FullName));
@@ -131,7 +131,13 @@ internal sealed record CopyPlan(TargetState Start)
 
     /// <summary>The state once the tables have their indexes and constraints.</summary>
     public TargetState Finished(TargetState switched) => (switched with { HasCopied = true })
-        .Change(Names, table => table with { Phase = TablePhase.Following, Reason = null });
+        .Change(Names, table => table with
+        {
+            Phase = TablePhase.Following,
+            Reason = null,
+            KeepsUsersRows = false,
+            AddedColumns = null,
+        });
 
     private static TableProgress Owned(TableProgress progress, ViewTable table) =>
         progress with { Names = table.Names, IsOwned = true, HasNewName = false };

@@ -45,6 +45,18 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Why it is not followed.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>
+    /// While it is stale: whether the journal has every removal in the source, and no user has asked to delete rows.
+    /// Any other row that only the target has is then the user's.
+    /// </summary>
+    public bool KeepsUsersRows { get; init; }
+
+    /// <summary>The partitions whose rows its copy would remove, unless a user has requested that copy.</summary>
+    public string? DroppedPartition { get; init; }
+
+    /// <summary>The new columns whose values its copy brings.</summary>
+    public IReadOnlyList<string>? AddedColumns { get; init; }
+
     [JsonIgnore]
     public bool IsDue => Phase is TablePhase.Stale or TablePhase.Waiting;
 

@@ -49,6 +49,9 @@ internal sealed record TargetState
     /// <summary>The capture's state at the position, packed, with which a new journal can begin there.</summary>
     public string? SourceState { get; init; }
 
+    /// <summary>The database that the rows come from; null if release 0.5.0 has stored the state.</summary>
+    public SourceName? Source { get; init; }
+
     /// <summary>The mark of the last cutover; empty if that has needed none, and null without a cutover.</summary>
     public Guid? CutoverId { get; init; }
 
@@ -90,30 +93,41 @@ internal sealed record TargetState
 
     /// <summary>Orders a copy of tables, apart from those that are set aside.</summary>
     /// <param name="tables">Null for all.</param>
-    public TargetState Order(IEnumerable<string>? tables, string reason)
+    /// <param name="keepsRows">Whether this order allows <see cref="TableProgress.KeepsUsersRows"/>.</param>
+    public TargetState Order(IEnumerable<string>? tables, string reason, bool keepsRows = false)
     {
         var state = this with { Revision = Revision + 1, CopiesAll = CopiesAll ?? (tables is null ? reason : null) };
         return state.Change(tables ?? Selected, table => table.Phase switch
         {
-            TablePhase.Following => table with { Phase = TablePhase.Stale, Reason = reason },
+            TablePhase.Following =>
+                table with { Phase = TablePhase.Stale, Reason = reason, KeepsUsersRows = keepsRows },
             TablePhase.Deselected => table with { Phase = TablePhase.Waiting, Reason = reason },
-            _ => table,
+            _ => table with { KeepsUsersRows = table.KeepsUsersRows && keepsRows },
         });
     }
+
+    /// <summary>Orders the copy that a migration needs.</summary>
+    public TargetState OrderAfter(Migration migration, string table, string reason) =>
+        Order([table], reason, MigratedRows.KeepKeys(migration)).Change([table], it => it with
+        {
+            DroppedPartition = it.DroppedPartition ?? migration.RemovedRows,
+            AddedColumns = [.. (it.AddedColumns ?? []).Union(migration.Added.Select(column => column.Name))],
+        });
 
     /// <summary>
     /// Orders a copy before which the target applies nothing, even if the table is new. So a refused migration is never
     /// tried again, and its transaction appears whole.
     /// </summary>
     public TargetState OrderAtOnce(string table, string reason) =>
-        Order([table], reason).Change([table], it => it with { Phase = TablePhase.Stale });
+        Order([table], reason, keepsRows: true).Change([table], it => it with { Phase = TablePhase.Stale });
 
     /// <param name="isOwn">Whether the request names this target's pipeline, and so speaks for its rows.</param>
-    public TargetState Take(RepairRequest request, bool isOwn)
+    /// <param name="keepsRows">Whether the request leaves the rows that the user has added to the target.</param>
+    public TargetState Take(RepairRequest request, bool isOwn, bool keepsRows = false)
     {
         var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
-        var ordered = Order(tables, reason);
+        var ordered = Order(tables, reason, keepsRows && !request.OverwritesTarget);
 
         // A repair of all tables is no consent to replace rows that the pipeline has not written.
         var overwrites = isOwn && request.OverwritesTarget;
@@ -123,6 +137,7 @@ internal sealed record TargetState
             Reason = reason,
             IsOwned = table.IsOwned || MayReplace(table),
             HasNewName = table.HasNewName && !MayReplace(table),
+            DroppedPartition = isOwn ? null : table.DroppedPartition,
         }) with
         {
             RepairId = request.Id,
@@ -134,7 +149,13 @@ internal sealed record TargetState
     }
 
     public TargetState SetAside(IEnumerable<string> tables, string problem, string? remedy) =>
-        Change(tables, table => table with { Phase = TablePhase.SetAside, Reason = problem, Remedy = remedy });
+        Change(tables, table => table with
+        {
+            Phase = TablePhase.SetAside,
+            Reason = problem,
+            Remedy = remedy,
+            KeepsUsersRows = false,
+        });
 
     /// <summary>Tries the tables again whose cause the user may have removed.</summary>
     public TargetState Resume() => Change(
@@ -142,7 +163,7 @@ internal sealed record TargetState
         table => table with { Phase = TablePhase.Waiting, Reason = "it was set aside" });
 
     public TargetState Deselect(IEnumerable<string> tables) => (this with { Revision = Revision + 1 })
-        .Change(tables, table => table with { Phase = TablePhase.Deselected, Reason = null });
+        .Change(tables, table => table with { Phase = TablePhase.Deselected, Reason = null, KeepsUsersRows = false });
 
     /// <summary>Whether the target gets a migration. A new table may take the name of a deselected one.</summary>
     public bool Takes(Migration migration) => (migration.Before is not { } before || TakesChangesOf(before.FullName))
@@ -162,7 +183,7 @@ internal sealed record TargetState
     /// <summary>The state after a migration that is left to a copy.</summary>
     /// <param name="names">The table's names after it.</param>
     public TargetState PassOver(Migration migration, JournalTable names) => migration.IsDeparture ? this
-        : Rename(migration, names).Order([names.FullName], "a migration has come before its copy")
+        : Rename(migration, names).OrderAfter(migration, names.FullName, "a migration has come before its copy")
             with
         { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };
 
@@ -193,7 +214,7 @@ internal sealed record TargetState
         if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
             moved = moved with { Phase = refused.Phase, Reason = refused.Reason, Remedy = refused.Remedy };
         var isOwnName = Tables.GetValueOrDefault(names.FullName) is { IsOwned: true, HasNewName: false };
-        moved = moved with { Names = names, HasNewName = !isOwnName };
+        moved = moved with { Names = names, HasNewName = !isOwnName, KeepsUsersRows = false };
         var renamed = this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved) };
         return renamed.RenameInRemedies(old, names.FullName);
     }

@@ -79,6 +79,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             .OfType<string>().Select(column => $"{option} {NameList.Argument(column)}");
     }
 
+    private static SourceName SourceNameOf(TargetContext context)
+    {
+        var source = PipelineDefinition.Of(context.Config.Given, context.Capture.Given).Source;
+        return new SourceName(source.Address, source.Identity);
+    }
+
     private async Task<RunParts> OpenAsync(CancellationToken cancellation)
     {
         var (plugins, servers) = (host.Connectors.Plugins, host.Connectors.BootstrapServers);
@@ -100,6 +106,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
             Repaired = (table, rows) =>
                 Record("repair", "PipelineRepair", $"repaired {table}: {rows} rows differed", NoticeLevel.Info),
+            Noted = text => Record("repair", "PipelineRepair", text, level: null),
             Notes = _state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
         };
@@ -121,30 +128,36 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Hidden = isPipeline ? HidingOptionsOf(source) : [],
             Lists = isPipeline && SourceProperties.TablesIn(source.Given) is { } lists
                 ? new TableLists(lists.Tables, lists.Excluded) : null,
-            Deletions = context.Deletions,
+            Deletions = DeletionsOf(context),
+            SourceName = isPipeline ? SourceNameOf(context) : null,
+            SnapshotLimitOf = table => SnapshotLimits.Find(source, table, Listed(table)),
             Rules = rules.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
             Recast = Target.RecastAsync,
             Selects = table => selection.Includes(Listed(table)),
-            RequireCopyable = table => SnapshotLimits.RequireNone(source, table, Listed(table)),
+            RequireCopyable = Sql is null ? _ => { } : it => SnapshotLimits.RequireNone(source, it, Listed(it)),
             IsCaptureBusy = () => host.Connectors.States.Any(
                 it => it.Name == capture && Progress.NowMs - CaptureReport.Of(it).ActiveAtMs < BusyMs),
-            IsOutdated = Outdating(),
+            IsOutdated = token => IsOutdatedAsync(source, token),
             TakeOver = token => Sql is not null ? Task.FromResult<Takeover?>(null)
                 : name == capture ? Handover.OfTopicsAsync(plugins, context, journal, token)
                 : Handover.OfSinkAsync(plugins, context, journal, token),
         };
 
         string Listed(string table) => scheme.ListedNameOf(source, table);
-
-        // A view has the capture's tables, masks and address, so none is taken with properties that have changed.
-        Func<CancellationToken, Task<bool>> Outdating() => async token =>
-        {
-            var changed = (await host.Connectors.ConfigAsync(capture, token)).Given.ToHashSet();
-            changed.SymmetricExceptWith(source.Given);
-            return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
-        };
     }
+
+    /// <summary>A view has the capture's tables, masks and address, so none is taken with outdated ones.</summary>
+    private async Task<bool> IsOutdatedAsync(ConnectorConfig source, CancellationToken cancellation)
+    {
+        var changed = (await host.Connectors.ConfigAsync(capture, cancellation)).Given.ToHashSet();
+        changed.SymmetricExceptWith(source.Given);
+        return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
+    }
+
+    /// <summary>SQL's tables equal their source, and no user adds rows to them or to the tables' topics.</summary>
+    private DeletionRule DeletionsOf(TargetContext context) => Sql is not null ? new()
+        : name == capture ? new() { SkipsDeletes = context.Deletions.SkipsDeletes } : context.Deletions;
 
     private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation) =>
         host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink }

@@ -9,11 +9,11 @@ internal static class PipelineRepairs
 {
     /// <summary>Has each reader of the pipeline's capture copy tables again, and restarts what has failed.</summary>
     /// <param name="tables">Full names; null for all tables.</param>
-    public static async Task RequestAsync(
-        IConnectors connectors, string pipeline, IReadOnlyList<string>? tables, bool overwritesTarget = false)
+    public static async Task RequestAsync(IConnectors connectors, string pipeline, IReadOnlyList<string>? tables,
+        bool overwritesTarget = false, bool isResync = false)
     {
         var capture = new PipelineStates(connectors).Of(pipeline).Capture;
-        await AppendAsync(connectors, capture, Encode(pipeline, tables, overwritesTarget));
+        await AppendAsync(connectors, capture, Encode(pipeline, tables, overwritesTarget, isResync));
         await RestartFailedAsync(connectors, pipeline);
     }
 
@@ -26,10 +26,12 @@ internal static class PipelineRepairs
     }
 
     /// <summary>A request as a patch of the capture, which appends it to the earlier ones.</summary>
-    public static string Encode(string pipeline, IReadOnlyList<string>? tables, bool overwritesTarget)
+    public static string Encode(
+        string pipeline, IReadOnlyList<string>? tables, bool overwritesTarget, bool isResync = false)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        return RepairRequest.Encode([new(nowMs, pipeline, tables) { OverwritesTarget = overwritesTarget }]);
+        return RepairRequest.Encode(
+            [new(nowMs, pipeline, tables) { OverwritesTarget = overwritesTarget, IsResync = isResync }]);
     }
 
     /// <summary>A pause stays.</summary>

@@ -19,6 +19,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool KeepsHistory => target.KeepsHistory;
 
+    public bool ComparesRows => target.ComparesRows;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;

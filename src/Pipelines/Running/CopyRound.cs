@@ -14,7 +14,7 @@ namespace Millrace.Pipelines.Running;
 /// 2. The transaction of the switch leaves them and all followed tables at one position.
 /// </summary>
 /// <param name="mayFollow">Whether other tables may advance meanwhile, which a migration can then thwart.</param>
-internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDisposable
+internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFollow) : IAsyncDisposable
 {
     private readonly RunParts _parts = cursor.Parts;
     private readonly RunProgress _progress = cursor.Progress;
@@ -53,7 +53,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         existing.UnionWith(view.Unfollowed);
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
-        await using var copy = await BeginAsync(view, plan, at.Era, cancellation);
+        await using var copy = await BeginAsync(view, plan, at, cancellation);
         var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
             && cursor.Position.Offset == at.Offset && !_parts.Target.KeepsHistory;
         HasStaged = true;
@@ -104,7 +104,8 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cursor.State.Former, cancellation));
     }
 
-    private async Task<ITableCopy> BeginAsync(ICopyView view, CopyPlan plan, int era, CancellationToken cancellation)
+    private async Task<ITableCopy> BeginAsync(
+        ICopyView view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
     {
         foreach (var table in plan.Names)
             _parts.RequireCopyable(table);
@@ -117,11 +118,13 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
         var pace = new CopyPace(cursor.Policy.CopyRate, _progress.Time, _progress);
         var described = await view.DescribeAsync(plan.Tables, cancellation);
+        await kept.ChooseAsync(
+            cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
         var order = new CopyOrder(new PacedView(view, pace), described, _progress)
         {
             Pace = pace,
             Jobs = cursor.Policy.Jobs,
-            Era = era,
+            Era = at.Era,
             Foreign = adopts ? [] : plan.Foreign(),
             NewNames = adopts ? [] : plan.NamesWhere(table => table.HasNewName),
             Incomplete = plan.NamesWhere(table => !table.WasComplete),
@@ -185,8 +188,8 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
     private async Task SwitchAsync(
         ITableCopy copy, CopyPlan plan, JournalPosition at, bool hasFollowed, CancellationToken cancellation)
     {
-        if (!hasFollowed && plan.AtView.CopiesAll is null)
-            await ReplayAsync(cursor.Position, at, plan.Replays, cancellation);
+        if (!hasFollowed && (plan.AtView.CopiesAll is null || kept.Replayed.Count > 0))
+            await CatchUpAsync(plan, at, cancellation);
         _progress.Await("the target to put the copied rows in place");
         await copy.SwitchAsync(cancellation);
         cursor.State = plan.Switched(hasFollowed ? cursor.State : plan.AtView);
@@ -196,14 +199,26 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
             await cursor.MoveAsync(at, hasNewState: true, cancellation);
     }
 
+    private async Task CatchUpAsync(CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    {
+        try
+        {
+            await ReplayAsync(cursor.Position, at, it => plan.Replays(it) || kept.Replayed.Contains(it), cancellation);
+        }
+        catch (TableRefusedException refused) when (kept.Replayed.Contains(refused.Table))
+        {
+            throw kept.Skip(refused);
+        }
+    }
+
     private async Task ReplayAsync(
         JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation)
     {
         await foreach (var entries in _search.ReadAsync(from, to, JournalContent.Rows, cancellation))
         {
-            await cursor.WriteAsync(
-                [.. entries.OfType<ChangeEntry>().Where(it => it.Table is { } table && includes(table.FullName))],
-                cancellation);
+            var rows = entries.OfType<ChangeEntry>()
+                .Where(it => it is { Table: { } table, Migration: null } && includes(table.FullName));
+            await cursor.WriteAsync([.. rows], cancellation);
         }
     }
 
@@ -221,6 +236,7 @@ internal sealed class CopyRound(TargetCursor cursor, bool mayFollow) : IAsyncDis
         _progress.Await("the target to create indexes and constraints");
         foreach (var table in plan.Names)
             _progress.Index(table);
+        kept.Finish();
         await copy.FinishAsync(cancellation);
         if (_parts.Kept is { } kept)
             await kept.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);

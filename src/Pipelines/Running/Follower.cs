@@ -130,7 +130,8 @@ internal sealed class Follower(TargetCursor cursor)
                 _changes.Add(change);
                 cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
                 if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
-                    cursor.State = cursor.State.Order([names.FullName], "a migration has changed its rows");
+                    cursor.State =
+                        cursor.State.OrderAfter(migration, names.FullName, "a migration has changed its rows");
                 if (migration.Before is null)
                     RepeatOrder(names.FullName);
                 break;

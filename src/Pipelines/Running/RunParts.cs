@@ -15,6 +15,12 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
 
     public DeletionRule Deletions { get; init; } = new();
 
+    /// <summary>The property that keeps rows of a table out of its copies; null if there is none.</summary>
+    public Func<string, string?> SnapshotLimitOf { get; init; } = _ => null;
+
+    /// <summary>Null unless the target is a pipeline's.</summary>
+    public SourceName? SourceName { get; init; }
+
     /// <summary>Throws if a table of this full name must not be copied.</summary>
     public Action<string> RequireCopyable { get; init; } = _ => { };
 

@@ -36,6 +36,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         progress.Await("the journal");
         if (!await parts.Journal.ContainsAsync(cursor.Position, cancellation))
             await RelocateAsync(cursor, cancellation);
+        cursor.State = cursor.State with { Source = parts.SourceName };
         var lost = await Follower.FindLostAsync(cursor, cancellation);
         if (refused is not null && !isRequested && !lost.Contains(refused.Table))
             cursor.State = await HandleAsync(cursor, refused, cancellation);
@@ -90,6 +91,10 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
     private async Task RelocateAsync(TargetCursor cursor, CancellationToken cancellation)
     {
         var end = await _search.AwaitCaptureAsync(cancellation);
+        var journal = cursor.Position.Journal;
+        if (journal != end.Journal && journal != progress.Summary.Position?.Journal && parts.SourceName is { } source)
+            await new Namesake(policy.Pipeline, source, parts.Source)
+                .RequireNoneAsync(cursor.Position, cursor.State, cancellation);
         var own = parts.Source.Parse(cursor.Position.Source);
         if (end.Journal == cursor.Position.Journal)
             cursor.RequireSameEra(end);

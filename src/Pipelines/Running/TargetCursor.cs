@@ -60,7 +60,8 @@ internal sealed class TargetCursor(
         {
             // A target from the past takes old requests again, but a consent holds only once.
             var isNew = request.Id > progress.Summary.RepairId;
-            State = State.Take(request, isOwn: isNew && request.Pipeline == policy.Pipeline);
+            var keepsRows = request.IsResync && !parts.Deletions.Defaults.CopyDeletesExtraRows;
+            State = State.Take(request, isOwn: isNew && request.Pipeline == policy.Pipeline, keepsRows);
         }
 
         return !ReferenceEquals(before, State);

@@ -16,6 +16,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
     private const int MaxLostCopies = 2;
     private static readonly ExponentialBackoff Retries = new(FirstMs: 100, MaxMs: 2000);
 
+    private readonly KeptTables _kept = new();
     private TableRefusedException? _refused;
     private bool _hasStarted;
 
@@ -81,7 +82,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             if (await cursor.Parts.IsOutdated(cancellation))
                 return false;
             string? obstacle;
-            await using (var round = new CopyRound(cursor, mayFollow))
+            await using (var round = new CopyRound(cursor, _kept, mayFollow))
             {
                 try
                 {

@@ -51,7 +51,7 @@ internal sealed record DeletionRule
     /// <inheritdoc cref="PipelineSettings.PredatesDrops"/>
     public bool PredatesDrops { get; init; }
 
-    /// <summary>Whether the capture leaves out deletes, so that the target is an archive.</summary>
+    /// <summary>Whether a setting leaves out deletes or truncates, so that the target is an archive.</summary>
     public bool SkipsDeletes { get; init; }
 
     public Compatibility Defaults { get; init; } = Compatibility.Current;
@@ -61,7 +61,7 @@ internal sealed record DeletionRule
         AllowsDrops = new PipelineSettings(sink.Given).AllowsDrops,
         KeepsDropped = new PipelineSettings(sink.Given).KeepsDropped,
         PredatesDrops = new PipelineSettings(sink.Given).PredatesDrops,
-        SkipsDeletes = capture[CaptureProperties.SkippedOperations].Contains("d"),
+        SkipsDeletes = SkippedRemovals.AreIn(sink.Given, capture.Given),
         Defaults = sink.Context.Compatibility,
     };
 

@@ -5,8 +5,9 @@ namespace Millrace.Pipelines.Targets;
 
 /// <summary>
 /// Makes some tables of a target equal to a view of the source, whatever they contain. From its beginning until the
-/// switch, the pipeline writes no change to them. An interrupted copy is ordered again with a later view, and keeps
-/// what it has loaded where that is still right.
+/// switch, the pipeline writes no change to them. Only a table that keeps its extra rows gets the changes before the
+/// view, just before the switch. An interrupted copy is ordered again with a later view, and keeps what it has loaded
+/// where that is still right.
 /// </summary>
 internal interface ITableCopy : IAsyncDisposable
 {
@@ -61,6 +62,16 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
 
     /// <summary>Whether the table of a full name keeps the rows that the view lacks.</summary>
     public Func<string, bool> KeepsExtraRows { get; init; } = _ => false;
+
+    /// <summary>Those of these tables whose settings keep the rows, which not even a consent to drops removes.
+    /// </summary>
+    public IReadOnlySet<string> Archives { get; init; } = new HashSet<string>();
+
+    /// <summary>Names the partitions that a copied table has lost, unless a user has requested its copy.</summary>
+    public Func<string, string?> DroppedPartitionOf { get; init; } = _ => null;
+
+    /// <summary>The columns that a copied table has gained, for which its old rows lack the source's values.</summary>
+    public Func<string, IReadOnlyList<string>> AddedColumnsOf { get; init; } = _ => [];
 
     /// <summary>The row filters in the source's SQL. The view applies them to its reads, but not to queries.</summary>
     public Dictionary<string, string> Filters { get; init; } = [];

@@ -26,6 +26,9 @@ internal interface ITarget : IAsyncDisposable
     /// <summary>Whether it refuses an update that lacks a value, with no remedy, if it does not have the row.</summary>
     bool RefusesPartialRows => false;
 
+    /// <summary>Whether its copies replace single rows, so that a migration's copy can leave the user's.</summary>
+    bool ComparesRows => false;
+
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
 

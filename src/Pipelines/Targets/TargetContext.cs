@@ -46,6 +46,9 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     /// <summary>Receives how many rows of a table a copy has replaced or removed, for the same.</summary>
     public Action<string, long> Repaired { get; init; } = (_, _) => { };
 
+    /// <summary>Receives what a copy has done with the rows that the source lacks, for the same.</summary>
+    public Action<string> Noted { get; init; } = _ => { };
+
     /// <summary>Whether a cutover has activated the target, so that the session may store only its position.</summary>
     public bool IsActive { get; init; }
 

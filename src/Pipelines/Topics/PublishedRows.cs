@@ -20,6 +20,8 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     private readonly ComparableRecords _comparable = new(access.Config);
     private readonly Dictionary<(UInt128 Key, int Partition), Event> _live = [];
 
+    /// <summary>How often the topic has each row without a key. Only kept where no truncate may be written.</summary>
+    private readonly Dictionary<UInt128, int> _keyless = [];
     private TableDefinition? _definition;
 
     /// <summary>The offset of the last truncate, or of the last migration after which readers need all rows.</summary>
@@ -27,6 +29,9 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
 
     /// <summary>The keys that this object covers, of a table whose keys exceed memory.</summary>
     public required (uint Pass, uint Passes) Share { get; init; }
+
+    /// <summary>Whether the rows that the table lacks stay in the topic.</summary>
+    public bool KeepsExtraRows { get; init; }
 
     /// <summary>The last event of a row since the last truncate; null if there is none.</summary>
     public byte[]? LastEvent { get; private set; }
@@ -57,6 +62,8 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     /// <summary>Whether a row of the table is to be written. Its key gets no tombstone.</summary>
     public bool Lacks(ReadRecord row)
     {
+        if (row.KeyBytes.IsNull && _keyless.Count > 0)
+            return CountKeyless(DigestOf(_comparable.Of(table.Topic, row)), -1) < 0;
         if (row.KeyBytes.IsNull || (Share.Passes == 1 && _live.Count == 0))
             return true;
         row = _comparable.Of(table.Topic, row);
@@ -75,7 +82,7 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     /// <summary>The tombstones of the keys that <see cref="Lacks"/> has not met.</summary>
     public async Task<IEnumerable<SourceRecord>> TombstonesAsync(CancellationToken cancellation)
     {
-        if (access.Config[CaptureProperties.SkippedOperations].Contains("d"))
+        if (KeepsExtraRows)
             return [];
         var keys = await _topic.KeysAtAsync([.. _live.Select(it => (it.Key.Partition, it.Value.Offset))], cancellation);
         return keys.Select(it => new SourceRecord(table.Topic, it.Value, default) { Partition = it.Key.Partition });
@@ -100,6 +107,15 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
 
     private bool IsInShare(UInt128 identity) => identity % Share.Passes == Share.Pass;
 
+    /// <summary>Returns the row's new count. A row beyond the limit is not counted, and so is written again.</summary>
+    private int CountKeyless(UInt128 row, int change)
+    {
+        _keyless.Remove(row, out var count);
+        if (count + change > 0 && _keyless.Count < KeySweep.KeysPerPass)
+            _keyless[row] = count + change;
+        return count + change;
+    }
+
     private void Apply(ReadRecord record)
     {
         if (record.Header(Migration.Header) is { } header)
@@ -115,6 +131,7 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
         {
             _outdatedBefore = record.Offset;
             (LastEvent, HasKeys, KeylessSum) = (null, false, null);
+            _keyless.Clear();
             return;
         }
         var isRow = isOwn && change.Operation != ChangeOperation.Delete;
@@ -124,6 +141,10 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
             var hasOldRow = change.Operation is ChangeOperation.Update or ChangeOperation.Delete;
             if (isOwn)
                 KeylessSum = (KeylessSum ?? 0) + (isRow ? DigestOf(record) : 0) - (hasOldRow ? OldDigestOf(record) : 0);
+            if (KeepsExtraRows && isOwn && hasOldRow)
+                CountKeyless(OldDigestOf(record), -1);
+            if (KeepsExtraRows && isRow)
+                CountKeyless(DigestOf(record), 1);
             return;
         }
         HasKeys |= isOwn;

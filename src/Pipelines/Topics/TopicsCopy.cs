@@ -59,12 +59,16 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         var written = 0L;
         for (var pass = 0u; pass < passes; pass++)
         {
-            using var published = new PublishedRows(access, table.Names, ranges.Count) { Share = (pass, passes) };
+            using var published = new PublishedRows(access, table.Names, ranges.Count)
+            {
+                Share = (pass, passes),
+                KeepsExtraRows = order.KeepsExtraRows(name),
+            };
             if (records > 0)
                 await published.ReadAsync(() => order.Progress.Advance(name, 0), cancellation);
             if (!hasKey && await HasAllAsync(published, table, cancellation))
                 return;
-            if (!hasKey || published.KeylessSum is not null)
+            if (!published.KeepsExtraRows && (!hasKey || published.KeylessSum is not null))
                 await TruncateAsync(published, table.Names, cancellation);
             await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
             {

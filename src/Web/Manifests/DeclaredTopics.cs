@@ -104,7 +104,7 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
         return topic => topic switch
         {
             _ when SystemTopics.Include(topic) || topic == scope.RegistryTopic => "the server",
-            _ when topic.StartsWith(RemovedRows.Prefix, StringComparison.Ordinal) => "a sink's repair",
+            _ when RemovedRows.AreIn(topic) => "a sink's repair",
             _ when ofSql.Contains(topic) => "a view or a source",
             _ => prefixes.OfType<string>().Any(prefix => IsOfCapture(topic, prefix)) ? "a pipeline or a source" : null,
         };

@@ -55,11 +55,12 @@ internal sealed record ReplicationSlot(
         };
     }
 
-    /// <summary>Drops the slot if there is one.</summary>
+    /// <summary>Drops the slot if there is one. A slot of another database or plug-in is someone else's.</summary>
     public static async Task DropAsync(NpgsqlConnection connection, string name, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(
-            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", connection);
+            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+            + "WHERE slot_name = $1 AND database = current_database() AND plugin = 'pgoutput'", connection);
         command.Parameters.Add(new NpgsqlParameter { Value = name });
         await command.ExecuteNonQueryAsync(cancellation);
     }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 
@@ -61,7 +62,7 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
     public async Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation)
     {
         var whole = QueryOf(table);
-        if (ranges < 2 || whole.OrderBy.Count == 0)
+        if (ranges < 2 || whole.OrderBy.Count == 0 || whole.Select is not null)
             return [null];
         using var turn = await _readers.AcquireAsync(cancellation);
         var bounds = await Activity.DuringAsync(
@@ -80,6 +81,8 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
     public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
     {
+        if (!SnapshotSelect.Included(source.Context.Config)(Find(table)))
+            yield break;
         using var turn = await _readers.AcquireAsync(cancellation);
         await using var reader = await Activity.DuringAsync(
             Reading(table), View.ReadAsync(turn.Number, QueryOf(table) with { Filter = condition }, cancellation));
@@ -140,5 +143,15 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
     private SourceTable Find(ViewTable table) => _tables[table.Names.FullName];
 
     /// <summary>In the order of its key, even a table that changes meanwhile has no key twice.</summary>
-    private TableQuery QueryOf(ViewTable table) => new(Find(table)) { OrderBy = Find(table).Key, IsCopy = true };
+    private TableQuery QueryOf(ViewTable table)
+    {
+        var (config, found) = (source.Context.Config, Find(table));
+        var statement = SnapshotSelect.Override(config, found, source.Tables.IgnoresCase);
+        return new TableQuery(found)
+        {
+            OrderBy = statement is null ? found.Key : [],
+            Select = statement ?? source.Kind.SnapshotFilter(config, found),
+            IsCopy = true,
+        };
+    }
 }

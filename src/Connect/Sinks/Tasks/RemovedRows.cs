@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
@@ -7,28 +8,55 @@ using Millrace.Connect.Sources.Io;
 namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
-/// Keeps the rows that a repair removes, because no target shows who has written a row. Like dead letters, they never
-/// expire, and only the readers of their topic may read them.
+/// Keeps the rows that a repair or a copy removes, because no target shows who has written a row. Like dead letters,
+/// only the readers of their source topic may read them.
 /// </summary>
-internal sealed class RemovedRows(SinkContext context, RequestRouter router, string source)
+internal sealed class RemovedRows(ConnectorConfig sink, RequestRouter router, string source, Action<Notice> log)
 {
     public const string Prefix = "millrace-removed-";
 
-    public string Topic { get; } = Prefix + source;
+    /// <summary>Follows a pipeline's name, so that its owner's rights to a prefix cover the topic.</summary>
+    public const string Suffix = "-millrace-removed";
+    private const int BatchBytes = 256 << 10, RecordOverheadBytes = 20;
 
-    /// <summary>Stores each row under the connector's name. They are durable on return.</summary>
+    public string Topic { get; init; } = Prefix + source;
+
+    public string Key { get; init; } = sink.Name;
+
+    /// <summary>That of a new topic; -1 for no limit.</summary>
+    public long RetentionMs { get; init; } = -1;
+
+    public static bool AreIn(string topic) =>
+        topic.StartsWith(Prefix, StringComparison.Ordinal) || topic.EndsWith(Suffix, StringComparison.Ordinal);
+
+    /// <summary>The rows are durable on return.</summary>
     public async Task KeepAsync(IEnumerable<byte[]> rows, CancellationToken cancellation)
     {
-        const int RowsAtOnce = 20;
         var creation = KafkaProperties.All.ToDictionary(property => property.Name, property => property.Default ?? "");
-        creation["topic.creation.default.retention.ms"] = "-1";
-        await new Topics(router, new ConnectorConfig(creation, creation), context.Log)
-            .EnsureAsync([Topic], cancellation);
-        using var guard = new DeadLetterGuard(router, context.Config, Topic);
+        creation["topic.creation.default.retention.ms"] = $"{RetentionMs}";
+        await new Topics(router, new ConnectorConfig(creation, creation), log).EnsureAsync([Topic], cancellation);
+        using var guard = new DeadLetterGuard(router, sink, Topic);
         await guard.BeforeWriteAsync([source], cancellation);
         var producer = new PlainProducer(router, TimeProvider.System) { MayRepeat = true };
-        var key = System.Text.Encoding.UTF8.GetBytes(context.Name);
-        foreach (var some in rows.Select(row => new PlainRecord(key, row)).Chunk(RowsAtOnce))
-            await producer.AppendAsync(new TopicPartition(Topic, 0), some, cancellation);
+        foreach (var batch in BatchesOf(rows))
+            await producer.AppendAsync(new TopicPartition(Topic, 0), batch, cancellation);
+    }
+
+    private IEnumerable<PlainRecord[]> BatchesOf(IEnumerable<byte[]> rows)
+    {
+        var key = System.Text.Encoding.UTF8.GetBytes(Key);
+        var (batch, bytes) = (new List<PlainRecord>(), 0);
+        foreach (var row in rows)
+        {
+            if (batch.Count > 0 && bytes + row.Length > BatchBytes)
+            {
+                yield return [.. batch];
+                (batch, bytes) = ([], 0);
+            }
+            batch.Add(new PlainRecord(key, row));
+            bytes += key.Length + row.Length + RecordOverheadBytes;
+        }
+        if (batch.Count > 0)
+            yield return [.. batch];
     }
 }

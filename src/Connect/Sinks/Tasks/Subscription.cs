@@ -54,5 +54,5 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
     private bool IsPrivate(string topic) =>
         topic == config.DeadLetterTopic || topic == TopicHistory.Topic || IConnectors.HasSecrets(topic)
         || topic.StartsWith("millrace-sql-", StringComparison.Ordinal)
-        || topic.StartsWith(RemovedRows.Prefix, StringComparison.Ordinal);
+        || RemovedRows.AreIn(topic);
 }

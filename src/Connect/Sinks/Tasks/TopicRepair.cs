@@ -114,7 +114,7 @@ internal sealed class TopicRepair(
 
     private async Task RemoveAsync(IRowRemover remover, ComparedTopic table, CancellationToken cancellation)
     {
-        var removed = new RemovedRows(context, router, topic.Name);
+        var removed = new RemovedRows(context.Config, router, topic.Name, context.Log);
         foreach (var keys in table.ExtraRows.Removable.Chunk(KeysAtOnce))
         {
             await removed.KeepAsync(await remover.ReadWholeAsync(table.Name, keys, cancellation), cancellation);

@@ -54,7 +54,7 @@ internal sealed partial class DefinitionOptions
         "Create an event trigger in a PostgreSQL source, so that migrations arrive within their transactions.");
 
     private readonly Option<bool> _adopt =
-        Flag("--adopt", "Accept tables that have rows in the target, and replace the rows that differ.");
+        Flag("--adopt", "Accept tables that have rows in the target, and replace or delete the rows that differ.");
 
     private readonly Option<bool> _lowerCase =
         Flag("--lower-case-names", "Give tables, columns, keys and indexes lower-case names in another product.");

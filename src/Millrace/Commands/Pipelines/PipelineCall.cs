@@ -83,9 +83,10 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     }
 
     /// <summary>With --data, waits for the result of a request, and returns the exit code that it gives.</summary>
-    public async Task<int> FinishAsync(string name)
+    /// <param name="waits">Whether it also waits without --data.</param>
+    public async Task<int> FinishAsync(string name, bool waits = false)
     {
-        if (Data is null)
+        if (Data is null && !waits)
             return ExitCode.Success;
         var status = await StatusAsync(name, waits: true);
         if (status.State is PipelineStatus.Failed or PipelineStatus.Retrying)

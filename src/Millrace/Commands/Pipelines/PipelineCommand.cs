@@ -85,14 +85,18 @@ internal static class PipelineCommand
         var tables = List("--tables", TableList, "Only these tables.");
         var overwrite = Flag("--overwrite-target",
             "Accept a source that has gone back in time. The target loses the changes that the source lacks.");
+        var wait = Flag("--wait", "Wait for the end of the copy, to print how many rows it has deleted.");
         return Named("resync", "Make the target's tables equal to the source's again, also after a failure.",
             async (call, name) =>
             {
                 var query = Items(call.Rest.Value(tables)).Select(table => $"table={Uri.EscapeDataString(table)}")
                     .Append($"overwrite_target={call.Rest.Value(overwrite)}");
                 await DidAsync(call, HttpMethod.Post, name, $"/resync?{string.Join('&', query)}", "resyncing");
-                return await call.FinishAsync(name);
-            }, tables, overwrite);
+                var code = await call.FinishAsync(name, call.Rest.Value(wait));
+                if (code == ExitCode.Success)
+                    await ResyncOutcome.PrintAsync(call, name);
+                return code;
+            }, tables, overwrite, wait);
     }
 
     private static DocumentedCommand Delete()

@@ -34,7 +34,8 @@ public sealed partial class WritingTests
         });
         var context = new TargetContext(rig.Config, capture, "") { Notes = null! };
         ITargetFactory sink = new JdbcSink(JdbcFlavor.Debezium);
-        var stored = new Checkpoint(new(Guid.NewGuid(), 1, "{}"), "'" + string.Concat(Enumerable.Repeat("😀", 9000)));
+        var state = $$"""{"copies_all": "'{{string.Concat(Enumerable.Repeat("😀", 9000))}}"}""";
+        var stored = new Checkpoint(new(Guid.NewGuid(), 1, "{}"), state);
         var later = stored.Position with { Offset = 2 };
 
         await using (var frozen = (await sink.OpenTargetAsync(context, Cancellation))!)

@@ -1,0 +1,106 @@
+using System.Globalization;
+using System.Text.Json;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Types;
+using Loss = Millrace.Pipelines.Targets.Loss;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>Applies the rule for deleting to the rows of a table that its copy lacks. Single use.</summary>
+internal sealed class ExtraRows(Database database, TargetContext context, CopyOrder order, DescribedTable table)
+{
+    /// <summary>About what a value of a fixed size takes in memory.</summary>
+    private const int ValueBytes = 40;
+
+    private readonly ExtraRowLog _log = new(context, table.Table.Names);
+
+    public long Count { get; private set; }
+
+    public bool AreKept => order.KeepsExtraRows(FullName);
+
+    private string FullName => table.Table.Names.FullName;
+
+    private Product Product => database.Settings.Url.Product;
+
+    /// <summary>Counts the rows, and saves them unless they are kept. Returns the sets that are to be deleted.
+    /// </summary>
+    /// <param name="sets">For each set of rows, what follows FROM, up to the end of a condition.</param>
+    /// <exception cref="TableRefusedException">Deleting them needs the user's consent.</exception>
+    public async Task<List<string>> ReleaseAsync(
+        TableName name, IEnumerable<string> sets, CancellationToken cancellation)
+    {
+        var filled = new List<string>();
+        foreach (var rows in sets)
+        {
+            var count = Number((await QueryAsync($"SELECT COUNT(*) FROM {rows}", cancellation))[0][0]);
+            if (count > 0)
+                filled.Add(rows);
+            Count += count;
+        }
+        if (AreKept || Count == 0)
+            return [];
+        if (order.DroppedPartitionOf(FullName) is { } partition && !database.Settings.AppliesDrops
+            && context.Deletions.Decide(Loss.DroppedPartition) == Verdict.Ask)
+            throw _log.AskAbout(partition, Count);
+        var columns = (await database.DescribeAsync(name, cancellation))?.Columns.Where(IsShown).ToList() ?? [];
+        foreach (var rows in filled.TakeWhile(_ => columns.Count > 0 && _log.FreeBytes > 0))
+            await SaveAsync(columns, rows, cancellation);
+        return filled;
+    }
+
+    public void Report() => _log.Report(order, Count);
+
+    private static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
+
+    /// <summary>A row may be older than a mask, so the values of hidden columns are not saved.</summary>
+    private bool IsShown(Column column)
+    {
+        var listed = context.Source?.ListedNameOf(context.Capture, FullName) ?? FullName;
+        var masked = (table.Row?.Fields ?? []).Where(PairedTable.IsAltered).Select(it => it.Name)
+            .Concat((table.Creation?.Table.Columns ?? []).Where(it => it.IsMasked).Select(it => it.Name));
+        return !column.IsComputed && !masked.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
+            && !new TableSelection(context.Capture).Omits(listed, column.Name);
+    }
+
+    /// <summary>The sizes are read first, because a query's whole result is held in memory.</summary>
+    private async Task SaveAsync(List<Column> columns, string rows, CancellationToken cancellation)
+    {
+        var fixedBytes = columns.Sum(column => column.Name.Length + ValueBytes);
+        var size = string.Join(" + ", columns.Select(SizeOf).OfType<string>().Append($"{fixedBytes}"));
+        var small = $"FROM {rows} AND {size} <= {ExtraRowLog.MaxRowBytes}";
+        var sizes =
+            (await QueryAsync($"SELECT SUM(CAST({size} AS decimal(18))), MAX({size}) {small}", cancellation))[0];
+        var limit = _log.FreeBytes / (Number(sizes[0]) <= _log.FreeBytes ? fixedBytes : Number(sizes[1]));
+        var query = $"{string.Join(", ", columns.Select(TextOf))} {small}";
+        var found = await database.ReadValuesAsync(
+            Product == Product.SqlServer ? $"SELECT TOP {limit} {query}" : $"SELECT {query} LIMIT {limit}",
+            cancellation);
+        var names = columns.ConvertAll(column => column.Name);
+        await _log.SaveAsync(
+            found.Select(row => JsonSerializer.SerializeToUtf8Bytes(names.Zip(row).ToDictionary())), cancellation);
+    }
+
+    private string TextOf(Column column) =>
+        new StoredColumn(Product, column.Declared).Expression(database.Dialect.Quote(column.Name));
+
+    private string? SizeOf(Column column) => Product switch
+    {
+        Product.Postgres => $"COALESCE(octet_length({TextOf(column)}::text)::bigint, 0)",
+        Product.SqlServer => $"COALESCE(DATALENGTH({TextOf(column)}), 0)",
+        Product.Redshift when column.Kind is not (LogicalKind.String or LogicalKind.Bytes or LogicalKind.Json) => null,
+        _ => $"COALESCE(OCTET_LENGTH({TextOf(column)}), 0)",
+    };
+
+    private async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation)
+    {
+        var rows = await database.QueryAsync(sql, cancellation);
+        order.Progress.Advance(FullName, 0);
+        return rows;
+    }
+}

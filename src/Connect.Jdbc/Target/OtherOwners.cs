@@ -1,0 +1,122 @@
+using System.Text.Json;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>The item of a <see cref="PipelineStore"/> that names the tables which its pipeline writes.</summary>
+/// <param name="Source">The URL of the pipeline's source, without its login.</param>
+internal sealed record TableClaim(string Source, IReadOnlyList<string> Tables)
+{
+    public const string Item = "owns";
+
+    public static TableClaim? Parse(string json) =>
+        json.Length == 0 ? null : JsonSerializer.Deserialize(json, TargetJson.Default.TableClaim);
+
+    public string ToJson() => JsonSerializer.Serialize(this, TargetJson.Default.TableClaim);
+}
+
+/// <summary>Reads from a target which of its tables other pipelines write, of any server. Owned by one session.
+/// </summary>
+internal sealed class OtherOwners(Database database, ConnectorConfig sink)
+{
+    /// <summary>Each search path can have its own. Neither a policy nor a type may run another role's code.</summary>
+    private const string PostgresStores = """
+        SELECT nspname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+        WHERE relname = 'millrace_pipelines' AND relkind = 'r' AND relpersistence <> 't' AND NOT relrowsecurity
+          AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')
+          AND 4 = (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND (attname::text, atttypid::regtype::text)
+            IN (('pipeline', 'text'), ('item', 'text'), ('part', 'integer'), ('content', 'text')))
+        """;
+
+    private readonly Tables _names = new(database, _ => { });
+    private readonly TargetCatalog _catalog = new(database);
+    private readonly Dictionary<string, Owner> _owners = [];
+    private string? _defaultSchema;
+
+    public string OwnSource => sink.Given.GetValueOrDefault(PipelineSettings.FromProperty, "");
+
+    /// <summary>Reads the owners as they are now. Call it before the other methods.</summary>
+    public async Task ReadAsync(CancellationToken cancellation)
+    {
+        _defaultSchema ??= await new TargetDefinitions(database).DefaultSchemaAsync(cancellation);
+        _owners.Clear();
+        var own = new PipelineStore(database);
+        if (await own.ExistsAsync(cancellation))
+            await ReadAsync(own.Table, isOwn: true, cancellation);
+        if (database.Settings.Url.Product != Product.Postgres)
+            return;
+        var isOther =
+            $"c.oid IS DISTINCT FROM to_regclass({database.Dialect.Literal(database.Dialect.Quote(own.Table))})";
+        foreach (var row in await database.QueryAsync($"{PostgresStores} AND {isOther}", cancellation))
+            await ReadAsync(new TableName(row[0], "millrace_pipelines"), isOwn: false, cancellation);
+    }
+
+    /// <summary>A table's name in a <see cref="TableClaim"/>.</summary>
+    public string KeyOf(TableName name) => _catalog.KeyOf(name with { Schema = name.Schema ?? _defaultSchema });
+
+    public string KeyOf(JournalTable table) => KeyOf(_names.NameOf(table));
+
+    public bool Have(string key) => _owners.ContainsKey(key);
+
+    /// <summary>Says why this pipeline must not write a table; null if no other pipeline owns it.</summary>
+    /// <param name="exists">Whether this pipeline exists, so that the remedy is to alter it.</param>
+    public Finding? ConflictOf(JournalTable table, bool exists)
+    {
+        if (!_owners.TryGetValue(KeyOf(table), out var owner))
+            return null;
+        var name = $"{table.Schema}.{table.Name}";
+        var rename = $"--rename {NameList.Argument($"{name}={sink.Name.Replace('-', '_')}_{table.Name}")}";
+        return new Finding("table_owned",
+            $"the target's table {_names.NameOf(table)} belongs to pipeline {owner.Pipeline}"
+                + (owner.Source is { Length: > 0 } ? $", which copies {owner.Source}" : ""),
+            (exists ? $"run 'millrace pipeline alter {sink.Name} {rename}'" : $"give {rename}")
+                + " for a table of its own, leave the table out with --exclude, or use another database. To take the "
+                + $"table over, delete pipeline {owner.Pipeline}. If that is gone or has another target, run in this "
+                + $"target: DELETE FROM {owner.Store} WHERE pipeline = {database.Dialect.Literal(owner.Pipeline)};");
+    }
+
+    private async Task ReadAsync(TableName table, bool isOwn, CancellationToken cancellation)
+    {
+        var store = database.Dialect.Quote(table);
+        var others = isOwn ? $"pipeline <> {database.Dialect.Literal(sink.Name)}" : "1 = 1";
+        var rows = await database.QueryAsync($"SELECT pipeline, item, content FROM {store} WHERE {others} AND item IN "
+            + $"('{TableClaim.Item}', '{WatchedTables.Item}', '{PipelineStore.Position}') ORDER BY part", cancellation);
+        foreach (var pipeline in rows.GroupBy(row => row[0] ?? ""))
+        {
+            var items = pipeline.ToLookup(row => row[1], row => row[2]);
+            var claim = TableClaim.Parse(string.Concat(items[TableClaim.Item]));
+            var owner = new Owner(pipeline.Key, claim?.Source, store);
+            if (owner.Pipeline == sink.Name && (owner.Source ?? OwnSource) == OwnSource)
+                continue; // It has had another search path.
+            var keys = claim?.Tables
+                ?? await FilledByAsync(owner, string.Concat(items[WatchedTables.Item]), cancellation);
+            foreach (var key in keys)
+                _owners[key] = owner;
+        }
+    }
+
+    /// <summary>Release 0.5.0 stores no claim, but the definitions and the ids of the tables that it has filled.
+    /// </summary>
+    private async Task<List<string>> FilledByAsync(Owner owner, string watched, CancellationToken cancellation)
+    {
+        var defined = await database.QueryAsync($"SELECT item FROM {owner.Store} WHERE part = 0 "
+            + $"AND pipeline = {database.Dialect.Literal(owner.Pipeline)} AND item LIKE '{StoredTexts.Definitions}%' "
+            + $"AND content LIKE '{FollowedTables.Format}%'", cancellation);
+        var ids = watched.Length == 0 ? null
+            : JsonSerializer.Deserialize(watched, TargetJson.Default.DictionaryStringString);
+        var present = await _catalog.IdsAsync([], cancellation);
+        var names = present.Where(it => ids?.GetValueOrDefault(it.Key) == it.Value).Select(it => it.Key)
+            .Concat(defined.Select(row => row[0]![StoredTexts.Definitions.Length..]));
+        return [.. names.Select(name => KeyOf(TableName.Of(name.Split('.', 2)))).Where(present.ContainsKey)];
+    }
+
+    /// <param name="Store">The quoted name of the table that has its claim.</param>
+    private sealed record Owner(string Pipeline, string? Source, string Store);
+}

@@ -1,0 +1,103 @@
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Target;
+
+/// <summary>
+/// Keeps a pipeline's <see cref="TableClaim"/>. Owned by one session.
+/// 1. A copy commits its claim before it reads the others' for the last time, so at most one of two copies begins.
+/// 2. Two pipelines that an earlier release has let into one table both claim it. Neither's copy deletes there.
+/// </summary>
+internal sealed class TableClaims(Database database, TargetContext context)
+{
+    private readonly PipelineStore _store = new(database);
+    private readonly OtherOwners _others = new(database, context.Config);
+    private readonly Tables _names = new(database, _ => { });
+
+    /// <summary>The full names of the tables whose changes need no further check.</summary>
+    private readonly HashSet<string> _admitted = [];
+    private HashSet<string> _claimed = [];
+    private string? _storedSource;
+
+    public async Task LoadAsync(CancellationToken cancellation)
+    {
+        await _others.ReadAsync(cancellation);
+        var claim = TableClaim.Parse(await _store.ReadAsync(TableClaim.Item, cancellation));
+        (_claimed, _storedSource) = ([.. claim?.Tables ?? []], claim?.Source);
+    }
+
+    /// <summary>Claims the tables of a state and releases all others, in the transaction that stores it.</summary>
+    public Task FollowAsync(TargetState state, CancellationToken cancellation)
+    {
+        var keys = state.Former.Select(KeyOf).Where(_claimed.Contains).ToHashSet();
+        foreach (var table in state.Tables.Values)
+        {
+            if (table is not { IsOwned: true, Phase: not TablePhase.Deselected, Names: { } names })
+                continue;
+            var key = _others.KeyOf(names);
+            var isWritten = table is { WasComplete: true, TakesChanges: true, Former: null };
+            if (_claimed.Contains(key) || isWritten || _storedSource is null)
+                keys.Add(key);
+            if (isWritten && _others.ConflictOf(names, exists: true) is { } shared)
+                context.Found(shared with { Severity = Severity.Hint });
+        }
+        _admitted.Clear();
+        return StoreAsync(keys, cancellation);
+    }
+
+    /// <summary>Between transactions: returns the order without the renames and drops of others' tables.</summary>
+    /// <exception cref="TableRefusedException">Another pipeline owns one of the copied tables.</exception>
+    public async Task<CopyOrder> ClaimAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var tables = order.Tables.Select(table => table.Table.Names)
+            .Where(table => !order.KeepsExtraRows(table.FullName) || !_claimed.Contains(_others.KeyOf(table))).ToList();
+        await RequireFreeAsync(tables, cancellation);
+        await StoreAsync([.. _claimed, .. tables.Select(_others.KeyOf)], cancellation);
+        if (database.IsInTransaction)
+        {
+            await database.EndAsync(cancellation);
+            await RequireFreeAsync(tables, cancellation);
+        }
+        return order with
+        {
+            Former = order.Former.Where(it => !it.Value.Select(KeyOf).Any(_others.Have)).ToDictionary(),
+            Dropped = [.. order.Dropped.Where(table => !_others.Have(_others.KeyOf(table)))],
+        };
+    }
+
+    /// <summary>Called before each change. Another pipeline's table is left to a copy, whose stop has remedies.
+    /// </summary>
+    public async ValueTask AdmitAsync(JournalTable table, CancellationToken cancellation)
+    {
+        if (!_admitted.Add(table.FullName) || _claimed.Contains(_others.KeyOf(table)))
+            return;
+        await _others.ReadAsync(cancellation);
+        if (_others.ConflictOf(table, exists: true) is { Problem: var problem })
+            throw new TableRefusedException(table.FullName, problem) { IsOfMigration = true, CopyReason = problem };
+    }
+
+    private string KeyOf(TableRule rule) => _others.KeyOf(_names.NameUnder(rule));
+
+    private async Task RequireFreeAsync(List<JournalTable> tables, CancellationToken cancellation)
+    {
+        await _others.ReadAsync(cancellation);
+        foreach (var table in tables)
+        {
+            if (_others.ConflictOf(table, exists: true) is { } conflict)
+                throw new TableRefusedException(table.FullName, conflict.Problem) { Remedy = conflict.Cure };
+        }
+    }
+
+    private async Task StoreAsync(HashSet<string> keys, CancellationToken cancellation)
+    {
+        if (_storedSource == _others.OwnSource && keys.SetEquals(_claimed))
+            return;
+        (_claimed, _storedSource) = (keys, _others.OwnSource);
+        var claim = new TableClaim(_storedSource, [.. keys.Order(StringComparer.Ordinal)]);
+        await _store.WriteAsync(TableClaim.Item, claim.ToJson(), cancellation);
+    }
+}

@@ -1,0 +1,45 @@
+using System.Diagnostics;
+using Millrace.Commands.ConnectApi;
+using Millrace.Pipelines.Status;
+
+namespace Millrace.Commands.Pipelines;
+
+/// <summary>Prints how many rows a resync has replaced, deleted or kept.</summary>
+internal static class ResyncOutcome
+{
+    /// <summary>A copy can take hours, and scripts rely on the command's return.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromMilliseconds(200);
+
+    public static async Task PrintAsync(PipelineCall call, string name)
+    {
+        if (await FinishedAsync(call, name) is not { } status)
+        {
+            Console.Error.WriteLine(call.Runnable(
+                $"After the copy, 'millrace pipeline status {name}' shows how many rows it has deleted."));
+            return;
+        }
+        var ofCopy = status.History.Reverse().TakeWhile(it => it.Kind != "copy").Reverse();
+        foreach (var repair in ofCopy.Where(it => it.Kind == "repair"))
+            Console.Error.WriteLine(repair.Text);
+    }
+
+    private static async Task<PipelineStatus?> FinishedAsync(PipelineCall call, string name)
+    {
+        var waiting = Stopwatch.StartNew();
+        using var timer = new PeriodicTimer(Interval);
+        try
+        {
+            while (waiting.Elapsed < Timeout && await timer.WaitForNextTickAsync())
+            {
+                var status = await call.StatusAsync(name);
+                if (status.State is PipelineStatus.Following or PipelineStatus.Paused)
+                    return status.State == PipelineStatus.Following ? status : null;
+            }
+        }
+        catch (Exception e) when (e is RefusedException or HttpRequestException)
+        {
+            // The request is stored. A capture whose pipeline is gone has no status.
+        }
+        return null;
+    }
+}

@@ -1,0 +1,9 @@
+namespace Millrace.Pipelines.Core;
+
+/// <summary>A pipeline's source, which tells it from a pipeline of the same name on another server.</summary>
+/// <param name="Address">Its URL without the login.</param>
+/// <param name="Identity">The same under any address; null if it is not known.</param>
+internal sealed record SourceName(string Address, string? Identity)
+{
+    public string Database() => Address.Split('/')[^1];
+}

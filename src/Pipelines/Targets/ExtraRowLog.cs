@@ -1,0 +1,98 @@
+using Millrace.Base;
+using Millrace.Client;
+using Millrace.Client.Routing;
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks.Tasks;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>Saves and reports the rows of one table that a copy finds only in the target. Single use.</summary>
+internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
+{
+    /// <summary>A record of this size fits a topic's default limit.</summary>
+    public const int MaxRowBytes = 1_000_000;
+    private const int MaxMebibytes = 32;
+
+    /// <summary>The source may have erased some of the rows on purpose, so they do not stay for ever.</summary>
+    private const int RetentionDays = 30;
+    private const string KeptFinding = "rows_kept";
+
+    private long _saved;
+    private string? _refusal;
+
+    /// <summary>How much more may be saved.</summary>
+    public long FreeBytes { get; private set; } = MaxMebibytes << 20;
+
+    private string Pipeline => context.Config.Name;
+
+    private string Topic => Pipeline + RemovedRows.Suffix;
+
+    private string KeptStart => $"the copy of {table.FullName} has kept ";
+
+    public static string Rows(long count) => count == 1 ? "1 row" : $"{count} rows";
+
+    /// <summary>Call it before the rows are deleted. A topic that refuses them for good is only reported.</summary>
+    /// <param name="rows">JSON objects.</param>
+    public async Task SaveAsync(IEnumerable<byte[]> rows, CancellationToken cancellation)
+    {
+        var fitting = rows.Where(row => row.Length <= MaxRowBytes).ToList();
+        if (fitting.Count == 0 || context.BootstrapServers.Length == 0) // A selftest has no cluster.
+            return;
+        using var router = new RequestRouter(context.Config.Cluster(context.BootstrapServers, $"connector-{Pipeline}"));
+        var removed = new RemovedRows(context.Config, router, table.Topic, context.Log)
+        {
+            Topic = Topic,
+            Key = table.FullName,
+            RetentionMs = RetentionDays * TimeSpan.MillisecondsPerDay,
+        };
+        try
+        {
+            await removed.KeepAsync(fitting, cancellation);
+            context.Log.Info($"saved {fitting.Count.As("rows")} rows of {table.FullName.As("table")} in topic "
+                + $"{Topic.As("kept_in")}, before a copy deletes them");
+            _saved += fitting.Count;
+            FreeBytes -= fitting.Sum(row => row.LongLength);
+        }
+        catch (Exception e) when (e is ClusterException { IsRetriable: false } or ConnectorException)
+        {
+            (_refusal, FreeBytes) = ((e as ConnectorException)?.Problem ?? e.Message, 0);
+        }
+    }
+
+    /// <summary>Call it after the copy's commit, also if there were no such rows.</summary>
+    public void Report(CopyOrder order, long count)
+    {
+        context.Withdraw(it => it.Name == KeptFinding && it.Problem.StartsWith(KeptStart, StringComparison.Ordinal));
+        if (count == 0)
+            return;
+        var finding = order.KeepsExtraRows(table.FullName) ? Kept(order, count) : Deleted(count);
+        context.Noted(finding.Problem);
+        context.Found(finding with { Severity = Severity.Hint });
+    }
+
+    /// <summary>The stop before a copy deletes the rows of dropped partitions.</summary>
+    public TableRefusedException AskAbout(string partition, long count) => new(table.FullName,
+        $"the source has removed {partition} of {table.FullName}, which would delete {Rows(count)} in the target")
+    {
+        Remedy = "save what you need of them. To delete them this once, run "
+            + $"'millrace pipeline resync {Pipeline} --tables {NameList.Argument(table.FullName)}'. To follow all such "
+            + $"migrations, run 'millrace pipeline alter {Pipeline} --allow-drops'",
+    };
+
+    private Finding Kept(CopyOrder order, long count) => new(KeptFinding,
+        $"{KeptStart}{Rows(count)} that it did not find in the source, with the old values",
+        order.Archives.Contains(table.FullName) ? "none is needed: the connectors' settings keep such rows"
+            : $"none is needed. To delete such rows, run 'millrace pipeline verify {Pipeline} --repair'");
+
+    private Finding Deleted(long count)
+    {
+        var saved = _saved >= count ? $"Topic {Topic} has a copy"
+            : _refusal is not null ? $"Only {_saved} could be saved in topic {Topic}: {_refusal}"
+            : $"Topic {Topic} has {_saved} of them, because it takes {MaxMebibytes} MiB of a table and 1 MB of a row";
+        return new Finding("rows_deleted",
+            $"the copy of {table.FullName} has deleted {Rows(count)} that only the target had. {saved}",
+            $"none is needed. If you need such a row, read it from the topic within {RetentionDays} days");
+    }
+}
