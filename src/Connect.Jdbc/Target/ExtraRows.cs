@@ -8,7 +8,6 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
-using Loss = Millrace.Pipelines.Targets.Loss;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -46,7 +45,7 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
         if (AreKept || Count == 0)
             return [];
         if (order.DroppedPartitionOf(FullName) is { } partition && !database.Settings.AppliesDrops
-            && context.Deletions.Decide(Loss.DroppedPartition) == Verdict.Ask)
+            && context.Deletions.Defaults.StopsAtDroppedPartition)
             throw _log.AskAbout(partition, Count);
         var columns = (await database.DescribeAsync(name, cancellation))?.Columns.Where(IsShown).ToList() ?? [];
         foreach (var rows in filled.TakeWhile(_ => columns.Count > 0 && _log.FreeBytes > 0))

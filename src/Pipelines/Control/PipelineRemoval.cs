@@ -52,7 +52,7 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             if (pipeline is not null)
                 await DeleteSinkAsync(pipeline, capture);
             await topics.DeleteAsync(
-                await topics.OwnAsync(schemas, written, CancellationToken.None), CancellationToken.None);
+                await topics.OwnAsync(schemas, written, Warnings, CancellationToken.None), CancellationToken.None);
         }
         finally
         {

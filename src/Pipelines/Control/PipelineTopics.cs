@@ -1,8 +1,10 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Sources;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Protocol;
@@ -39,13 +41,24 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     /// <summary>The topics that the source has written. Those of applications may have its prefix too.</summary>
     /// <param name="schemas">The names that follow the prefix in the topics of its tables.</param>
     /// <param name="written">The topics that its connector reports.</param>
-    public async Task<List<string>> OwnAsync(
-        IEnumerable<string> schemas, IReadOnlyList<string> written, CancellationToken cancellation)
+    /// <param name="warnings">Gets a line for each other topic that is named like a table's.</param>
+    public async Task<List<string>> OwnAsync(IEnumerable<string> schemas, IReadOnlyList<string> written,
+        List<string> warnings, CancellationToken cancellation)
     {
         var starts = schemas.Select(schema => TopicCharacters.Sanitised($"{_prefix}{schema}.")).ToList();
-        return (await NamesAsync(cancellation)).FindAll(topic => IsInternal(topic) || written.Contains(topic)
-            || topic[_prefix.Length..] is "transaction" or "message"
-            || starts.Exists(start => topic.StartsWith(start, StringComparison.Ordinal)));
+        var all = await NamesAsync(cancellation);
+        var own = all.FindAll(
+            it => IsInternal(it) || written.Contains(it) || it[_prefix.Length..] is "transaction" or "message");
+        var alike = all.Except(own).Where(it => starts.Exists(start => it.StartsWith(start, StringComparison.Ordinal)));
+        foreach (var topic in alike.ToList())
+        {
+            if (await HasOthersRecordsAsync(topic, cancellation))
+                warnings.Add($"topic {topic} stays, because it does not begin with the events of a table of its name. "
+                    + $"To remove it, run 'millrace topic delete {topic}'");
+            else
+                own.Add(topic);
+        }
+        return own;
     }
 
     public async Task DeleteAsync(List<string> names, CancellationToken cancellation)
@@ -60,6 +73,22 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     }
 
     public void Dispose() => _router.Dispose();
+
+    /// <summary>Judges by the first record that has a value.</summary>
+    private async Task<bool> HasOthersRecordsAsync(string topic, CancellationToken cancellation)
+    {
+        using var fetches = new PartitionFetches(_router, IsolationLevel.ReadUncommitted);
+        fetches.Add(topic, await _router.RangesAsync(topic, cancellation) ?? []);
+        while (await fetches.NextAsync(cancellation) is { } fetched)
+        {
+            if (fetched.SelectMany(data => data.Records).FirstOrDefault(it => !it.ValueBytes.IsNull) is not { } first)
+                continue;
+            var change = ChangeEvent.Parse(first.Value);
+            return change.Source("name") != source[CaptureProperties.TopicPrefix]
+                || change.Table is not var (schema, table) || new TopicNaming(source).TopicOf(schema, table) != topic;
+        }
+        return false;
+    }
 
     /// <summary>A capture that began without a journal keeps its position in a topic that others share.</summary>
     private bool IsInternal(string topic)

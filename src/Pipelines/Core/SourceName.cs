@@ -5,5 +5,7 @@ namespace Millrace.Pipelines.Core;
 /// <param name="Identity">The same under any address; null if it is not known.</param>
 internal sealed record SourceName(string Address, string? Identity)
 {
-    public string Database() => Address.Split('/')[^1];
+    /// <summary>Whether the product and the database's name are the same.</summary>
+    public bool IsNamedLike(SourceName other) =>
+        Address.Split(':')[0] == other.Address.Split(':')[0] && Address.Split('/')[^1] == other.Address.Split('/')[^1];
 }

@@ -135,8 +135,10 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
-            KeepsExtraRows = table => _parts.Deletions.Decide(Removal.ExtraRows) != Verdict.Delete
-                || _parts.Kept?.Of(table)?.HasRows == true,
+            KeepsExtraRows = table => kept.Includes(table) || _parts.Kept?.Of(table)?.HasRows == true,
+            Archives = kept.Archives,
+            DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
+            AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
         };
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.
@@ -238,8 +240,8 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             _progress.Index(table);
         kept.Finish();
         await copy.FinishAsync(cancellation);
-        if (_parts.Kept is { } kept)
-            await kept.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);
+        if (_parts.Kept is { } dropped)
+            await dropped.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);
         if (cursor.State.Revision != revision)
             return;
         _progress.Forget(finding => finding.Name == PipelineReports.Differs);

@@ -28,8 +28,9 @@ internal sealed class KeptTables
         IAsyncEnumerable<List<JournalEntry>> between)
     {
         var (parts, rule) = (cursor.Parts, cursor.Parts.Deletions);
-        var keepsAll = rule.Decide(Loss.ExtraRows) != Verdict.Delete;
-        Archives = [.. plan.Names.Where(name => keepsAll || parts.SnapshotLimitOf(name) is not null)];
+        var keepsAll = rule.Decide(Removal.ExtraRows) != Verdict.Delete;
+        Archives = [.. plan.Names.Where(
+            name => keepsAll || parts.SnapshotLimitOf(name) is not null || parts.Kept?.Of(name)?.HasRows == true)];
         Replayed = [.. Archives.Intersect(plan.NamesWhere(it => it is { Phase: TablePhase.Stale, WasComplete: true }))];
         if (parts.Target.ComparesRows || !rule.Defaults.CopyDeletesExtraRows)
             Replayed.UnionWith(tables.Where(TellsUsersRows).Select(table => table.Table.Names.FullName));

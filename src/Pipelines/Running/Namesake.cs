@@ -32,7 +32,7 @@ internal sealed class Namesake(string pipeline, SourceName own, ICopySource sour
     private async Task<bool> HasSameNameAsync(TargetState state, CancellationToken cancellation)
     {
         if (state.Source is { } stored)
-            return stored.Database() == own.Database();
+            return stored.IsNamedLike(own);
         var schemas = state.NamesOf(_ => true).Select(table => table.Schema).ToHashSet();
         await using var view = await source.OpenViewAsync(readers: 0, cancellation);
         return schemas.Count == 0 || schemas.Overlaps(view.Tables.Select(table => table.Names.Schema));
