@@ -45,7 +45,7 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         Assert.Contains("public.log has deleted 1 row", printed);
         Assert.Equal(["2", "3"], await pipeline.Target.LinesAsync(Ids));
         Assert.Equal(["NULL|NULL", "a|NULL", "a|NULL", "b|1"], await pipeline.Target.LinesAsync("SELECT * FROM log"));
-        var saved = await KafkaAsync("consume", $"{_name}-millrace-removed", "--from", "start", "--until", "end");
+        var saved = await KafkaAsync("consume", $"{_name}-millrace-removed", "--exit");
         Assert.Contains("mine", saved);
         Assert.Contains("seen", saved);
         Assert.DoesNotContain("secret", saved);
