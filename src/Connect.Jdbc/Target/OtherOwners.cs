@@ -71,8 +71,10 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
     {
         if (!_owners.TryGetValue(KeyOf(table), out var owner))
             return null;
-        var name = $"{table.Schema}.{table.Name}";
-        var rename = $"--rename {NameList.Argument($"{name}={sink.Name.Replace('-', '_')}_{table.Name}")}";
+        const int MaxNameLength = 63;
+        var ownName = $"{sink.Name}_{table.Name}".Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_');
+        var rename = $"--rename {NameList.Argument($"{table.Schema}.{table.Name}")}="
+            + string.Concat(ownName.Take(MaxNameLength));
         return new Finding("table_owned",
             $"the target's table {_names.NameOf(table)} belongs to pipeline {owner.Pipeline}"
                 + (owner.Source is { Length: > 0 } ? $", which copies {owner.Source}" : ""),

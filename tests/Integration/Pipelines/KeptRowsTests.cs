@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.MySql.Binlog;
@@ -218,8 +219,11 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
     private async Task<string> KafkaAsync(params string[] arguments) =>
         await RunAsync(0, [.. arguments, "--bootstrap", (await servers.MillraceAsync()).Bootstrap]);
 
-    private async Task RunFixAsync(string status) =>
-        await (await servers.MillraceAsync()).RunAsync(0, Fix().Match(status).Groups[1].Value.Split(' '));
+    private async Task RunFixAsync(string status)
+    {
+        var command = Fix().Match($"{JsonNode.Parse(status)!["problem"]}").Groups[1].Value;
+        await (await servers.MillraceAsync()).RunAsync(0, command.Split(' '));
+    }
 
     private async Task UntilAsync(TestPipeline pipeline, string query, params string[] rows)
     {
