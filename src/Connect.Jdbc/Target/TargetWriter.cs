@@ -231,13 +231,6 @@ internal sealed class TargetWriter
             migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
         await _rows.FlushAsync(cancellation);
         var name = NameOf(table);
-        var rebuildsTable = !Database.Settings.TakesKeyless && (migration.ChangesKey || migration.ReplacesKeys);
-        if (rebuildsTable && Context.Deletions.SkipsDeletes)
-            throw new TableRefusedException(table.FullName, $"the new key of {table.FullName} is left to a copy")
-            {
-                IsOfMigration = true,
-                CopyReason = "its key has changed",
-            };
         if (!Database.HasTransactionalDdl)
             await PrepareImplicitCommitAsync(name, migration, cancellation);
         var suspension = new Suspension(Database, [name]);

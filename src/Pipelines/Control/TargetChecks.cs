@@ -85,9 +85,11 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             var name = records.RoutedTopicOf(table.Names);
             try
             {
-                if (await reader.HasRowsAsync(name, cancellation))
-                    found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
-                        "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));
+                if (!await reader.HasRowsAsync(name, cancellation))
+                    continue;
+                var size = await reader.CountAsync(name, cancellation) is > 0 and var count ? $" ({count} in all)" : "";
+                found.Add(new Finding("target_not_empty", $"the target's table {name} has rows{size}",
+                    "give --adopt to replace them, empty or drop the table, or leave it out with --exclude"));
             }
             catch (Exception refusal)
                 when (refusal is SinkUnavailableException or ConnectorException && PlainNameOf(name) != name)
