@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
@@ -16,7 +17,7 @@ namespace Millrace.Pipelines.Control;
 /// </summary>
 public sealed class PipelineControl(IConnectors connectors)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50), PauseTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Names a SQL object that reads a source connector's topics; null in a process without SQL.</summary>
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
@@ -68,8 +69,15 @@ public sealed class PipelineControl(IConnectors connectors)
     }
 
     /// <summary>The capture continues, so that the source need not retain its log.</summary>
-    public async Task PauseAsync(string name) =>
+    public async Task PauseAsync(string name)
+    {
         PipelineException.ThrowIf(await connectors.TargetAsync(Status(name).Name, TargetState.Paused));
+
+        // The topics' copy notices the pause by itself, and continues only if another reader needs it.
+        var waiting = Stopwatch.StartNew();
+        while (new PipelineStates(connectors).ReportsOf(name).Capture.IsCopying && waiting.Elapsed < PauseTimeout)
+            await Task.Delay(Interval);
+    }
 
     /// <summary>Also repeats what has failed.</summary>
     public async Task ResumeAsync(string name)

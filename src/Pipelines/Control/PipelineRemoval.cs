@@ -88,6 +88,8 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     {
         var sink = await ConfigOrNullAsync(pipeline);
         PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false));
+        if (sink is not null)
+            await PipelineGroup.DeleteAsync(sink, connectors.BootstrapServers);
         using var timeout = new CancellationTokenSource(TargetTimeout);
         try
         {

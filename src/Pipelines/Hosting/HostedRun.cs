@@ -33,6 +33,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     public RunProgress Progress { get; } =
         new(TimeProvider.System, LogOf(output, name)) { Redact = output.Redact };
 
+    public CopyPause Pause { get; } = new(new PauseWatch(host, name, capture).IsPaused, TimeProvider.System);
+
     /// <summary>Set if the target is the tables of a source in SQL, which has no connector.</summary>
     public SqlReader? Sql { get; init; }
 
@@ -51,6 +53,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     {
         policy = policy with
         {
+            Pause = Pause,
             Capture = () => host.Connectors.Properties(capture) ?? new Dictionary<string, string>(),
         };
         var run = new TargetRun(async token =>

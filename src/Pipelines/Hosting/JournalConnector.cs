@@ -39,12 +39,15 @@ internal sealed class JournalConnector(
             var reached = target?.Reached; // Read first, so that a copy that is due there is in the report.
             var topics = _topics is null ? null
                 : _topics.Progress.Summary with { Tables = [], History = [], Position = reached };
-            var report = new CaptureReport(status.State == ConnectorState.Streaming, _activeAtMs, topics);
+            var report = new CaptureReport(status.State == ConnectorState.Streaming, _activeAtMs, topics)
+            {
+                IsCopying = _topics?.Pause.IsReading == true || status.Snapshot.Length > 0,
+            };
             status = status with { Detail = StoredJson.Write(report) };
             if (_topics is null || topics is null || status.State == ConnectorState.Stopped)
                 return status;
             var isCurrent = topics.Phase == RunPhase.Following && _topics.Repairs().All(it => it.Id <= topics.RepairId);
-            var copied = isCurrent ? []
+            var copied = isCurrent || _topics.Pause.IsWaiting ? []
                 : _topics.Progress.Report.Tables.Where(it => it.State != PipelineStatus.Following).ToList();
             var rows = copied.Sum(it => it.CopiedRows ?? 0);
             return status with
@@ -75,6 +78,11 @@ internal sealed class JournalConnector(
 
     private IEnumerable<Finding> FindingsOf(RunReport topics)
     {
+        if (_topics?.Pause.IsWaiting == true)
+            yield return new Finding("topics_copy_paused",
+                "the tables' topics get new changes, but may lack rows while their copy is paused",
+                "resume the pipeline")
+            { Severity = Severity.Hint };
         if (topics.Phase == RunPhase.Failed)
             yield return new Finding("topics_stopped", $"the tables' topics are not written: {topics.Problem}",
                 $"remove the cause, and run 'millrace connector restart {config.Name}'")

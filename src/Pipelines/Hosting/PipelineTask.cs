@@ -70,7 +70,9 @@ internal sealed class PipelineTask : IConnectorTask
             if (progress.Summary is not { Phase: RunPhase.Following } before
                 || progress.NowMs - before.VerifiedAtMs < interval.TotalMilliseconds)
                 continue;
-            var finding = await VerifyAsync(cancellation);
+            Finding? finding = null;
+            if (!await _run.Pause.TryReadAsync(async token => finding = await VerifyAsync(token), cancellation))
+                continue;
 
             // A target that has stood still or was copied meanwhile can differ for that reason.
             var after = progress.Summary;

@@ -83,6 +83,8 @@ internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairReque
 
     public Brake? Brake { get; init; }
 
+    public CopyPause? Pause { get; init; }
+
     /// <inheritdoc cref="PipelineSettings.Adopts"/>
     public bool Adopts { get; init; }
 

@@ -32,7 +32,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             var cursor = await new SessionStart(parts, policy, progress) { IsFirst = !_hasStarted }
                 .RunAsync(Interlocked.Exchange(ref _refused, null), cancellation);
             _hasStarted = true;
-            while (await CopyAsync(cursor, cancellation))
+            while (await CopyUnlessPausedAsync(cursor, cancellation))
                 await FollowAsync(cursor, cancellation);
         }
         catch (JournalLostException lost) when (_hasStaged)
@@ -72,6 +72,18 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             if (cursor.Position != start)
                 (_hasStaged, _lostCopies) = (false, 0);
         }
+    }
+
+    /// <inheritdoc cref="CopyAsync"/>
+    private async Task<bool> CopyUnlessPausedAsync(TargetCursor cursor, CancellationToken cancellation)
+    {
+        if (policy.Pause is not { } pause || !cursor.State.NeedsCopy)
+            return await CopyAsync(cursor, cancellation);
+        await pause.AwaitEndAsync(cursor, cancellation);
+        var isCopied = false;
+        if (!await pause.TryReadAsync(async token => isCopied = await CopyAsync(cursor, token), cancellation))
+            _hasStaged = false;
+        return isCopied;
     }
 
     /// <summary>Returns false if the copy needs a new session.</summary>

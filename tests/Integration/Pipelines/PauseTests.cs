@@ -1,0 +1,149 @@
+using Confluent.Kafka;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Migrations;
+using Millrace.Integration.Restoring;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>What a pause leaves running, as PostgreSQL and librdkafka see it.</summary>
+public sealed class PauseTests(PipelineServers servers) : IClassFixture<PipelineServers>, IAsyncLifetime
+{
+    private const int Rows = 20_000;
+
+    private readonly string _name = "p" + Guid.NewGuid().ToString("N")[..8];
+    private PrivatePostgres _postgres = null!;
+    private MillraceServer _server = null!;
+    private TestPipeline _pipeline = null!;
+
+    private string Topic => $"{_name}.public.t";
+
+    public async ValueTask InitializeAsync()
+    {
+        (_postgres, _server) = (await servers.PostgresAsync(), await servers.MillraceAsync());
+        await _postgres.SqlAsync("postgres", $"CREATE ROLE {_name} LOGIN REPLICATION");
+        _pipeline = await NewAsync(_name, await DatabaseAsync(_name));
+        await _pipeline.Source.RunAsync($"SET ROLE {_name}; CREATE TABLE t (id int PRIMARY KEY); "
+            + $"INSERT INTO t SELECT generate_series(1, {Rows}); RESET ROLE");
+    }
+
+    public ValueTask DisposeAsync() => _pipeline?.DisposeAsync() ?? default;
+
+    [Fact]
+    public async Task NoCopyRunsUntilTheResumeAndTheTopicsStillGetChanges()
+    {
+        await BeginSlowCopyAsync(_pipeline, _name);
+        await UntilCopiesAsync(2);
+        Assert.DoesNotContain("warning", await _pipeline.CommandAsync(0, "pause"));
+        await UntilCopiesAsync(0);
+
+        await _server.Kill();
+        await _server.StartAgain();
+        await _pipeline.Source.RunAsync("INSERT INTO t VALUES (-1)");
+        await _pipeline.UntilStatusAsync("their copy is paused");
+        using var admin = new AdminClientBuilder(new ClientConfig { BootstrapServers = _server.Bootstrap }).Build();
+        var timeout = TimeSpan.FromMinutes(1);
+        await Poll.Until(
+            () => admin.GetMetadata(timeout).Topics.Exists(it => it.Topic == Topic)
+                && Keys().Exists(key => key.Contains(":-1}", StringComparison.Ordinal)), () => _server.Errors);
+        await UntilCopiesAsync(0);
+
+        await _pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+        await _pipeline.CommandAsync(0, "resume");
+        await _pipeline.UntilEqualAsync();
+        await _pipeline.CommandAsync(0, "resync");
+        await _pipeline.UntilEqualAsync();
+        Assert.Equal(Rows + 1, Keys().Count);
+
+        using var member = Librdkafka.Consumer(_server.Bootstrap, $"connect-{_name}");
+        var partition = new TopicPartition(Topic, 0);
+        await Poll.Until(
+            () => member.Committed([partition], timeout)[0].Offset
+                == member.QueryWatermarkOffsets(partition, timeout).High, () => "the group has a lag");
+        await _pipeline.CommandAsync(0, "delete");
+        Assert.DoesNotContain(admin.ListGroups(timeout), it => it.Group == $"connect-{_name}");
+    }
+
+    [Fact]
+    public async Task TheTopicsOfASharedCaptureAreCopiedWhileOnePipelineRuns()
+    {
+        await using var other = await NewAsync($"{_name}b", _pipeline.Source);
+        await BeginSlowCopyAsync(_pipeline, _name);
+        await BeginSlowCopyAsync(other, $"{_name}b");
+        await UntilCopiesAsync(3);
+
+        Assert.Contains($"'millrace connector pause {_name}-source'", await _pipeline.CommandAsync(0, "pause"));
+        await UntilCopiesAsync(2);
+        await _server.RunAsync(0, "connector", "pause", $"{_name}-source");
+        await UntilCopiesAsync(0);
+
+        await other.CommandAsync(0, "resume");
+        await UntilCopiesAsync(2);
+        await other.CommandAsync(0, "pause");
+        await UntilCopiesAsync(0);
+    }
+
+    [Fact]
+    public async Task AComparisonInTheBackgroundEnds()
+    {
+        await _pipeline.ReplicateAsync("--verify-every", "1s", "--no-topics");
+        await using var migration = await _postgres.HoldAsync(_name, "BEGIN; LOCK t");
+        await UntilSessionsAsync("count(*) > 0", "wait_event_type = 'Lock'");
+        await _pipeline.CommandAsync(0, "pause");
+        await UntilCopiesAsync(0);
+    }
+
+    [Fact]
+    public async Task APlainConnectorsSnapshotEndsAlsoWhileItsQuerySendsNothing()
+    {
+        var properties = new Dictionary<string, string>(_pipeline.Source.CaptureProperties())
+        {
+            ["topic.prefix"] = _name,
+            ["database.user"] = _name,
+            ["publication.autocreate.mode"] = "filtered",
+            ["snapshot.select.statement.overrides"] = "public.t",
+            ["snapshot.select.statement.overrides.public.t"] = "SELECT * FROM t WHERE pg_sleep(999) IS NOT NULL",
+        };
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/config", properties);
+        await UntilSessionsAsync("count(*) > 0", "wait_event = 'PgSleep'");
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/pause");
+        await UntilCopiesAsync(0);
+        await _pipeline.SendAsync(HttpMethod.Delete, $"connectors/{_name}?purge=true");
+    }
+
+    private static Task<string> BeginSlowCopyAsync(TestPipeline pipeline, string name) => pipeline.SendAsync(
+        HttpMethod.Post, "pipelines",
+        new { name, source = pipeline.SourceUrl, target = pipeline.TargetUrl, max_copy_rate = 100, jobs = 1 });
+
+    private List<string> Keys() => Librdkafka.Read(_server.Bootstrap, Topic).ConvertAll(it => it.Message.Key);
+
+    /// <summary>Each copy has one session that reads the table.</summary>
+    private Task UntilCopiesAsync(int count) => UntilSessionsAsync(
+        $"count(*) = {count}", count == 0 ? "backend_xmin IS NOT NULL" : "query LIKE '%COPY %'");
+
+    private async Task UntilSessionsAsync(string goal, string filter)
+    {
+        var (sessions, seen) = ($"FROM pg_stat_activity WHERE datname = '{_name}' AND usename = '{_name}'", "");
+        await Poll.Until(async () =>
+        {
+            seen = string.Join('\n', await _pipeline.Source.LinesAsync(
+                $"SELECT application_name, state, backend_xmin::text, left(query, 99) {sessions}"));
+            return await _postgres.ScalarAsync<bool>("postgres", $"SELECT {goal} {sessions} AND {filter}");
+        }, () => $"{goal} where {filter}:\n{seen}\n{_server.Errors}");
+    }
+
+    private async Task<TestDatabase> DatabaseAsync(string name)
+    {
+        var database = await TestDatabase.CreateAsync(_postgres, name);
+        await database.RunAsync($"ALTER DATABASE {name} OWNER TO {_name}");
+        return database;
+    }
+
+    private async Task<TestPipeline> NewAsync(string name, TestDatabase source)
+    {
+        var target = await DatabaseAsync($"{name}_copy");
+        return new TestPipeline(_server, name, source, target) { SourceUrl = UrlOf(source), TargetUrl = UrlOf(target) };
+
+        string UrlOf(TestDatabase database) => database.Url.Replace("postgres@", $"{_name}@", StringComparison.Ordinal);
+    }
+}
