@@ -127,7 +127,7 @@ internal sealed record TargetState
     {
         var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
-        var ordered = Order(tables, reason, keepsRows && !request.OverwritesTarget);
+        var ordered = Order(tables, reason, (keepsRows || request.KeepsRows) && !request.OverwritesTarget);
 
         // A repair of all tables is no consent to replace rows that the pipeline has not written.
         var overwrites = isOwn && request.OverwritesTarget;

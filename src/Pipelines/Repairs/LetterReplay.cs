@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using Millrace.Client.Routing;
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Status;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Pipelines.Repairs;
 
@@ -20,6 +22,8 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
     private static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(25);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
+    private bool _hasRemovals;
+
     private PipelineReports Reports => new PipelineStates(connectors).ReportsOf(sink.Name);
 
     /// <param name="owner">Stores the request.</param>
@@ -32,6 +36,8 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
         await foreach (var stored in PendingAsync(log, cancellation))
         {
             count++;
+            _hasRemovals |= stored.Letter.Value is not { } value
+                || ChangeEvent.Parse(value).Operation is ChangeOperation.Delete or ChangeOperation.Truncate;
             origins.Add(stored.Letter.Topic);
             lastLetters[stored.Letter.DeadLetterPartition] = stored;
         }
@@ -66,8 +72,12 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
             : (await state.ReportOfAsync(sink.Name, cancellation))?.Tables ?? [];
         var tables = known.Where(it => it.Topic is not null && origins.Contains(it.Topic)).ToList();
         var mayBeRenamed = tables.Count < origins.Count;
-        await PipelineRepairs.RequestOfCaptureAsync(owner, capture.Name, capture.Name,
-            mayBeRenamed ? null : tables.ConvertAll(it => it.Name), overwritesTarget: false);
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        var request = new RepairRequest(nowMs, capture.Name, mayBeRenamed ? null : tables.ConvertAll(it => it.Name))
+        {
+            KeepsRows = !_hasRemovals,
+        };
+        await PipelineRepairs.AppendAsync(owner, capture.Name, RepairRequest.Encode([request]));
         return RepairRequest.AllOf((await owner.ConfigAsync(capture.Name, cancellation)).Given)[^1].Id;
     }
 

@@ -51,7 +51,7 @@ internal static class PipelineRepairs
             PipelineException.ThrowIf(await connectors.RestartAsync(capture));
     }
 
-    private static async Task AppendAsync(IConnectors connectors, string capture, string request)
+    public static async Task AppendAsync(IConnectors connectors, string capture, string request)
     {
         var change = new Dictionary<string, string?> { [JournalProperties.Repairs.Name] = request };
         PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));

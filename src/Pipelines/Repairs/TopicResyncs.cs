@@ -15,7 +15,7 @@ internal static class TopicResyncs
         foreach (var capture in states.Where(it => it.Reached is not null))
         {
             if (connectors.Properties(capture.Name) is not { } properties
-                || RepairRequest.AllOf(properties).FindAll(it => !it.IsOfRestore) is not [_, ..] requests)
+                || RepairRequest.AllOf(properties).FindAll(it => it.IsResync) is not [_, ..] requests)
                 continue;
             var finished = CaptureReport.Of(capture).Topics?.RepairId;
             var pipelines = states.Where(it =>
