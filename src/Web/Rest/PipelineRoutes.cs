@@ -30,14 +30,15 @@ internal static partial class PipelineRoutes
     public static void Map(IEndpointRouteBuilder routes, IConnectors connectors, WorkerInfo worker)
     {
         var control = new PipelineControl(connectors) { SqlReaderOf = worker.SqlReaderOf };
-        routes.MapRead("/pipelines", () => Json(new PipelineStates(connectors).All()));
+        PipelineStatus Shown(PipelineStatus status) => status.For(connectors.Plugins.Context.Compatibility);
+        routes.MapRead("/pipelines", () => Json(new PipelineStates(connectors).All().ConvertAll(Shown)));
         routes.MapPost("/pipelines", (HttpRequest request) =>
             WithObjectAsync(request, body => GuardAsync(() => DefineAsync(control, name: null, body, request))));
         routes.MapPatch("/pipelines/{name}", (string name, HttpRequest request) =>
             WithObjectAsync(request, body => GuardAsync(() => DefineAsync(control, name, body, request))));
         routes.MapRead("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
             GuardAsync(async () =>
-                Json(Flag(request, "wait") ? await control.CatchUpAsync(name, aborted) : control.Status(name))));
+                Json(Shown(Flag(request, "wait") ? await control.CatchUpAsync(name, aborted) : control.Status(name)))));
         routes.MapPut("/pipelines/{name}/pause", (string name) => ChangeAsync(() => control.PauseAsync(name)));
         routes.MapPut("/pipelines/{name}/resume", (string name) => ChangeAsync(() => control.ResumeAsync(name)));
         routes.MapPost("/pipelines/{name}/resync", (string name, HttpRequest request) =>

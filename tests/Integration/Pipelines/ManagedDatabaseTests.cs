@@ -129,7 +129,7 @@ public sealed class ManagedDatabaseTests(PipelineServers servers) : IClassFixtur
             await server.RunAsync(2, "replicate", pipeline.SourceUrl, pipeline.TargetUrl));
         Assert.Matches("use the target.*requests a password",
             await server.RunAsync(2, "replicate", $"{socket} dbname=filed", pipeline.TargetUrl));
-        Assert.Contains("TLS", await ReplicateAsync(2, "PGSSLMODE=verify-full"));
+        Assert.Matches("(?s)TLS.*PGSSLMODE", await ReplicateAsync(2, "PGSSLMODE=verify-full"));
         await ReplicateAsync(0, "PGREQUIREAUTH=scram-sha-256,none");
 
         Assert.Equal(["1"], await pipeline.Target.LinesAsync("TABLE t"));

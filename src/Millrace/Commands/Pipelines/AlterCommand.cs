@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
 
@@ -56,8 +55,8 @@ internal sealed class AlterCommand
         });
         return _server.RunOnExistingAsync(result, request, async call =>
         {
-            var plan = await call.SendAsync<PipelinePlan>(
-                HttpMethod.Patch, $"{PipelineCall.PathOf(name)}?dry_run={isDryRun}", BodyOf(request));
+            var plan = await new DefinitionRequest(request)
+                .SendAsync(call, HttpMethod.Patch, $"{PipelineCall.PathOf(name)}?dry_run={isDryRun}");
             var code = PipelineText.Show(call.Answer, plan, isDryRun);
             return isDryRun ? code : await call.FinishAsync(name);
         });

@@ -7,9 +7,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Records;
 using Millrace.Configuration;
 using Millrace.Connect;
-using Millrace.Connect.Addresses;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Products;
 
 namespace Millrace.Commands.Pipelines;
 
@@ -164,13 +162,7 @@ internal sealed partial class DefinitionOptions
         try
         {
             request.Check();
-            request = request with
-            {
-                Source = Completed(ConnectionString.Source, request.Source, request.SourcePassword),
-                Target = Completed(ConnectionString.Target, request.Target, request.TargetPassword),
-            };
-            _ = request.Source is null ? null : DatabaseUrl.OfSource(Plugins.All, request.Source);
-            _ = request.Target is null ? null : DatabaseUrl.OfTarget(Plugins.All, request.Target);
+            new DefinitionRequest(request).Check();
             return request;
         }
         catch (ConnectorException wrong)
@@ -184,18 +176,9 @@ internal sealed partial class DefinitionOptions
     /// <summary>Adds what the user's variables and files say, because a server reads none of its own.</summary>
     public static string? Completed(string role, string? url, string? password = null)
     {
-        var defaults = new LibpqDefaults(Terminal.Variable, line => Console.Error.WriteLine($"warning: {line}"))
-        {
-            HasPassword = password is not null,
-        };
-        try
-        {
-            return url is null ? null : ConnectionString.Read(role, url, defaults)?.Url ?? url;
-        }
-        catch (ConnectorException wrong)
-        {
-            throw new UsageException(wrong.Message);
-        }
+        var given = new GivenUrl(role, url, password is not null, EnvironmentSettings.CommandCompatibility());
+        given.PrintNotes();
+        return given.Url;
     }
 
     private static long BytesOf(string size) => ByteSize.TryParse(size, out var bytes) ? bytes

@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Server;
+using Millrace.Configuration;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Verifying;
 
@@ -21,6 +23,9 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     private readonly long _startedAt = Stopwatch.GetTimestamp();
 
     public Answer Answer => Rest.Answer;
+
+    /// <summary>It has the server's setting only after the first response.</summary>
+    public Compatibility Compatibility => EnvironmentSettings.CommandCompatibility(Rest.ServerCompatibility);
 
     public static string PathOf(string pipeline) => "pipelines/" + RestCall.PathOf(pipeline).Split('/')[1];
 
@@ -72,14 +77,24 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
         if (status.State == PipelineStatus.Following && status.History is [.., { Kind: "failure" }])
             status = await StatusAsync(name, waits: true);
         var idle = $"nothing runs in {Data}. To continue, run the command millrace replicate again";
+        var keepsState = status.State == PipelineStatus.Failed || !Compatibility.StatusNamesCopiesAndStops;
         return status with
         {
-            State = status.State == PipelineStatus.Failed ? status.State : Stopped,
+            State = keepsState ? status.State : Stopped,
             IsHealthy = false,
             Problem = status.Problem is null ? idle : $"{status.Problem}\n{idle}",
             Tables = [.. status.Tables.Select(
                 table => table.State == PipelineTable.SetAside ? table : table with { State = Stopped })],
         };
+    }
+
+    /// <summary>The exit code of a <see cref="LastingStatusAsync"/>.</summary>
+    public int CodeOf(PipelineStatus status)
+    {
+        var needsUser = status.State == PipelineStatus.Failed || status.Tables.Any(table => table.Fix is not null);
+        var isOnlyBehind = !needsUser && (status.State == PipelineStatus.Retrying || Embedded is not null);
+        return status.IsHealthy || (isOnlyBehind && !Compatibility.StatusFailsWhileRetrying)
+            ? ExitCode.Success : ExitCode.Failure;
     }
 
     /// <summary>With --data, waits for the result of a request, and returns the exit code that it gives.</summary>

@@ -36,12 +36,18 @@ internal static class PipelineCommand
         {
             var status = await call.LastingStatusAsync(name);
             call.Answer.Show(status, text => PipelineText.Write(status, text));
-            return status.IsHealthy ? ExitCode.Success : ExitCode.Failure;
+            return call.CodeOf(status);
         });
 
     private static DocumentedCommand Pause() => Named("pause",
-        "Stop writing to the target. The changes wait in the journal.",
-        (call, name) => DidAsync(call, HttpMethod.Put, name, "/pause", "paused"));
+        "Stop writing to the target and reading the source's tables. The changes wait in the journal.",
+        async (call, name) =>
+        {
+            await DidAsync(call, HttpMethod.Put, name, "/pause", "paused");
+            if (await call.StatusAsync(name) is { State: PipelineStatus.Paused, Waiting: { } reason })
+                Console.Error.WriteLine($"warning: {reason}");
+            return ExitCode.Success;
+        });
 
     private static DocumentedCommand Resume() => Named("resume", "Continue after a pause or a failure.",
         async (call, name) =>

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
@@ -68,15 +67,15 @@ internal sealed class ReplicateCommand
     private async Task<int> ReplicateAsync(PipelineCall call, PipelineRequest request)
     {
         var isDryRun = call.Rest.Value(_dryRun);
-        var plan =
-            await call.SendAsync<PipelinePlan>(HttpMethod.Post, $"pipelines?dry_run={isDryRun}", BodyOf(request));
+        var definition = new DefinitionRequest(request);
+        var plan = await definition.SendAsync(call, HttpMethod.Post, $"pipelines?dry_run={isDryRun}");
         var code = PipelineText.Show(call.Answer, plan, isDryRun);
         if (isDryRun)
             return code;
         if (plan.Exists)
             await call.Rest.SendAsync(HttpMethod.Put, $"{PipelineCall.PathOf(plan.Name)}/resume");
         if (call.Embedded is { } embedded)
-            return await FollowAsync(call, embedded, plan.Name, Plugins.All.SourceOf(request.Source ?? ""));
+            return await FollowAsync(call, embedded, plan.Name, Plugins.All.SourceOf(definition.Check() ?? ""));
         Console.Error.WriteLine("The server runs the pipeline, also if you interrupt this command.");
         return await new PipelineProgress(call, plan.Name)
             .UntilCurrentAsync(mayLag: plan.Exists || plan.ContinuesTarget);

@@ -32,7 +32,7 @@ internal static class ResyncOutcome
             while (waiting.Elapsed < Timeout && await timer.WaitForNextTickAsync())
             {
                 var status = await call.StatusAsync(name);
-                if (status.State is PipelineStatus.Following or PipelineStatus.Paused)
+                if (status is { State: PipelineStatus.Following, Snapshot: null } or { State: PipelineStatus.Paused })
                     return status.State == PipelineStatus.Following ? status : null;
             }
         }
