@@ -70,6 +70,8 @@ internal sealed class Rehearsal(Database database)
         if (!_hasAwaitedReports && await database.QueryAsync(OtherClients, cancellation) is [_, ..])
             await Task.Delay(ReportDelay, cancellation);
         _hasAwaitedReports = true;
+
+        // A retry would roll back what the caller has written.
         if (database.IsInTransaction)
             return await CheckAsync();
         for (var attempt = 0; attempt < Attempts; attempt++)

@@ -192,6 +192,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     {
         if (!hasFollowed && (plan.AtView.CopiesAll is null || kept.Replayed.Count > 0))
             await CatchUpAsync(plan, at, cancellation);
+        await cursor.RequireWritableAsync([], cancellation);
         _progress.Await("the target to put the copied rows in place");
         await copy.SwitchAsync(cancellation);
         cursor.State = plan.Switched(hasFollowed ? cursor.State : plan.AtView);

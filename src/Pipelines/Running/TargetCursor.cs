@@ -13,7 +13,6 @@ internal sealed class TargetCursor(
     RunParts parts, RunPolicy policy, RunProgress progress, JournalPosition position, TargetState state)
 {
     private readonly long _beganAtMs = progress.NowMs;
-    private readonly TargetState _first = state;
 
     public RunParts Parts => parts;
 
@@ -100,8 +99,8 @@ internal sealed class TargetCursor(
         });
     }
 
-    /// <summary>Each copy commits its order before it changes a table.</summary>
-    private async ValueTask RequireWritableAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    /// <summary>Guards an activated target. A copy passes here with its order, and again before its switch.</summary>
+    public async ValueTask RequireWritableAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
         if (parts.Cutover is not { } mark)
         {
@@ -112,9 +111,7 @@ internal sealed class TargetCursor(
         if (!State.NeedsCopy && changes.All(change => change.Table is null))
             return;
         progress.Await("the target to show who has written it since the cutover");
-        var replacesRows = State.CopiesAll is not null
-            || State.Due.Any(table => _first.Tables.GetValueOrDefault(table)?.WasComplete == true);
-        if (replacesRows || !await parts.Target.MayWriteWhileActiveAsync(cancellation))
+        if (State.CopiesAll is not null || !await parts.Target.MayWriteWhileActiveAsync(cancellation))
             throw mark.RefusalOf(policy.Pipeline);
         progress.Find(CutoverMark.RehearsalOf(policy.Pipeline));
     }

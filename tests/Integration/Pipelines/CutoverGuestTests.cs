@@ -125,7 +125,8 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
 
         await pipeline.CommandAsync(0, "cutover", "--undo");
         await pipeline.UntilEqualAsync(withDdl: false);
-        Assert.DoesNotContain("stays active", await pipeline.UntilStatusAsync("following"));
+        await pipeline.UntilAsync(status => Task.FromResult(!status.Contains("stays active", StringComparison.Ordinal)),
+            () => "the warning's end");
     }
 
     /// <summary>Roles are shared by a server's databases, so @ stands for this test's prefix.</summary>
