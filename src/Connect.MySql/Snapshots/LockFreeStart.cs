@@ -17,6 +17,7 @@ internal sealed class LockFreeStart(Server server)
     private const int AttemptsPerHalving = 50;
     private const int UnknownCommand = 1047;
     private const int SyntaxError = 1064;
+    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns null if the server has no such pause. MariaDB's position lacks its GTIDs.</summary>
@@ -37,6 +38,7 @@ internal sealed class LockFreeStart(Server server)
             }
             if (attempt % AttemptsPerHalving == 0 || elapsed.Elapsed > Timeout / 2)
                 needed = (needed + 1) / 2;
+            await Task.Delay(Backoff, cancellation);
         }
         return null;
     }

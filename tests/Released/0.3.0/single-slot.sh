@@ -8,7 +8,7 @@ create_orders
 psql shop -qc "SELECT count(pg_create_physical_replication_slot('other' || n))
   FROM generate_series(2, current_setting('max_replication_slots')::int) n" >&2
 
-run timeout "$POLL_SECONDS" millrace replicate "$SHOP" "$COPY" --name shop
+run millrace replicate "$SHOP" "$COPY" --name shop
 show psql copy -Atc "SELECT id, item FROM orders ORDER BY id"
 run millrace consume shop.public.orders --wait --from-beginning --max 3
 members --records value.payload.{after.item,op}

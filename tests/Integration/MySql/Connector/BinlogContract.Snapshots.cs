@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.MySql;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Integration.Capture;
+using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
 
 namespace Millrace.Integration.MySql.Connector;
@@ -211,6 +212,46 @@ public abstract partial class BinlogContract
         }
 
         async Task<string?> FlushesAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_flush'"))[0][1];
+    }
+
+    /// <summary>A commit that waits for a semisynchronous replica is in the binlog, and no query sees it.</summary>
+    [Fact]
+    public async Task CommitInProgressIsAfterTheViewAndNeverRepeatsARowWithoutAKey()
+    {
+        Assert.SkipUnless(HasGtids && _product == "mysql", "only MySQL with GTIDs starts during such a commit");
+        _servers.Require();
+        await using var server =
+            await PrivateMySql.StartWithBinlogAsync(_product, "--plugin-load-add=semisync_source.so");
+        await using var source = await MySqlTestSource.CreateAsync(server);
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        await using var owner = await source.SessionAsync("CREATE TABLE t (n int)",
+            "SET GLOBAL rpl_semi_sync_source_timeout = 600000, GLOBAL rpl_semi_sync_source_enabled = 1",
+            $"SET gtid_next = '{Guid.NewGuid()}:1'");
+        var before = await EndAsync();
+        var insert = source.SqlAsync("INSERT t VALUES (1)");
+        await Poll.Until(async () => await EndAsync() != before, () => "the insert is not in the binlog");
+
+        Assert.Contains("grant LOCK TABLES", (await Assert.ThrowsAsync<TimeoutException>(PositionAsync)).Message);
+        rig.Set("snapshot.locking.mode=none");
+        Assert.Equal(before, await PositionAsync());
+        await source.SqlAsync("SET GLOBAL rpl_semi_sync_source_enabled = 0");
+        await insert;
+        Assert.Equal(await EndAsync(), await PositionAsync());
+
+        // The GTID that a session still owns looks like a commit in progress.
+        await source.SqlAsync($"GRANT LOCK TABLES ON *.* TO {source.Database}");
+        rig.Properties.Remove("snapshot.locking.mode");
+        Assert.Equal(await EndAsync(), await PositionAsync());
+        Assert.Equal("1", (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_unlock_tables'"))[0][1]);
+
+        async Task<string> EndAsync() => string.Join(':', (await source.EndAsync())[..2]);
+
+        async Task<string> PositionAsync()
+        {
+            await using var database = await OpenAsync(source, rig);
+            await using var view = await database.OpenViewAsync(1, null, Cancellation);
+            return $"{view.Position}";
+        }
     }
 
     /// <summary>eventuate-cdc#115: a change arrived from the binlog before a query could see it.</summary>
