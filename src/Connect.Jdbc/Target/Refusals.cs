@@ -76,7 +76,7 @@ internal sealed class Refusals(Database database, bool isCopying)
     private static string? KeyOf(SinkRecord record) => record.Key.Struct is not { Schema.Fields: { } fields } key
         ? record.Key.Text
         : string.Join(", ", fields.Select(field => $"{field.Name}="
-            + (key[field.Name].Verbatim ?? Logical.Text(field.Schema, key[field.Name]))));
+            + (RecordField.VerbatimOf(record, field.Name)?.Verbatim ?? Logical.Text(field.Schema, key[field.Name]))));
 
     private static string? PayloadOf(byte[]? key)
     {
