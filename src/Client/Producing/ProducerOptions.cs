@@ -1,4 +1,5 @@
 using Millrace.Protocol.Records;
+using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Client.Producing;
 
@@ -8,6 +9,8 @@ namespace Millrace.Client.Producing;
 public sealed record ProducerOptions(string TransactionalId, TimeSpan TransactionTimeout)
 {
     public CompressionType Compression { get; init; }
+
+    public int CompressionLevel { get; init; } = Codec.DefaultLevel;
 
     /// <summary>Whether a broker with auto.create.topics.enable may create a topic that is missing.</summary>
     public bool AllowsAutoCreation { get; init; }

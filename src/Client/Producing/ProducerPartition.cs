@@ -94,6 +94,7 @@ internal sealed class ProducerPartition(ProducerTopic topic, int index) : IDispo
                 parts.Add(new RecordBatchBuilder(topic.BatchBytes)
                 {
                     Compression = whole.Compression,
+                    CompressionLevel = whole.CompressionLevel,
                     IsTransactional = true,
                     ProducerId = whole.ProducerId,
                     ProducerEpoch = whole.ProducerEpoch,

@@ -63,7 +63,11 @@ public sealed class TransactionalProducer : IDisposable
             Send([to], waitsForAcks: false, cancellation);
         if (to.Open is not { } batch)
         {
-            to.Open = batch = new RecordBatchBuilder(to.LastBytes) { Compression = _options.Compression };
+            to.Open = batch = new RecordBatchBuilder(to.LastBytes)
+            {
+                Compression = _options.Compression,
+                CompressionLevel = _options.CompressionLevel,
+            };
             _filled.Add(to);
         }
         batch.Append(record with { OffsetDelta = batch.Count });

@@ -1,5 +1,4 @@
 using Millrace.Base.Config;
-using Millrace.Protocol.Records;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Lookup;
 
@@ -33,9 +32,6 @@ internal static class ConverterConfig
     public static bool HasOnlyTransforms(this ConnectorConfig config, params string[] classes) =>
         config[CaptureProperties.Transforms].All(name =>
             classes.Contains(config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim().Split('.')[^1]));
-
-    public static CompressionType Compression(this ConnectorConfig config) =>
-        Enum.Parse<CompressionType>(config[KafkaProperties.CompressionType], ignoreCase: true);
 
     public static IRecordConverter KeyConverter(this ConnectorConfig config) => Converter(config, "key");
 

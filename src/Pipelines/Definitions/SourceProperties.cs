@@ -30,7 +30,7 @@ internal static class SourceProperties
             ["event.profile"] = "exact",
             [CaptureProperties.ErrorsRetryDelayMaxMs.Name] = MaxRetryDelayMs,
             [KafkaProperties.DefaultPartitions] = "1", // A truncate is ordered only within its partition.
-            [KafkaProperties.CompressionType.Name] = "lz4", // Each event repeats its schema.
+            [KafkaProperties.CompressionType.Name] = "gzip", // Each event repeats its schema.
             [CaptureProperties.MaxQueueSizeInBytes] = $"{8 << 20}", // The sink, not this queue, limits the rate.
         };
         if (scheme.HasDefinitions)

@@ -57,7 +57,11 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
 
     private int CompressedSize(ReadRecord record)
     {
-        using var batch = new RecordBatchBuilder(record.Length) { Compression = context.Capture.Compression() };
+        using var batch = new RecordBatchBuilder(record.Length)
+        {
+            Compression = context.Capture.Compression(),
+            CompressionLevel = context.Capture.CompressionLevel(),
+        };
         batch.Append(0, record.Key, record.Value);
         return batch.Build().Length;
     }

@@ -106,7 +106,11 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             table[property.Name] = property;
         IEnumerable<ConfigDefinition> relational = Relational ? CaptureProperties.Relational : [];
         IEnumerable<ConfigDefinition> migrations = HasMigrations ? MigrationProperties.All : [];
-        var common = Shared([.. relational, .. CaptureProperties.Common, .. migrations, .. JournalProperties.All]);
+        var common = Shared(
+        [
+            .. relational, .. CaptureProperties.Common, .. migrations, .. JournalProperties.All,
+            .. TopicCompression.All,
+        ]);
         foreach (var property in common)
             table.TryAdd(property.Name, property);
         return table;

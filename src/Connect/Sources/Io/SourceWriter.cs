@@ -42,6 +42,7 @@ internal sealed class SourceWriter : IDisposable
         _producer = new TransactionalProducer(_router, new ProducerOptions(config.TransactionalId(), timeout)
         {
             Compression = config.Compression(),
+            CompressionLevel = config.CompressionLevel(),
             // Without topic creation of its own, the broker decides, as in Kafka Connect.
             AllowsAutoCreation = !config[KafkaProperties.TopicCreationEnable],
         }, log);
