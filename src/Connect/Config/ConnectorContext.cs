@@ -39,6 +39,9 @@ public sealed record ConnectorContext
 
     public Compatibility Compatibility { get; init; } = Compatibility.Current;
 
+    /// <summary>Whether a topic's view depends on an import that its database has changed. It does no I/O.</summary>
+    public Func<string, bool> HasOutdatedImport { get; init; } = _ => false;
+
     public AllowedHosts Hosts { get; init; } = new("");
 
     public AllowedDirectories Directories { get; init; } = new("");

@@ -18,6 +18,7 @@ internal sealed class SinkConnector(
     SinkPlugin plugin, ConnectorConfig config, string bootstrapServers, Action<Notice> log)
     : IConnector
 {
+    private const string OutdatedImport = "import_outdated";
     private static readonly TimeSpan PreflightInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromHours(1);
     private readonly ClientSettings _cluster = config.Cluster(bootstrapServers, $"connector-{config.Name}");
@@ -79,6 +80,11 @@ internal sealed class SinkConnector(
 
     private static bool IsDoubt(Finding finding) => finding.Name == RestoreNotes.FindingName;
 
+    private static Finding OfOutdatedImport(string topic) => new(OutdatedImport,
+        $"the view of topic {topic} uses an imported definition that its database has changed or dropped, so the "
+        + "target may differ from the database's view", "run IMPORT VIEW again; SHOW QUERIES names the definition")
+    { Severity = Severity.Hint };
+
     private async Task GuardDeadLettersAsync(CancellationToken cancellation)
     {
         if (config.DeadLetterTopic is not { } topic)
@@ -117,6 +123,8 @@ internal sealed class SinkConnector(
         var partitions = await subscription.PartitionsAsync(cancellation);
         if (partitions.Count > 0 && !config[SinkProperties.Topics].Except(partitions.Select(id => id.Topic)).Any())
             Findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight
+        var outdated = partitions.Select(id => id.Topic).Distinct().Where(config.Context.HasOutdatedImport);
+        Findings.Replace(finding => finding.Name == OutdatedImport, outdated.Select(OfOutdatedImport), log);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
         var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);

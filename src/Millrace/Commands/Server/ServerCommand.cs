@@ -266,6 +266,7 @@ internal static class ServerCommand
             IsRefilled = refills.IsCompleteAsync,
             IsBackedUp = settings[TieringConfigs.SystemEnable],
             LogHoldTime = backup is not null && settings[TieringConfigs.TiersNewTopics] ? backup.LogHoldTime : null,
+            HasOutdatedImport = topic => refills.Writers?.Sql.HasOutdatedImport(topic) == true,
             MasterKeys = settings.MasterKeys,
             OwnRegistry = registry.Open,
         };
