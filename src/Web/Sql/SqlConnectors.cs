@@ -17,6 +17,8 @@ namespace Millrace.Web.Sql;
 /// <param name="all">The server's connectors.</param>
 internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : ISqlConnectors
 {
+    private static readonly string[] RelationalKeyModes = ["primary.key.mode", "pk.mode"];
+
     public async Task CreateAsync(string name, IReadOnlyDictionary<string, string> properties) =>
         Check(all.Properties(name) is null
             ? await permitted.PutAsync(name, new Dictionary<string, string>(properties) { ["name"] = name }, null)
@@ -32,7 +34,7 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
             var key = sink.KeyOf(config).BeforeTransforms(config);
             return new SinkKey(key.Property, key.Fields, key.IsFromValue, key.SettingForDeletions)
             {
-                MayExceedKey = key.MayExceedKey,
+                MayExceedKey = RelationalKeyModes.Any(mode => config.All.GetValueOrDefault(mode) == "record_key"),
             };
         }
         catch (ConfigException)
