@@ -44,6 +44,9 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     public async Task RunAsync(string table, TableName name, List<MigrationStep> steps, CancellationToken cancellation)
     {
         await RequireConsentAsync(table, name, steps, cancellation);
+        if (Archives.Contains(table) && steps.Exists(step => step.FallbackNeedsSourceRows)
+            && await database.HasRowsAsync(name, cancellation))
+            steps = steps.ConvertAll(step => step.FallbackNeedsSourceRows ? step with { Fallback = null } : step);
         foreach (var step in steps)
         {
             if (await _runner.TryAsync(step, cancellation) is not { } refusal)

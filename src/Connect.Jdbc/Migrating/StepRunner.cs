@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Migrating;
@@ -13,9 +14,6 @@ namespace Millrace.Connect.Jdbc.Migrating;
 internal sealed class StepRunner(
     Database database, Action<Notice> log, Action<Finding>? found, Action<string>? altered)
 {
-    /// <summary>A stop counts no more rows than these.</summary>
-    private const int MaxCounted = 100_000;
-
     private static readonly string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
         + $"{TextSettings.ForWriting}; SET CONSTRAINTS ALL IMMEDIATE";
 
@@ -69,13 +67,15 @@ internal sealed class StepRunner(
         var quoted = database.Dialect.Quote(name);
         if (steps.Select(IrreplaceableOf).OfType<string>().FirstOrDefault() is { } data
             && await database.HasRowsAsync(name, cancellation))
-            throw Stop(table, $"{await SizeAsync(quoted, cancellation)}a migration of {table} would remove {data}",
+            throw Stop(table, $"{await SizeAsync(name, cancellation)}a migration of {table} would remove {data}",
                 $"save what you need of them, run DELETE FROM {quoted} in the target, and resume");
         if (steps.Find(NeedsConsent) is { } drop)
-            throw Stop(table, await SizeAsync(drop.Table ?? quoted, cancellation)
+            throw Stop(table, await SizeAsync(NameOf(drop), cancellation)
                 + $"a migration of {table} would drop data in the target ({drop.Drops}): {drop.Sql}",
                 "run that statement in the target yourself, and resume. To follow all such migrations, "
                 + Allow("--allow-drops", JdbcProperties.MigrationsDropEnabled.Name));
+
+        TableName NameOf(MigrationStep step) => step.Table is { } other ? TableName.Of(SqlNames.Split(other)) : name;
 
         bool NeedsConsent(MigrationStep step) => step.Drops is not null && Deletions.Decide(
             step.Table is null ? Removal.DroppedDefinition : Removal.DroppedPartition) != Verdict.Delete;
@@ -142,19 +142,13 @@ internal sealed class StepRunner(
         _ => null,
     };
 
-    /// <summary>How a message about a table's data begins. It is empty if the user may not read the rows.</summary>
-    private async Task<string> SizeAsync(string table, CancellationToken cancellation)
+    /// <summary>How a message about a table's data begins. It is empty without rows that the user may read.</summary>
+    private async Task<string> SizeAsync(TableName name, CancellationToken cancellation)
     {
-        var some = database.Settings.Url.Product == Product.SqlServer ? $"TOP {MaxCounted} 1 AS n FROM {table}"
-            : $"1 AS n FROM {table} LIMIT {MaxCounted}";
         try
         {
-            return await database.QueryAsync($"SELECT COUNT(*) FROM (SELECT {some}) counted", cancellation) switch
-            {
-                [["1"]] => $"{table} has 1 row, and ",
-                [[{ } count]] => $"{table} has {(count == $"{MaxCounted}" ? "at least " : "")}{count} rows, and ",
-                _ => "",
-            };
+            return !await database.HasRowsAsync(name, cancellation) ? ""
+                : $"the target's {name} has rows ({await database.CountRowsAsync(name, cancellation)}), and ";
         }
         catch (ConnectorException)
         {
@@ -179,7 +173,7 @@ internal sealed class StepRunner(
         var sql = step.Sql;
         if (await database.TryMigration(AsOne(database, sql), cancellation) is { } refusal)
         {
-            if (step.Fallback is not { } other || other == sql || (step.FallbackNeedsSourceRows && IsArchive)
+            if (step.Fallback is not { } other || other == sql
                 || await database.TryMigration(other, cancellation) is not null)
                 return refusal;
             if (step.IsFallbackReported)

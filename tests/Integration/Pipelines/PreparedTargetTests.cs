@@ -91,7 +91,7 @@ public sealed class PreparedTargetTests(PipelineServers servers, BinlogServers b
         await PrepareAsync(pipeline, "ALTER TABLE t ADD own int DEFAULT 7; "
             + "CREATE VIEW mine AS SELECT id, n FROM t GROUP BY id");
         await pipeline.Source.RunAsync("ALTER TABLE t DROP old; UPDATE t SET n = n");
-        await pipeline.UntilFailedAsync("has 2 rows");
+        await pipeline.UntilFailedAsync("has rows (2 in all)");
         await pipeline.CommandAsync(0, "alter", "--allow-drops");
         await pipeline.CommandAsync(0, "verify");
 
@@ -118,8 +118,10 @@ public sealed class PreparedTargetTests(PipelineServers servers, BinlogServers b
 
         await pipeline.Source.RunAsync("DELETE FROM t WHERE id = 1", "ALTER TABLE t ALTER s TYPE int USING s::int");
 
-        await pipeline.UntilFailedAsync("keeps after their deletes");
-        Assert.Equal(["1|one", "2|2"], await pipeline.Target.LinesAsync("TABLE t"));
+        await pipeline.UntilFailedAsync("empty this one");
+        Assert.Equal(["1|one", "2|2"], await pipeline.Target.LinesAsync("DELETE FROM t RETURNING *"));
+        await pipeline.CommandAsync(0, "resume");
+        await pipeline.UntilEqualAsync();
     }
 
     [Fact]
