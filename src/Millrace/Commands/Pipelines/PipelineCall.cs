@@ -71,7 +71,7 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
             return status;
         using var timer = new PeriodicTimer(Interval);
         while (status.State is not (PipelineStatus.Failed or PipelineStatus.Paused or PipelineStatus.Following)
-            && Stopwatch.GetElapsedTime(_startedAt) < (MayFailAgain(status) ? FailureTimeout : StartTimeout)
+            && Stopwatch.GetElapsedTime(_startedAt) < TimeoutOf(status)
             && await timer.WaitForNextTickAsync(Embedded.Stopped))
             status = await StatusAsync(name);
         if (status.State == PipelineStatus.Following && status.History is [.., { Kind: "failure" }])
@@ -122,6 +122,14 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
 
     [GeneratedRegex(@"[""$`\\]")]
     private static partial Regex Special();
+
+    /// <summary>Where the state is shown in the place of "stopped", a slow start must not pass for a retry.</summary>
+    private TimeSpan TimeoutOf(PipelineStatus status)
+    {
+        var isConnecting = status is { State: PipelineStatus.Retrying, History: not [.., { Kind: "retry" }] };
+        var awaitsState = isConnecting && !Compatibility.StatusNamesCopiesAndStops;
+        return awaitsState || MayFailAgain(status) ? FailureTimeout : StartTimeout;
+    }
 
     /// <summary>Whether the last run has failed, or its history is not read yet, and this one has met no error.
     /// </summary>
