@@ -138,6 +138,7 @@ internal sealed partial class SinkTarget
             await loader.SwapAsync(cancellation);
             await loader.DisposeAsync();
             _writer.Forget(loader.Table.Topic);
+            Rules.Drops.ReportExtraRows(loader.Table.FullName, rows: 0);
             if (!loader.Order.IsFirst)
                 _context.Altered($"replace {PlaceOf(loader.Table)} with {loader.Rows} rows");
         }

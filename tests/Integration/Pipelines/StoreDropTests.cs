@@ -63,7 +63,7 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "alter", "--allow-drops");
         await CommandAsync(0, "verify");
         await RequireAsync(store, "e(id=2 n=5) t(id=1 n=5) t(id=2 n=5)");
-        Assert.DoesNotContain("the target keeps", await CommandAsync(0, "status"));
+        Assert.DoesNotMatch("which the source has dropped|only the target has", await CommandAsync(0, "status"));
         await CommandAsync(0, "delete");
     }
 
