@@ -78,8 +78,8 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         Assert.Equal(await pipeline.Source.LinesAsync("TABLE log"),
             await pipeline.Target.LinesAsync("SELECT * FROM log WHERE line > 'b'"));
 
-        await pipeline.Source.RunAsync("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD k serial PRIMARY KEY; "
-            + "INSERT INTO orders VALUES (6)");
+        await pipeline.Source.RunAsync("ALTER TABLE orders DROP CONSTRAINT orders_pkey, "
+            + "ADD k int NOT NULL DEFAULT (random() * 1e9), ADD PRIMARY KEY (id, k); INSERT INTO orders VALUES (6)");
         var status = await pipeline.UntilFailedAsync("(5 in all)");
         await pipeline.Target.RunAsync("DELETE FROM orders");
         await RunFixAsync(status);
