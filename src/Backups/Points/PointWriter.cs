@@ -1,6 +1,7 @@
 using Millrace.Backups.Owning;
 using Millrace.Backups.Stored;
 using Millrace.Core.Controller;
+using Millrace.Core.Tiering;
 
 namespace Millrace.Backups.Points;
 
@@ -77,8 +78,22 @@ internal sealed class PointWriter(
 
     private async Task<StoreRoot> StoreAsync(StoreRoot before, RestorePoint point, DateTimeOffset time)
     {
+        var repairs = before.Point is { } last && (last.RepairsOlderSinks ?? await IsFromRepairingReleaseAsync(last));
         var stored = await store.WriteAsync(BackupStore.Points, before.Point, point with { Time = time }, time);
-        return await CommitAsync(before, stored with { LeftOut = point.DescribeLeftOut() });
+        var next = stored with { LeftOut = point.DescribeLeftOut(), RepairsOlderSinks = repairs };
+        return await CommitAsync(before, next);
+    }
+
+    private async Task<bool> IsFromRepairingReleaseAsync(BackupObject point)
+    {
+        try
+        {
+            return (await store.ReadAsync<RestorePoint>(point)).IsFromRepairingRelease();
+        }
+        catch (IOException unreadable) when (unreadable is not RemoteStoreException { Error: RemoteError.Unavailable })
+        {
+            return false; // A damaged point must not prevent its successor.
+        }
     }
 
     private async Task<StoreRoot> CommitAsync(StoreRoot before, BackupObject next)

@@ -17,6 +17,9 @@ internal sealed record RestorePoint(Dictionary<string, PointTopic> Topics, Dicti
     /// <summary>When it was taken, for a restore that no root tells. Null in a point of 0.3.0.</summary>
     public DateTimeOffset? Time { get; init; }
 
+    /// <summary>Whether a release after 0.3.0 has stored it.</summary>
+    public bool IsFromRepairingRelease() => Time is not null;
+
     /// <summary>Null for a partition that was not tiered, or did not exist.</summary>
     public PointPartition? Find(Uuid topic, int partition) =>
         Topics.GetValueOrDefault($"{topic}")?.Partitions.ElementAtOrDefault(partition);

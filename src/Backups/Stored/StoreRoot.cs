@@ -56,6 +56,12 @@ internal sealed record BackupObject(string Key, long Number, DateTimeOffset Time
 
     /// <summary>The <see cref="BackupStore.Place"/> of its writer; null in the backups of 0.5.0 and before.</summary>
     public string? Place { get; init; }
+
+    /// <summary>
+    /// For a point: whether its cluster has run release 0.5.0, in which every sink repairs its target after a restore.
+    /// Null in the backups of 0.5.0 and before.
+    /// </summary>
+    public bool? RepairsOlderSinks { get; init; }
 }
 
 /// <summary>What all nodes and all attempts of one restore must agree on.</summary>

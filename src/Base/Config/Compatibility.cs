@@ -30,6 +30,7 @@ public sealed record Compatibility(string Name)
             AppliesPostgresVariables = false,
             RefusesStartWithoutStore = false,
             ShutdownRequiresRestorePoint = false,
+            RepairsRestoredSinks = false,
             SettingDefaults = new Dictionary<string, string>
             {
                 ["remote.log.deleted.retention.ms"] = "0",
@@ -73,6 +74,9 @@ public sealed record Compatibility(string Name)
 
     /// <summary>Whether a shutdown exits with 1 if it cannot store a complete restore point.</summary>
     public bool ShutdownRequiresRestorePoint { get; private init; } = true;
+
+    /// <summary>Whether a sink without restore.repair changes its target after a restore, or only compares.</summary>
+    public bool RepairsRestoredSinks { get; private init; } = true;
 
     /// <summary>The server's settings that have another default than their definition.</summary>
     public IReadOnlyDictionary<string, string> SettingDefaults { get; private init; } =

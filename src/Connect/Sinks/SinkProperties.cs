@@ -49,10 +49,10 @@ public static class SinkProperties
     public static readonly IntSetting VersionEpoch = new(All, "version.epoch", 0,
         "For targets that compare versions or key rows by offsets: raise it when a task asks for that, after a topic "
         + "was created again or given more partitions", Between(0, short.MaxValue));
-    public static readonly StringSetting RestoreRepair = new(All, "restore.repair", "write",
-        "After a restore, the sink writes the topic's rows that differ (write). It also removes the rows that the "
-        + "topic lacks from a table that was empty before the sink (own) or from any (all). none only compares, as "
-        + "a sink from 0.3.0 does by default", Among("write", "own", "all", "none"));
+    public static readonly StringSetting RestoreRepair = new(All, "restore.repair", "own",
+        "After a restore, the sink writes the topic's rows that differ. It removes the rows that the topic lacks from "
+        + "a table that was empty before the sink (own), from any (all), or never (write). none only compares, and is "
+        + "the default for a sink from 0.3.0 and with compatibility=0.3", Among("own", "all", "write", "none"));
     public static readonly IntSetting RestoreAccepted = new(All, "restore.accepted", 0,
         "The number that the finding target_ahead names: accepts the target as that restore has left it", AtLeast(0));
 

@@ -49,7 +49,11 @@ internal static class ServiceTables
         var byCluster = plan.EarlierClusterIds.ToDictionary(id => id, _ => atPoint);
         byCluster[plan.FormerClusterId] = topics.ToDictionary(it => it.Name, EndsOf);
         var incomplete = topics.Where(it => plan.AllowsMissing || !it.IsUploading).Select(it => it.Name);
-        return new(byCluster, refilled) { Incomplete = [.. incomplete, .. backup.Point.IncompleteTopics()] };
+        return new(byCluster, refilled)
+        {
+            Incomplete = [.. incomplete, .. backup.Point.IncompleteTopics()],
+            RepairsOlderSinks = backup.Root.Point?.RepairsOlderSinks ?? backup.Point.IsFromRepairingRelease(),
+        };
 
         long[] EndsOf(TopicImage topic) => ends.GetValueOrDefault(topic.Name) ?? new long[topic.Partitions.Length];
     }

@@ -23,7 +23,6 @@ internal sealed class PlainSinks(Scene scene) : IAsyncDisposable
         ["delete.enabled"] = "true",
         ["primary.key.mode"] = "record_key",
         ["schema.evolution"] = "basic",
-        ["restore.repair"] = "own",
     };
 
     private string Connectors => $"http://{scene.Millrace.Http}/connectors";

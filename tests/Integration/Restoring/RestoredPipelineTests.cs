@@ -344,7 +344,6 @@ public sealed class RestoredPipelineTests
             insert.mode=upsert
             primary.key.mode=record_key
             delete.enabled=true
-            restore.repair=own
             """);
         return (source, sink);
     }

@@ -11,15 +11,20 @@ namespace Millrace.Integration.Restoring;
 /// <summary>A plain sink's target loses what its topic has lost in a restore.</summary>
 public sealed class RestoredSinkTests
 {
+    private const string IsIncomplete = "backup of the topic was incomplete";
+    private const string IsOld = "turned off for older sinks";
+    private const string OnlyWrites = "restore.repair=write keeps them";
+
     [Theory]
-    [InlineData("redis", true)]
+    [InlineData("redis", IsIncomplete)]
+    [InlineData("redis", IsOld)]
+    [InlineData("redis", OnlyWrites)]
     [InlineData("redis")]
-    [InlineData("redis", false, true)]
     [InlineData("clickhouse", Explicit = true)]
     [InlineData("mysql", Explicit = true)]
     [InlineData("mongodb", Explicit = true)]
     [InlineData("opensearch", Explicit = true)]
-    public async Task TheTargetEqualsTheRestoredTopic(string product, bool allowsMissing = false, bool isOld = false)
+    public async Task TheTargetEqualsTheRestoredTopic(string product, string? obstacle = null)
     {
         await using var target = await StartAsync(product);
         using var bucket = new Bucket();
@@ -30,7 +35,9 @@ public sealed class RestoredSinkTests
         var topic = await scene.CreateTopicAsync("orders", partitions: 2);
         var properties = await target.ConfigureAsync([topic.Name]);
         (properties["topics"], properties["tasks.max"]) = (topic.Name, "2");
-        if (isOld)
+        if (obstacle == OnlyWrites)
+            properties["restore.repair"] = "write";
+        if (obstacle == IsOld)
             await AddHistoryAsync(server);
         await ConfigureAsync(server, properties);
         await WriteAsync("kept", "changed", "deleted");
@@ -48,26 +55,23 @@ public sealed class RestoredSinkTests
         await early.RestoreTo(bucket.PathOf("store"));
 
         Directory.Delete(bucket.PathOf("data"), recursive: true);
-        string[] options = allowsMissing ? ["--allow-missing"] : [];
+        string[] options = obstacle == IsIncomplete ? ["--allow-missing"] : [];
         await bucket.RunAsync(0, ["--data", bucket.PathOf("data"), .. options]);
         await server.StartAgain();
 
-        if (allowsMissing || isOld)
-            await RepairAsync(isOld ? "turned off for older sinks" : "backup of the topic was incomplete", ahead);
-        else
-            await RepairAsync("another program may", saved.Append(ahead.Single(row => row.Contains("lost"))).Order());
+        if (obstacle is not null)
+        {
+            await Poll.Until(() => server.Errors.Contains(obstacle), () => server.Errors);
+            var rewritten = saved.Append(ahead.Single(row => row.Contains("lost"))).Order().ToList();
+            Assert.Equal(obstacle == OnlyWrites ? rewritten : ahead, await RowsAsync());
+            properties["restore.repair"] = obstacle == OnlyWrites ? "own" : "all";
+            await ConfigureAsync(server, properties);
+        }
+
         await UntilVerifiedAsync(server);
         Assert.Equal(saved, await RowsAsync());
         var removed = $"millrace-removed-{topic.Name}";
         Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [removed])).Value);
-
-        async Task RepairAsync(string obstacle, IEnumerable<string> rowsWithoutConsent)
-        {
-            await Poll.Until(() => server.Errors.Contains(obstacle), () => server.Errors);
-            Assert.Equal(rowsWithoutConsent, await RowsAsync());
-            properties["restore.repair"] = allowsMissing || isOld ? "all" : "own";
-            await ConfigureAsync(server, properties);
-        }
 
         async Task WriteAsync(params string[] ids)
         {

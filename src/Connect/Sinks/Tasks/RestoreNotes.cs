@@ -9,7 +9,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 ///   have run since the restore point.
 /// - TOPIC, a doubt: how many lost records the target may have, why it is not repaired, and with what force.
 /// - TOPIC/TABLE/empty or /filled: how the table was before the topic of that id first wrote it.
-/// - "/repairs": the sink began in a release that repairs. Only its tables' entries show that for a sink of 0.5.0.
+/// - "/repairs": the sink repairs by default. Release 0.5.0 wrote no such entry, so a table's entry counts too.
 /// </summary>
 internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
 {
@@ -55,10 +55,10 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     /// <summary>Whether a doubt has had no repair yet that may do as much as the properties now allow.</summary>
     public bool AwaitsRepair => IsUnexamined || (HasKeys && Doubted.Exists(topic => _entries[topic]?.Epoch < Force));
 
-    /// <summary>Whether the sink may be from a release without repairs, and its user has not chosen one since.
+    /// <summary>Whether the sink may be made for a release without repairs, and its user has not chosen one since.
     /// </summary>
-    public bool PredatesRepairs =>
-        !config.Given.ContainsKey(SinkProperties.RestoreRepair) && !_entries.Keys.Any(IsOfRepairingSink);
+    public bool PredatesRepairs => !config.Given.ContainsKey(SinkProperties.RestoreRepair)
+        && !(config.Context.Compatibility.RepairsRestoredSinks && _entries.Keys.Any(IsOfRepairingSink));
 
     /// <summary>The value of restore.repair that is in force.</summary>
     public string Repair =>
@@ -87,7 +87,7 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
         foreach (var group in sinks)
         {
             var hasNeverRun = !epochs.Contains(group) && !epochs.Contains(Prefix + group);
-            if (hasNeverRun)
+            if (hasNeverRun || topics.RepairsOlderSinks)
                 entries[(Repairs, Prefix + group)] = Present;
             var highest = epochs[group].Append(entries.GetValueOrDefault((Restored, Prefix + group))?.Epoch ?? 0).Max();
             entries[(Restored, Prefix + group)] = new TopicIdentity(highest + clusters, AnyId, clusters);

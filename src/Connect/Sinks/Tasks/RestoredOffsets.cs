@@ -16,6 +16,9 @@ public sealed record RestoredTopics(Dictionary<string, Dictionary<string, long[]
 {
     /// <summary>The topics that may lack far more than their last records, so that only targets have those.</summary>
     public HashSet<string> Incomplete { get; init; } = [];
+
+    /// <summary>Whether the sinks of earlier releases repair their targets by default, as new sinks do.</summary>
+    public bool RepairsOlderSinks { get; init; }
 }
 
 /// <summary>

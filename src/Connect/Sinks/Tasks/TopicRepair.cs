@@ -7,7 +7,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
 /// Makes a keyed target equal to one topic up to the sink's position: writes the last record of each key that differs,
-/// and with the user's consent removes the rows of the keys that the topic lacks. Single use.
+/// and removes the rows of the keys that the topic lacks, as far as restore.repair allows. Single use.
 /// Invariant: it removes only what a comparison without any write has found, and <see cref="RemovedRows"/> has.
 /// </summary>
 internal sealed class TopicRepair(
@@ -105,7 +105,7 @@ internal sealed class TopicRepair(
         return sink.KeyOf(context.Config).SettingForDeletions is not null ? "the sink applies no deletions"
             : notes.WasEmpty(topic, _writers.IdOf(name)) != true ? "it is not known to have been empty before the sink"
             : table.Extra > notes.LostRecordsOf(topic.Name) ? "fewer records were lost"
-            : notes.Repair != "own" ? "another program may have added them"
+            : notes.Repair == "write" ? "restore.repair=write keeps them"
             : null;
     }
 
