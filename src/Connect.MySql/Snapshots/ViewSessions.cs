@@ -1,28 +1,40 @@
+using System.Diagnostics;
 using Millrace.Connect.MySql.Servers;
+using Millrace.Connect.MySql.Sessions.Io;
 
 namespace Millrace.Connect.MySql.Snapshots;
 
 /// <summary>
 /// Ends a closed view's sessions from a new one. Behind a frozen proxy they would keep their snapshot and their locks.
-/// A session is known by its ID together with its client's port, because a restarted server uses its IDs again.
+/// Another server, or a restarted one, uses the same IDs, and a client on a Unix socket has no port to tell it by. So
+/// a session is ended only on the same server, if that has run all the time.
 /// </summary>
 internal sealed class ViewSessions(Server server) : IAsyncDisposable
 {
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
 
+    private readonly Stopwatch _sinceKnown = new();
     private string _query = "";
     private List<string?[]> _known = [];
 
     public async Task RememberAsync(IEnumerable<ReadSession> sessions, CancellationToken cancellation)
     {
-        _query = "SELECT ID, HOST, USER FROM information_schema.PROCESSLIST "
+        _query = "SELECT ID, HOST, USER, @@server_id, @@hostname FROM information_schema.PROCESSLIST "
             + $"WHERE ID IN ({string.Join(',', sessions.Select(session => session.Connection.Id))}) "
             + "AND USER = SUBSTRING_INDEX(USER(), '@', 1)";
 
-        // A proxy may give its clients IDs of its own, which are those of other sessions in the server.
-        var own = await server.ScalarAsync("SELECT CONNECTION_ID()", cancellation);
-        if (Server.Number(own) == server.SessionId)
-            _known = await server.QueryAsync(_query, cancellation);
+        try
+        {
+            // A proxy may give its clients IDs of its own, which are those of other sessions in the server.
+            var own = await server.ScalarAsync("SELECT CONNECTION_ID()", cancellation);
+            if (Server.Number(own) == server.SessionId)
+                _known = await server.QueryAsync(_query, cancellation);
+            _sinceKnown.Start();
+        }
+        catch (MySqlServerException)
+        {
+            // A snapshot does not need the list of sessions.
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -36,6 +48,10 @@ internal sealed class ViewSessions(Server server) : IAsyncDisposable
     private async Task EndAsync(CancellationToken cancellation)
     {
         await using var sql = await server.ConnectAsync(cancellation);
+        var knownSeconds = (long)_sinceKnown.Elapsed.TotalSeconds;
+        if (await sql.QueryAsync("SHOW GLOBAL STATUS LIKE 'Uptime'", cancellation) is not [[_, var uptime]]
+            || Server.Number(uptime) < knownSeconds)
+            return;
         var present = await sql.QueryAsync(_query, cancellation);
         foreach (var left in present.Where(session => _known.Exists(known => known.SequenceEqual(session))))
             await LockWatch.TryAsync(sql, $"KILL {left[0]}", cancellation);

@@ -2,6 +2,7 @@ using Confluent.Kafka;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Restoring;
+using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
@@ -109,6 +110,60 @@ public sealed class PauseTests(PipelineServers servers) : IClassFixture<Pipeline
         await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/pause");
         await UntilCopiesAsync(0);
         await _pipeline.SendAsync(HttpMethod.Delete, $"connectors/{_name}?purge=true");
+    }
+
+    [Fact]
+    public async Task APollingSourcesQueryEnds()
+    {
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/config", new Dictionary<string, string>
+        {
+            ["connector.class"] = "io.confluent.connect.jdbc.JdbcSourceConnector",
+            ["connection.url"] = $"jdbc:postgresql://127.0.0.1:{_postgres.Port}/{_name}",
+            ["connection.user"] = _name,
+            ["topic.prefix"] = _name,
+            ["mode"] = "bulk",
+            ["query"] = "SELECT * FROM t WHERE pg_sleep(999 + id) IS NOT NULL",
+        });
+        await UntilSessionsAsync("count(*) > 0", "wait_event = 'PgSleep'");
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/pause");
+        await UntilCopiesAsync(0);
+        await _pipeline.SendAsync(HttpMethod.Delete, $"connectors/{_name}");
+    }
+
+    [Theory]
+    [InlineData("mariadb")]
+    [InlineData("mysql", Explicit = true)]
+    public async Task APlainConnectorsBusyQueryEndsIn(string product)
+    {
+        await using var mysql = await PrivateMySql.LeaseAsync(product);
+        var source = await TestDatabase.CreateAsync(mysql, _name);
+        await source.RunAsync($"CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE USER {_name}; "
+            + $"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {_name}");
+        var properties = new Dictionary<string, string>(source.CaptureProperties())
+        {
+            ["topic.prefix"] = _name,
+            ["database.user"] = _name,
+            ["snapshot.select.statement.overrides"] = $"{_name}.t",
+
+            // Unlike SLEEP, this function does not notice a closed connection.
+            [$"snapshot.select.statement.overrides.{_name}.t"] =
+                $"SELECT * FROM {_name}.t WHERE BENCHMARK(99999999999, id + RAND()) = 0",
+        };
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/config", properties);
+        var busy = $"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '{_name}' AND INFO LIKE '%BENCHMARK%'";
+        await Poll.Until(async () => await source.LinesAsync($"{busy} AND TIME > 0") is [_], () => _server.Errors);
+
+        await _pipeline.SendAsync(HttpMethod.Put, $"connectors/{_name}/pause");
+        await Poll.Until(async () => await source.LinesAsync(busy) is [], () => _server.Errors);
+        await _pipeline.SendAsync(HttpMethod.Delete, $"connectors/{_name}");
+    }
+
+    [Fact]
+    public async Task ASourceMayRefuseTheCheckForClosedConnections()
+    {
+        await _pipeline.Source.RunAsync("REVOKE EXECUTE ON FUNCTION current_setting(text, boolean) FROM PUBLIC");
+        await _pipeline.ReplicateAsync("--no-topics");
+        await _pipeline.UntilEqualAsync();
     }
 
     private static Task<string> BeginSlowCopyAsync(TestPipeline pipeline, string name) => pipeline.SendAsync(

@@ -28,7 +28,7 @@ internal static class SessionSettings
 
     /// <summary>
     /// Ends a query whose connection is closed, as by a pause. Otherwise a query that waits or sorts keeps its snapshot
-    /// until it sends a row. Some other systems refuse the setting.
+    /// until it sends a row. PostgreSQL refuses the setting on some other operating systems.
     /// </summary>
     private const string ClientCheck = "; SELECT set_config('client_connection_check_interval', '1s', false) "
         + "WHERE current_setting('client_connection_check_interval', true) = '0' AND version() LIKE '%linux%'";
@@ -38,8 +38,16 @@ internal static class SessionSettings
     /// <param name="query">Runs SQL in the session and returns its first value.</param>
     public static async Task ApplyAsync(int serverVersion, string serverEncoding, Func<string, Task<string?>> query)
     {
-        await query(string.Concat(Timeouts.Where(t => serverVersion >= t.Since).Select(t => $"SET {t.Name} = 0; "))
-            + Text + ClientCheck);
+        var timeouts = string.Concat(Timeouts.Where(t => serverVersion >= t.Since).Select(t => $"SET {t.Name} = 0; "));
+        try
+        {
+            await query(timeouts + Text + ClientCheck);
+        }
+        catch (Exception e) when (PostgresErrors.SqlState(e) is not null && !PostgresErrors.IsRetriable(e))
+        {
+            // A session works without the check, which a service or a role's rights may forbid.
+            await query(timeouts + Text);
+        }
         try
         {
             await query(Money);
