@@ -119,7 +119,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         ReadAsync("DescribeConnectorOffsets", Needs(Describe, connector), () => all.OffsetsAsync(connector));
 
     public Task<ConnectorRefusal?> AlterOffsetsAsync(string connector, IReadOnlyList<ConnectorOffset>? offsets) =>
-        ChangeAsync("AlterConnectorOffsets", connector, Steering(Alter, connector),
+        ChangeAsync("AlterConnectorOffsets", connector, Rewriting(connector),
             () => all.AlterOffsetsAsync(connector, offsets), offsets is null ? "reset" : "");
 
     public async Task<Outcome<IReadOnlyList<DeadLetter>>> DeadLettersAsync(string connector, int max)
@@ -134,7 +134,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public async Task<Outcome<ReplayResult>> ReplayAsync(string connector, string? topic)
     {
         Outcome<ReplayResult>? outcome = null;
-        var refusal = await ChangeAsync("ReplayDeadLetters", connector, Steering(Alter, connector),
+        var refusal = await ChangeAsync("ReplayDeadLetters", connector, Rewriting(connector),
             async () => (outcome = await all.ReplayAsync(connector, topic)).Refusal, topic ?? "");
         return outcome ?? new(null, refusal);
     }
@@ -214,6 +214,18 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     private (string Key, Permission Needed)[] Steering(AclOperation operation, string connector) =>
         [.. Needs(operation, connector), .. all.Properties(connector) is { } stored ? ActingAs("", stored) : []];
+
+    /// <summary>A pipeline's reset or replay also makes the other readers of its capture copy and delete.</summary>
+    private (string Key, Permission Needed)[] Rewriting(string connector)
+    {
+        if (CaptureOf(connector) is not { } capture)
+            return Steering(Alter, connector);
+        var isShared = all.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) == true
+            || all.States.Any(other => other.Name != connector && CaptureOf(other.Name) == capture);
+        return [.. Steering(Alter, connector), .. isShared ? Steering(Alter, capture) : []];
+
+        string? CaptureOf(string sink) => all.Properties(sink)?.GetValueOrDefault(Capture);
+    }
 
     /// <summary>
     /// A hidden connector counts as absent, so that a denial does not reveal it. The caller cannot replace it, because

@@ -56,6 +56,29 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     }
 
     [Fact]
+    public async Task AResetOrReplayNeedsRightsToACaptureThatOthersRead()
+    {
+        var server = await fixture.StartedAsync();
+        await GrantAsync(server, "joint");
+        var source = await DatabaseAsync("joint_from", "CREATE TABLE t (id int PRIMARY KEY)");
+        foreach (var name in new[] { "joint", "joint2" })
+            await RunAsync(server, "team", 0, "replicate", source, await DatabaseAsync($"{name}_to"), "--name", name);
+        var denial = Allow("team", AclOperation.Alter, "/connectors/joint-source") with
+        {
+            Permission = AclPermission.Deny,
+        };
+        await server.Admin.Acls.CreateAsync([denial], TestContext.Current.CancellationToken);
+        using var client = server.Client("team");
+        await client.Send("PUT /connectors/joint2/stop");
+
+        Assert.Equal(HttpStatusCode.Forbidden, (await client.Send("DELETE /connectors/joint2/offsets")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await client.Send("POST /connectors/joint2/replay")).Status);
+        await RunAsync(server, "admin", 0, "pipeline", "delete", "joint");
+        Assert.Equal(HttpStatusCode.OK, (await client.Send("DELETE /connectors/joint2/offsets")).Status);
+        await RunAsync(server, "admin", 0, "pipeline", "delete", "joint2");
+    }
+
+    [Fact]
     public async Task OneCommandGivesATeamItsOwnPipelinesAndNoOthers()
     {
         var server = await fixture.StartedAsync();
