@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 
 namespace Millrace.Connect.Runtime;
 
@@ -40,4 +41,9 @@ public sealed record DeadLetter(string Topic, int Partition, long Offset, string
 /// <param name="Replayed">The target has them now.</param>
 /// <param name="Superseded">They were left out, because the target has a later record of their key.</param>
 /// <param name="Failed">They failed again, and are dead letters again.</param>
-public sealed record ReplayResult(long Replayed, long Superseded, long Failed);
+public sealed record ReplayResult(long Replayed, long Superseded, long Failed)
+{
+    /// <summary>The letters of a pipeline whose copy is requested, but has not ended.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Pending { get; init; }
+}

@@ -221,6 +221,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         return (await PluginCalls.RunAsync(connector, found, _host, async (_, _, _) =>
         {
             await pipeline.ResetAsync(this, connector);
+            _log(Notice.Audit($"the offsets of connector {connector.As("connector")} were changed"));
             return connector;
         })).Refusal;
     }
@@ -251,9 +252,17 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     public async Task<Outcome<ReplayResult>> ReplayAsync(string connector, string? topic)
     {
-        if (_all.GetValueOrDefault(connector) is { Pipeline: { } pipeline } ofPipeline)
-            return await PluginCalls.RunAsync(connector, ofPipeline, _host,
-                (_, config, timeout) => pipeline.ReplayAsync(this, config, topic, timeout));
+        var outcome = _all.GetValueOrDefault(connector) is { Pipeline: { } pipeline } found
+            ? await PluginCalls.RunAsync(
+                connector, found, _host, (_, config, timeout) => pipeline.ReplayAsync(this, config, topic, timeout))
+            : await ReplayPlainAsync(connector, topic);
+        if (outcome.Refusal is null)
+            _log(Notice.Audit($"the dead letters of connector {connector.As("connector")} were replayed"));
+        return outcome;
+    }
+
+    private async Task<Outcome<ReplayResult>> ReplayPlainAsync(string connector, string? topic)
+    {
         ReplayResult? result = null;
         var refusal = await ChangeAsync(async () =>
         {
@@ -263,8 +272,6 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
             (result, var refused) = await PluginCalls.RunAsync(connector, found, _host, (plugin, config, timeout) =>
                 plugin.ReplayAsync(config, _host.BootstrapServers, topic, found!.LogRedacted, timeout));
             sink?.Start();
-            if (refused is null)
-                _log(Notice.Audit($"the dead letters of connector {connector.As("connector")} were replayed"));
             return refused;
         });
         return new(result, refusal);

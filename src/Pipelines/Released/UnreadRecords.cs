@@ -97,7 +97,7 @@ internal sealed class UnreadRecords : IDisposable
         Dictionary<TopicPartition, long> limits, CancellationToken cancellation)
     {
         var ends = await _router.AllOffsetsAsync(limits.Keys, OffsetSpec.Latest, cancellation);
-        var committed = await _group.FetchAsync(cancellation);
+        var committed = await StartOffsets.CommittedAsync(_router, Config, cancellation);
         foreach (var (id, start) in starts)
         {
             var next = start.IsInTarget || committed.ContainsKey(id) ? start.Offset : 0;

@@ -52,19 +52,20 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
         if (Reports is { Status: { State: PipelineStatus.Failed } status } reports && reports.Run.RepairId >= request)
             throw new PipelineException(new ConnectorRefusal(RefusalKind.Failed, $"{status.Problem}"));
         var failed = Math.Min(count, await PendingAsync(log, cancellation).LongCountAsync(cancellation));
-        return new ReplayResult(count - failed, Superseded: 0, failed);
+        var hasArrived = Reports.Run is { Phase: RunPhase.Following } run && run.RepairId >= request
+            && !run.Tables.Any(it => it is { State: PipelineTable.SetAside, Topic: { } own } && origins.Contains(own));
+        return hasArrived ? new ReplayResult(count - failed, Superseded: 0, failed)
+            : new ReplayResult(Replayed: 0, Superseded: 0, failed) { Pending = count - failed };
     }
 
     private IAsyncEnumerable<StoredLetter> PendingAsync(DeadLetterLog log, CancellationToken cancellation) =>
         log.PendingAsync(long.MaxValue, cancellation).Where(it => topic is null || it.Letter.Topic == topic);
 
-    /// <summary>Returns the request's id. It is no consent to a gap, nor to replacing the rows of others.</summary>
+    /// <summary>Returns the request's id. It is no consent to replacing the rows of others.</summary>
     private async Task<long> RequestAsync(IConnectors owner, HashSet<string> origins, CancellationToken cancellation)
     {
         var capture = await owner.ConfigAsync(Reports.Status.Capture, cancellation);
-        if (connectors.States.Any(it => it.Name == capture.Name && it.State == "FAILED"))
-            throw new ConnectorException($"a replay copies the letters' tables, and {capture.Name} has failed",
-                $"first do what 'millrace pipeline status {sink.Name}' says");
+        RequireNoOpenDecision(capture);
 
         // A sink that has just started reports no tables yet.
         using var state = new StateTopic(capture, connectors.BootstrapServers);
@@ -79,6 +80,22 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
         };
         await PipelineRepairs.AppendAsync(owner, capture.Name, RepairRequest.Encode([request]));
         return RepairRequest.AllOf((await owner.ConfigAsync(capture.Name, cancellation)).Given)[^1].Id;
+    }
+
+    /// <summary>Any request counts as consent to a gap, and to a restored definition that lacks a mask.</summary>
+    private void RequireNoOpenDecision(ConnectorConfig capture)
+    {
+        if (connectors.States.Any(it => it.Name == capture.Name && it.State == "FAILED"))
+            throw new ConnectorException($"a replay copies the letters' tables, and {capture.Name} has failed",
+                $"first do what 'millrace pipeline status {sink.Name}' says");
+        if (RepairRequest.AllOf(capture.Given) is not [.., { IsOfRestore: true } restore])
+            return;
+        var states = new PipelineStates(connectors);
+        var readers = states.All().Where(it => it.Capture == capture.Name).Select(it => it.Name);
+        if (readers.FirstOrDefault(name => states.ReportsOf(name).Run.RepairId < restore.Id) is { } waiting)
+            throw new ConnectorException(
+                $"a replay copies the letters' tables, and pipeline {waiting} has not continued since the restore",
+                $"first resume it, or do what 'millrace pipeline status {waiting}' says");
     }
 
     private bool IsCopying(long request) => Reports is { Status.State: not PipelineStatus.Paused, Run: var run }

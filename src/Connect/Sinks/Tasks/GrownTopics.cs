@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -106,7 +105,7 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
     private async Task<Dictionary<TopicPartition, long>> PositionsAsync(
         List<TopicPartition> partitions, CancellationToken cancellation)
     {
-        var committed = await new GroupOffsets(router, context.Config.GroupId).FetchAsync(cancellation);
+        var committed = await StartOffsets.CommittedAsync(router, context.Config, cancellation);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         return partitions.ToDictionary(id => id, id => Math.Max(firsts[id], committed.GetValueOrDefault(id).Offset));
     }

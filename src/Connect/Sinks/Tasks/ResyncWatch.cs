@@ -4,6 +4,7 @@ using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Connect.Verifying;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -11,13 +12,16 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// Refills a keyed target after a pipeline's resync, which sends a topic only the rows that the topic lacks. Owned by
 /// one task. Invariants:
 /// 1. It deletes nothing.
-/// 2. It runs between two writes, once the sink has read the resync's records. Each key's last record is then a
-/// present row, with the table's present columns.
+/// 2. It runs between two writes, once the sink has read the resync's records. It writes no record from before a
+/// migration that the sink has applied and that the record could undo.
 /// 3. The <see cref="TopicHistory"/> has each topic's last resync that is done, so a sink that was down misses none.
 /// </summary>
 internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter router)
 {
     private const long IntervalMs = 2000;
+
+    /// <summary>A comparison that always times out must not keep the sink from writing changes.</summary>
+    private const int MaxAttempts = 3;
 
     private readonly TopicHistory _history =
         new(router, context.Config, _ => { }, $"/resynced/{context.Config.GroupId}");
@@ -30,6 +34,7 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
     private readonly Dictionary<string, Resync> _seen = [];
     private readonly Dictionary<string, Finding> _findings = [];
     private long _dueAtMs;
+    private int _attempts;
 
     /// <inheritdoc cref="RestoreWatch.RepairIfDueAsync"/>
     public async Task RefillIfDueAsync(IReadOnlyList<SubscribedTopic> topics, Func<TopicPartition, long?> positionOf,
@@ -59,6 +64,7 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
             {
                 if (!willWriteAll)
                     Report(topic.Name, await RefillAsync(new() { [partition] = position }, confirm, cancellation));
+                _attempts = 0;
                 await _history.WriteAsync(new() { [topic.Name] = new(0, $"{id}", topic.Count) }, cancellation);
             }
             _seen[topic.Name] = resync with { IsDone = true };
@@ -73,8 +79,10 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
     private async Task<string?> RefillAsync(
         Dictionary<TopicPartition, long> end, Func<Task> confirm, CancellationToken cancellation)
     {
+        var mayRetry = ++_attempts < MaxAttempts;
         try
         {
+            var firstUsable = await FirstUsableAsync(end, cancellation);
             await using var task = await sink.OpenAsync(context, cancellation);
             var plugin = context.Config[SinkProperties.ConnectorClass];
             var delivery = new Delivery(task, plugin, next: null, reject: _ => Task.CompletedTask)
@@ -83,18 +91,37 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
                 Check = _ => Task.CompletedTask,
                 CheckConflicts = (_, _) => Task.CompletedTask,
             };
-            var written = await FindLackingAsync(end, rows => delivery.WriteAsync(rows, cancellation), cancellation);
+            Task WriteAsync(SinkItem[] rows) =>
+                delivery.WriteAsync(Array.FindAll(rows, row => row.Record?.Offset >= firstUsable), cancellation);
+            var lacking = await FindLackingAsync(end, WriteAsync, cancellation);
             await task.FlushAsync(isFinal: true, cancellation);
-            var left = written == 0 ? 0 : await FindLackingAsync(end, _ => Task.CompletedTask, cancellation);
-            context.Log.Info($"wrote {(written - left).As("rows")} rows of {end.Keys.First().Topic.As("topic")} "
+            var left = lacking == 0 ? 0 : await FindLackingAsync(end, _ => Task.CompletedTask, cancellation);
+            context.Log.Info($"wrote {(lacking - left).As("rows")} rows of {end.Keys.First().Topic.As("topic")} "
                 + $"again after a resync");
-            return left == 0 ? null : $"it has not taken {left} of them";
+            return left == 0 ? null : $"{left} of them are refused, or older than a migration";
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && !SinkTask.IsTransient(sink, e))
+        catch (Exception e) when (!cancellation.IsCancellationRequested && !(mayRetry && SinkTask.IsTransient(sink, e)))
         {
             context.Log($"cannot refill the target after a resync: {e.Message.As("reason")}");
             return "it cannot be compared or refilled, and the log says why";
         }
+    }
+
+    /// <summary>Returns the offset of the last migration that an earlier record could undo; 0 without one.</summary>
+    private async Task<long> FirstUsableAsync(Dictionary<TopicPartition, long> end, CancellationToken cancellation)
+    {
+        if (!sink.FollowsMigrations(context.Config))
+            return 0;
+        var starts = await router.AllOffsetsAsync(end.Keys, OffsetSpec.Earliest, cancellation);
+        var ranges = end.Select(it => (it.Key, starts[it.Key], it.Value));
+        var offset = 0L;
+        await foreach (var (_, record) in router.ScanAsync(ranges, cancellation))
+        {
+            if (record.Header(Migration.Header) is { } header
+                && Migration.Parse(header) is { IsBackfilled: true } or { OutdatesEvents: true })
+                offset = record.Offset;
+        }
+        return offset;
     }
 
     /// <summary>Returns the number of the topic's rows that are missing or different in the target.</summary>

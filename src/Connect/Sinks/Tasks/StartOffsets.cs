@@ -4,6 +4,7 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -40,6 +41,12 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         config.Name, topics.ToDictionary(
             it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config[SinkProperties.VersionEpoch])));
 
+    /// <summary>The group's offsets, without those that only report the lag of a pipeline of the same name.</summary>
+    public static async Task<Dictionary<TopicPartition, GroupOffset>> CommittedAsync(
+        RequestRouter router, ConnectorConfig config, CancellationToken cancellation) =>
+        (await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation))
+        .Where(it => it.Value.Metadata != IPipelineHost.OffsetMetadata).ToDictionary();
+
     /// <summary>Takes the partitions over in the target, and returns where each continues.</summary>
     /// <param name="moveBack">Takes a topic and its stored origin: see <see cref="RestoredOffsets"/>.</param>
     public async Task<Dictionary<TopicPartition, StartOffset>> FindAsync(ISinkTask task,
@@ -48,7 +55,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
     {
         var named = await CheckOriginsAsync(task, origins, partitions, moveBack, cancellation);
         var stored = await task.StoredOffsetsAsync(cancellation);
-        var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);
+        var committed = await CommittedAsync(router, config, cancellation);
         var unproven = stored
             .Where(it => it.Value > 0 && !committed.ContainsKey(it.Key) && !named.ContainsKey(it.Key.Topic)).ToList();
         var unread = partitions.Select(id => id.Topic).Except(committed.Keys.Select(id => id.Topic)).Except(named.Keys)

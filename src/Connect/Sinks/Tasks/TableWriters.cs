@@ -67,7 +67,7 @@ internal sealed class TableWriters(SinkContext context, RequestRouter router)
         var names = topics.Select(topic => topic.Name).ToHashSet();
         var others = _stored.Where(writer => names.Contains(writer.Topic)).ToList();
         var isNew = others.Count > 0 && !_stored.Any(writer => writer.Group == _group)
-            && (await new GroupOffsets(router, _group).FetchAsync(cancellation)).Count == 0;
+            && (await StartOffsets.CommittedAsync(router, context.Config, cancellation)).Count == 0;
         return isNew ? others : [];
     }
 
