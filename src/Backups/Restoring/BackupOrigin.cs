@@ -14,8 +14,12 @@ internal sealed class BackupOrigin(BackupStore store, Func<string, Task<DateTime
 
     private static readonly TimeSpan MaxUploadTime = TimeSpan.FromSeconds(1);
 
-    public async Task<string> PlaceOfAsync(StoreRoot root) => (root.Point ?? root.Definitions)!.Place
-        ?? (await WasWrittenHereAsync() ? store.Place : BackupStore.Elsewhere);
+    public async Task<string> PlaceOfAsync(StoreRoot root)
+    {
+        if ((root.Point ?? root.Definitions)!.Place is { } place)
+            return store.HasAlias(place) ? store.Place : place;
+        return await WasWrittenHereAsync() ? store.Place : BackupStore.Elsewhere;
+    }
 
     /// <summary>Earlier releases stored no place. The objects of a copy are younger than their content says.</summary>
     private async Task<bool> WasWrittenHereAsync()

@@ -53,10 +53,10 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             StoredPartition.RequireIntact(partitions);
         if (!options.AllowsMissing && backup.Root.Restore is null)
             partitions.ForEach(partition => partition.RequireRecentPoint());
-        var isBegunElsewhere = IsCopy(backup) && backup.Root.Restore is { StopsConnectors: false };
-        var continues = layout.Fits(backup.Root.Restore) && !isBegunElsewhere;
-        var root = continues ? backup.Root : Planned(backup, layout, partitions);
+        var root = JoinsBegunRestore(backup, layout) ? backup.Root : Planned(backup, layout, partitions);
         RequireSameConnectors(root.Restore!);
+        if (root.Restore!.IsRehearsal)
+            ExplainRehearsal(backup);
         using var aside = new SetAside(backup, OpenFolder, root.Restore!.FormerClusterId);
         if (!options.IsDryRun)
         {
@@ -81,22 +81,16 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             .WithSetAside(aside.Url, ranges);
     }
 
-    private bool IsCopy(Backup backup) => (backup.Root.Point ?? backup.Root.Definitions)!.Place != store.Place;
+    private static string? PlaceOf(Backup backup) => (backup.Root.Point ?? backup.Root.Definitions)!.Place;
+
+    private bool IsCopy(Backup backup) => PlaceOf(backup) != store.Place;
 
     /// <summary>The place is stored with the plan, so that other nodes and later attempts decide the same.</summary>
     private async Task<Backup> LocateAsync(Backup backup)
     {
         var root = backup.Root;
-        var place = options.StopsConnectors == false ? store.Place
+        var place = options.Connectors == ConnectorChoice.Start ? store.Place
             : await new BackupOrigin(store, StoredAt).PlaceOfAsync(root);
-        if (place != store.Place && options.StopsConnectors is null)
-        {
-            var origin = place == BackupStore.Elsewhere ? "seems to be a copy, or the backup of a rehearsal"
-                : $"is a copy of {place}";
-            _notes.Add($"This restore counts as a rehearsal, because {store.Objects.Url} {origin}. "
-                + "A restore that begins with --start-connectors does not.");
-        }
-
         return backup with
         {
             Root = root with
@@ -107,12 +101,47 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         };
     }
 
+    /// <summary>A copy can have the plan of a real restore, which a rehearsal must not follow.</summary>
+    private bool JoinsBegunRestore(Backup backup, Layout layout)
+    {
+        if (!layout.Fits(backup.Root.Restore))
+            return false;
+        if (!IsCopy(backup) || backup.Root.Restore!.IsRehearsal)
+            return true;
+        if (layout.Voters.Length == 0 || options.IsDryRun)
+            return false;
+
+        // If this is the same store under another name, a new plan would strand the nodes that are already restored.
+        throw new RefusedException($"A restore of this cluster has begun at another URL than {store.Objects.Url}. To "
+            + "join it, give the same URL on every node, or --start-connectors. To rehearse, copy the prefix again "
+            + "once the restored cluster runs.");
+    }
+
+    private void ExplainRehearsal(Backup backup)
+    {
+        if (!IsCopy(backup) && !backup.IsOfRehearsal)
+            return;
+        var origin = backup.IsOfRehearsal ? "is the backup of a rehearsal"
+            : PlaceOf(backup) == BackupStore.Elsewhere ? "seems to be a copy"
+            : $"is a copy of {PlaceOf(backup)}";
+        _notes.Add($"This restore counts as a rehearsal, because {store.Objects.Url} {origin}. "
+            + "A restore that begins with --start-connectors does not.");
+    }
+
     private void RequireSameConnectors(RestorePlan plan)
     {
-        if (options.StopsConnectors is not { } stops || stops == plan.StopsConnectors)
+        var flag = options.Connectors switch
+        {
+            ConnectorChoice.Start when plan.StopsConnectors => "--start-connectors",
+            ConnectorChoice.Stop when !plan.StopsConnectors => "--stop-connectors",
+            ConnectorChoice.Rehearse when !plan.IsRehearsal => "--rehearse",
+            _ => null,
+        };
+        if (flag is null)
             return;
-        var (flag, remedy) = stops ? ("--stop-connectors", "Rehearse on a new copy of the prefix.")
-            : ("--start-connectors", "Leave the flag out, and resume the connectors after the start.");
+        var remedy = options.Connectors == ConnectorChoice.Start
+            ? "Leave the flag out, and resume the connectors after the start."
+            : "Rehearse on a new copy of the prefix.";
         throw new RefusedException(
             $"A restore of {store.Objects.Url} has begun without {flag}, and all its attempts must agree. {remedy}");
     }
@@ -125,6 +154,12 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         var changedAt = new Instant(root.Definitions!.Time.ToUnixTimeMilliseconds());
         var counters = Rebuild.Beyond(highestEpoch, endOffset: 0, backup.Image.NextProducerId, changedAt, now);
         var former = root.Restore?.FormerClusterId ?? root.ClusterId;
+        var isRehearsal = options.Connectors switch
+        {
+            ConnectorChoice.Rehearse => true,
+            ConnectorChoice.Start => false,
+            _ => IsCopy(backup) || backup.IsOfRehearsal,
+        };
         return root with
         {
             ClusterId = $"{backup.Store.Random.NewUuid()}",
@@ -135,7 +170,8 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             Restore = new RestorePlan(former, now.Milliseconds, counters, layout.Brokers, layout.Voters)
             {
                 AllowsMissing = options.AllowsMissing,
-                StopsConnectors = options.StopsConnectors ?? IsCopy(backup),
+                StopsConnectors = isRehearsal || options.Connectors == ConnectorChoice.Stop,
+                IsRehearsal = isRehearsal,
                 EarlierClusterIds = [.. root.ReplacedClusterIds.Except([former])],
             },
         };
@@ -242,5 +278,17 @@ internal enum PointChoice
     Partial,
 }
 
-/// <param name="StopsConnectors">Null stops them only if the prefix is a copy.</param>
-internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, bool? StopsConnectors = null);
+internal enum ConnectorChoice
+{
+    /// <summary>The restore is real, even if the prefix is a copy.</summary>
+    Start,
+
+    /// <summary>The stored connectors are stopped, even if the restore is real.</summary>
+    Stop,
+
+    /// <summary>The restore is a rehearsal, even if nothing shows that the prefix is a copy.</summary>
+    Rehearse,
+}
+
+/// <param name="Connectors">Null stops them only if the prefix is a copy.</param>
+internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, ConnectorChoice? Connectors = null);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Millrace.Backups.Stored;
 using Millrace.Base;
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
 using Millrace.Protocol.Messages;
@@ -28,6 +29,9 @@ internal sealed class RestoredMetadata
         var image = backup.Image with { Topics = TopicsImage.Empty, NextProducerId = Plan.Counters.FirstProducerId };
         foreach (var topic in backup.Image.Topics.InOrder())
             image = image.With(Restored(topic));
+        var rehearsal = ConfigsImage.Record(
+            ConfigResource.Broker, ConfigsImage.AllBrokers, TieringConfigs.Rehearsal, Plan.IsRehearsal ? "true" : null);
+        image = image.Replay(rehearsal);
         if (Plan.Voters.Length > 0)
         {
             foreach (var id in Plan.Brokers)

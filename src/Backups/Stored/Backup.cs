@@ -1,3 +1,4 @@
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Tiering;
 
@@ -13,6 +14,10 @@ internal sealed record Backup(BackupStore Store, StoreRoot Root, ClusterDefiniti
     {
         [Definitions.SchemaTopic] = Definitions.Schemas,
     };
+
+    /// <summary>Whether its cluster was rehearsing a restore.</summary>
+    public bool IsOfRehearsal =>
+        bool.TryParse(Image.Configs.OfAllBrokers.GetValueOrDefault(TieringConfigs.Rehearsal.Name), out var on) && on;
 
     /// <exception cref="RefusedException">There is no backup.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>

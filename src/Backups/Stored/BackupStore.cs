@@ -40,6 +40,9 @@ internal sealed class BackupStore(RemoteObjects objects, MasterKeys? keys)
     /// <summary>Identifies the prefix, so that a restore can tell it from a copy.</summary>
     public string Place { get; init; } = objects.Url;
 
+    /// <summary>Whether another place is only another name of this one.</summary>
+    public Func<string, bool> HasAlias { get; init; } = _ => false;
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public IRandomness Random { get; init; } = Randomness.Machine;

@@ -74,6 +74,9 @@ internal sealed record RestorePlan(string FormerClusterId, long TimeMs, Rebuild 
     /// <summary>Whether the user has accepted that records before the point are missing.</summary>
     public bool AllowsMissing { get; init; }
 
-    /// <summary>Whether all connectors are restored as stopped, so that none reaches a database.</summary>
+    /// <summary>Whether the stored connectors are restored as stopped.</summary>
     public bool StopsConnectors { get; init; }
+
+    /// <summary>Whether the former cluster may still run, so that nothing may reach its databases.</summary>
+    public bool IsRehearsal { get; init; }
 }

@@ -23,6 +23,9 @@ internal static class TieringConfigs
     public static readonly IntSetting ShutdownTimeoutMs = new(All, "remote.log.shutdown.timeout.ms", 120_000,
         "How long a clean shutdown may take to upload all records and store a restore point; 0 skips that.",
         AtLeast(0));
+    public static readonly BoolSetting Rehearsal = new(All, "restore.rehearsal", false,
+        "Whether connectors from files start as stopped, and stopped sources stay away from their databases. A "
+        + "rehearsed restore sets it for its cluster. A node reads it when it starts.");
 
     public static readonly LongSetting CacheBytes = new(All, "remote.log.cache.bytes", 1_073_741_824,
         "Disk space for records that were read from remote storage, in the directory with the metadata.",
@@ -36,5 +39,5 @@ internal static class TieringConfigs
         + "leader's value applies.");
 
     public static bool IsDynamic(string name) => name == CopyRate || name == FetchRate || name == SkipsUploaded
-        || name == TiersNewTopics || name == DeletedRetentionMs;
+        || name == TiersNewTopics || name == DeletedRetentionMs || name == Rehearsal;
 }

@@ -64,8 +64,12 @@ internal sealed class RestoredConnectors
         if (plan.StopsConnectors)
         {
             Rows.AddRange(stored.Select(connector => Stopped(connector.Key, connector.First())));
-            Notes.Add("All connectors are stopped, also those of pipelines, SQL and files. Each acts on its real "
-                + $"database once you resume or delete it. {RehearsalMarker.Remedy}");
+            Notes.Add(plan.IsRehearsal
+                ? "All connectors are stopped, also those of pipelines, SQL and files. Each acts on its real database "
+                    + $"once you resume or delete it. {Rehearsal.Remedy}"
+                : "All stored connectors are stopped. Each acts on its real database once you resume it. Connectors "
+                    + "from files run, and stopped sources watch their slots. If this is a rehearsal, start the "
+                    + "server with --set restore.rehearsal=true.");
         }
 
         SinkGroups =

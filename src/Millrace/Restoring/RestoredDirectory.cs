@@ -75,8 +75,6 @@ internal sealed partial class RestoredDirectory(ServerSettings settings) : IRest
         List<IDisk> disks = [.. directories.Opened.Select(directory => new FileDisk(directory.Path))];
         var logDisk = disks[directories.IsMetadataApart ? 1 : 0];
         new RestoredFiles(Broker, Cluster, Randomness.Machine).Write(disks, logDisk, metadata, tables);
-        if (metadata.Plan.StopsConnectors)
-            RehearsalMarker.Write(disks[0]);
         disks.ForEach(disk => disk.FlushDirectory(""));
         disks.ForEach(disk => disk.Delete(Marker));
         disks.ForEach(disk => disk.FlushDirectory(""));
@@ -97,7 +95,7 @@ internal sealed partial class RestoredDirectory(ServerSettings settings) : IRest
     private static partial Regex PartitionFolder();
 
     [GeneratedRegex(@"^(\d{20}[-.].+|\.lock|(meta|quorum)\.properties|log-dirs\.\w+|encryption\.keys(\.copy)?"
-        + @"|encrypted|partition\.metadata|[a-z-]+-checkpoint|quorum-state|next-segment|restore-rehearsal)(\.tmp)?$")]
+        + @"|encrypted|partition\.metadata|[a-z-]+-checkpoint|quorum-state|next-segment)(\.tmp)?$")]
     private static partial Regex RestoredFile();
 
     private static IEnumerable<string> Entries(string path) => !Directory.Exists(path) ? []

@@ -32,8 +32,8 @@ internal sealed class RemoteLocation : SettingValues
     /// </summary>
     public string Place => Directory is not null ? $"file://{Directory}" : Url + string.Concat(
         from name in (string[])[S3Properties.StoreUrl, "azblob.account.name"]
-        where _given.ContainsKey(name)
-        select $" at {_given[name].TrimEnd('/')}");
+        where _given.GetValueOrDefault(name, "").Length > 0
+        select $" at {NormalEndpoint(_given[name])}");
 
     public bool IsPlainHttp =>
         _given.GetValueOrDefault(S3Properties.StoreUrl, "").StartsWith("http:", StringComparison.OrdinalIgnoreCase);
@@ -55,6 +55,10 @@ internal sealed class RemoteLocation : SettingValues
         };
     }
 
+    /// <summary>Whether another <see cref="Place"/> leads to this directory through symbolic links.</summary>
+    public bool IsSameDirectory(string place) => Directory is not null && place.Split("://", 2) is ["file", var path]
+        && System.IO.Directory.Exists(path) && WithoutLinks(path) == WithoutLinks(Directory);
+
     /// <summary>Returns the store, which connects when it is first used.</summary>
     public RemoteStore Open() => Open(RemoteContext.Instance);
 
@@ -63,6 +67,23 @@ internal sealed class RemoteLocation : SettingValues
         : await _kind.OpenAsync(this, _given.Keys, context, cancellation));
 
     public override string TextOf(ConfigDefinition setting) => _given.GetValueOrDefault(setting.Name, setting.Default!);
+
+    /// <summary>Leaves out a login and a default port, and has the scheme and the host in lower case.</summary>
+    private static string NormalEndpoint(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
+        ? $"{url.Scheme}://{url.Authority}{url.AbsolutePath.TrimEnd('/')}"
+        : text;
+
+    private static string WithoutLinks(string path)
+    {
+        path = Path.TrimEndingDirectorySeparator(path);
+        if (Path.GetDirectoryName(path) is not { } parent)
+            return path;
+        parent = WithoutLinks(parent);
+        var entry = new DirectoryInfo(Path.Combine(parent, Path.GetFileName(path)));
+        return entry is { Exists: true, LinkTarget: { } target }
+            ? WithoutLinks(Path.GetFullPath(target, parent))
+            : entry.FullName;
+    }
 
     private static RemoteLocation OfDirectory(string path, string query)
     {

@@ -264,7 +264,10 @@ public sealed class RestoredPipelineTests
         Assert.Equal(before, await SessionsAsync());
         Assert.Contains("counts as a rehearsal", await copy.RunAsync(0, "--dry-run"));
 
-        File.Delete(copy.PathOf("data/restore-rehearsal"));
+        await restored.StartAgain();
+        await new CommandLine(restored.Bootstrap).Run("config set broker restore.rehearsal=false");
+        await restored.Terminate();
+        Assert.DoesNotContain("counts as a rehearsal", await copy.RunAsync(0, "--dry-run"));
         await restored.StartAgain();
         await Poll.Until(async () => (names = await StoppedAsync()).Contains("shop"), () => restored.Errors);
         foreach (var name in names)

@@ -20,6 +20,17 @@ public sealed class RemoteLocationTests
     }
 
     [Theory]
+    [InlineData("S3://lake/a/?store.url=https://Store.example.org:443/", true)]
+    [InlineData("s3://lake/a?store.url=https://store.example.org:9000", false)]
+    [InlineData("s3://lake/b?store.url=https://store.example.org", false)]
+    public void A_place_does_not_depend_on_its_spelling(string url, bool isSame)
+    {
+        var original = RemoteLocation.Parse("s3://lake/a?store.url=https://store.example.org");
+
+        Assert.Equal(isSame, RemoteLocation.Parse(url).Place == original.Place);
+    }
+
+    [Theory]
     [InlineData("https://lake.example.org/logs", "must be s3://")]
     [InlineData("s3://", "must be s3://")]
     [InlineData("file://archive", "absolute path")]

@@ -48,6 +48,7 @@ internal static class BackupVerifyCommand
         var store = new BackupStore(new RemoteObjects(remote), MasterKeySource.Read(settings.Broker))
         {
             Place = location.Place,
+            HasAlias = location.IsSameDirectory,
         };
 
         // Any backup fits a single node, so the plan needs no list of brokers.

@@ -60,7 +60,12 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _stopConnectors = new("--stop-connectors")
     {
-        Description = "Restores all connectors as stopped, for a rehearsal. This is the default for a copied prefix.",
+        Description = "Restores the stored connectors as stopped. Only a rehearsal stops those from files too.",
+    };
+
+    private readonly Option<bool> _rehearse = new("--rehearse")
+    {
+        Description = "Keeps all connectors away from their databases. This is the default for a copied prefix.",
     };
 
     private readonly Option<bool> _startConnectors = new("--start-connectors")
@@ -88,7 +93,7 @@ internal sealed class RestoreCommand
             "millrace restore s3://logs/prod --topic orders --into s3://logs/staging")
         {
             it._url, it._brokers, it._topic, it._as, it._into, it._dryRun, it._allowMissing, it._point, it._adopt,
-            it._stopConnectors, it._startConnectors,
+            it._stopConnectors, it._startConnectors, it._rehearse,
         };
         it._server.AddDirectoriesTo(command);
         return command.Runs(run => ExplainAsync(async () =>
@@ -138,11 +143,18 @@ internal sealed class RestoreCommand
         var settings = _server.Read(run.Arguments);
         var keys = settings.Broker.MasterKeys = MasterKeySource.Read(settings.Broker);
         var configured = settings.Broker[RemoteStoreConfigs.Url] is { Length: > 0 } url ? url : null;
-        bool? stopsConnectors = run.Get(_stopConnectors) ? true : run.Get(_startConnectors) ? false : null;
-        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing), stopsConnectors);
+        ConnectorChoice? connectors = run.Get(_rehearse) ? ConnectorChoice.Rehearse
+            : run.Get(_stopConnectors) ? ConnectorChoice.Stop
+            : run.Get(_startConnectors) ? ConnectorChoice.Start
+            : null;
+        var options = new RestoreOptions(run.Get(_dryRun), run.Get(_allowMissing), connectors);
         var location = Locate(Completed(run.Get(_url), configured));
         using var remote = location.Open();
-        var store = new BackupStore(new RemoteObjects(remote), keys) { Place = location.Place };
+        var store = new BackupStore(new RemoteObjects(remote), keys)
+        {
+            Place = location.Place,
+            HasAlias = location.IsSameDirectory,
+        };
         if (run.Get(_topic) is { } topic)
         {
             using var into = Locate(run.Get(_into) ?? configured ?? run.Get(_url)).Open();
@@ -180,14 +192,17 @@ internal sealed class RestoreCommand
 
     private void RefuseWithoutEffect(ClusterRun run)
     {
+        Option[] ofCluster = [_brokers, _point, _stopConnectors, _startConnectors, _rehearse];
         if (run.Get(_adopt))
-            Refuse("with --adopt", _topic, _brokers, _dryRun, _allowMissing, _point, _stopConnectors, _startConnectors);
+            Refuse("with --adopt", [_topic, _dryRun, _allowMissing, .. ofCluster]);
+        if (run.Get(_rehearse))
+            Refuse("with --rehearse", _startConnectors);
         if (run.Get(_stopConnectors))
             Refuse("with --stop-connectors", _startConnectors);
         if (run.Get(_topic) is null)
             Refuse("without --topic", _as, _into);
         else
-            Refuse("with --topic", _brokers, _point, _server.Data, _stopConnectors, _startConnectors);
+            Refuse("with --topic", [.. ofCluster, _server.Data]);
 
         void Refuse(string when, params Option[] options)
         {

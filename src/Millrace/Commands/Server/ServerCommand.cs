@@ -5,7 +5,6 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting.Systemd;
 using Millrace.Admin.Connectors;
 using Millrace.Backups.Owning;
-using Millrace.Backups.Stored;
 using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
@@ -179,11 +178,9 @@ internal static class ServerCommand
     private static async Task<int> ServeAsync(Node node, ServerSettings settings, SchemaValidation validation,
         OwnedStore? remoteStore, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
     {
-        var isRehearsal = RehearsalMarker.Check(settings.Broker, Log.Line);
-        var place = isRehearsal ? BackupStore.Elsewhere : settings.Remote?.Place;
         using var backup = remoteStore is null || settings.Cluster is { IsBroker: false } ? null
-            : new ServerBackup(node, settings.Broker, remoteStore, place!);
-        var code = await RunServicesAsync(node, settings, validation, backup, isRehearsal, stop, work);
+            : new ServerBackup(node, settings.Broker, remoteStore, settings.Remote!.Place);
+        var code = await RunServicesAsync(node, settings, validation, backup, stop, work);
         if (backup is null || node.Left.IsCompleted)
             return code;
         return await backup.BeginShutdown().FinishAsync() || code != ExitCode.Success ? code : ExitCode.Failure;
@@ -191,14 +188,13 @@ internal static class ServerCommand
 
     [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
     private static async Task<int> RunServicesAsync(Node node, ServerSettings settings, SchemaValidation validation,
-        ServerBackup? backup, bool isRehearsal, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
+        ServerBackup? backup, StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
     {
         var data = settings.Broker[LogDirConfigs.Directories];
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
         var refills = new Refills();
-        var plugins = Plugins.Of(
-            node, ContextOf(node, settings.Broker, registry, refills, backup) with { IsRehearsal = isRehearsal });
+        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry, refills, backup));
         var login = node.ClientPropertiesOf(null);
         var pipelines = Plugins.PipelinesOf(node);
         var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine)
@@ -265,6 +261,7 @@ internal static class ServerCommand
             Compatibility = settings.Compatibility,
             IsRefilled = refills.IsCompleteAsync,
             IsBackedUp = settings[TieringConfigs.SystemEnable],
+            IsRehearsal = Rehearsal.Check(node, settings, Log.Line),
             LogHoldTime = backup is not null && settings[TieringConfigs.TiersNewTopics] ? backup.LogHoldTime : null,
             HasOutdatedImport = topic => refills.Writers?.Sql.HasOutdatedImport(topic) == true,
             MasterKeys = settings.MasterKeys,
