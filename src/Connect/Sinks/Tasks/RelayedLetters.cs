@@ -7,6 +7,15 @@ using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
+/// <summary>Functions that return the places of the dead letters which something later in their topic replaces.
+/// </summary>
+/// <param name="ByRecord">Takes a record that the transforms have passed.</param>
+/// <param name="ByTombstone">
+/// Takes any tombstone, even one that is not sent: after compaction it is all that is left of the changes that were.
+/// </param>
+internal sealed record ReplacedLetters(
+    Func<SinkRecord, IEnumerable<int>> ByRecord, Func<SinkRecord, IEnumerable<int>> ByTombstone);
+
 /// <summary>
 /// Finds the dead letters that would undo a later record at the receiver of a <see cref="Relay"/>: states of the same
 /// row or resource, and either side of a deletion. Plain events that only share a key do not replace each other.
@@ -17,8 +26,7 @@ internal sealed class RelayedLetters(Relay relay, SinkContext context, SinkPipel
 
     private readonly IRecordConverter _keys = context.Config.KeyConverter();
 
-    /// <summary>Returns a function that gives the places of the letters which a later record replaces.</summary>
-    public async Task<Func<SinkRecord, IEnumerable<int>>> IndexAsync(
+    public async Task<ReplacedLetters> IndexAsync(
         SinkItem[] items, List<int> places, RequestRouter router, CancellationToken cancellation)
     {
         var compacted = new HashSet<string>();
@@ -34,9 +42,14 @@ internal sealed class RelayedLetters(Relay relay, SinkContext context, SinkPipel
             .Where(i => compacted.Contains(items[i].Partition.Topic) || IsOfRow(items[i].Record!)).ToHashSet();
         var byKey = LookupBy(record => KeyOf(record).Value);
         var byResource = LookupBy(ResourceOf);
-        return later => later.IsTombstone && !relay.SendsTombstones ? []
+        return new ReplacedLetters(ByRecord, ByTombstone);
+
+        IEnumerable<int> ByRecord(SinkRecord later) => later.IsTombstone && !relay.SendsTombstones ? []
             : byKey[KeyOf(later).Value].Where(i => later.IsOfDeletedRow || states.Contains(i))
                 .Union(byResource[ResourceOf(later)]);
+
+        IEnumerable<int> ByTombstone(SinkRecord tombstone) =>
+            byKey[KeyOf(tombstone).Value].Where(i => states.Contains(i) && !items[i].Record!.IsOfDeletedRow);
 
         ILookup<Value, int> LookupBy(Func<SinkRecord, Value> keyOf) => places
             .Select(i => KeyValuePair.Create(keyOf(items[i].Record!), i)).Where(it => !it.Key.IsNull)

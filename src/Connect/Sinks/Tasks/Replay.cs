@@ -81,7 +81,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         await using var reader = await sink.OpenReaderAsync(context.Config, cancellation);
         var places = Enumerable.Range(0, items.Length).Where(i => items[i].Record is not null).ToList();
         var byKey = places.ToLookup(i => (items[i].Record!.Topic, KeyOf(items[i].Record!)));
-        var replacedBy = _relay is null ? OfSameKey
+        var replaced = _relay is null ? new ReplacedLetters(OfSameKey, _ => [])
             : await new RelayedLetters(_relay, context, _pipeline).IndexAsync(items, places, router, cancellation);
         var truncates = places.FindAll(i => items[i].Record!.Kind == ChangeKind.Truncate);
         var firsts = places.GroupBy(i => items[i].Partition)
@@ -91,11 +91,16 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         await foreach (var (id, raw) in router.ScanAsync(
             ends.Select(end => (end.Key, firsts[end.Key], end.Value)), cancellation))
         {
+            if (raw.ValueBytes.IsNull)
+            {
+                var tombstone = new SinkRecord(id, raw, key: default, value: default);
+                foreach (var i in replaced.ByTombstone(tombstone).Where(i => Precedes(i, tombstone)))
+                    later[i] = (tombstone, false);
+            }
             if (_pipeline.Convert(id, raw).Record is not { Kind: not ChangeKind.Skip } record)
                 continue;
-            var affected = record.Kind == ChangeKind.Truncate ? places : replacedBy(record).Concat(truncates);
-            foreach (var i in affected.Where(i => items[i].Partition == id && items[i].To <= raw.Offset
-                && items[i].Record!.Topic == record.Topic))
+            var affected = record.Kind == ChangeKind.Truncate ? places : replaced.ByRecord(record).Concat(truncates);
+            foreach (var i in affected.Where(i => Precedes(i, record) && items[i].Record!.Topic == record.Topic))
             {
                 var merged = items[i].Record!.Kind == ChangeKind.Truncate ? record
                     : record.After(later.GetValueOrDefault(i).Record ?? items[i].Record!);
@@ -109,6 +114,9 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
             items[i] = items[i] with { Record = filled };
             _superseded += isFilled ? 0 : 1;
         }
+
+        bool Precedes(int place, SinkRecord record) =>
+            items[place].Partition == record.Partition && items[place].To <= record.Offset;
 
         IEnumerable<int> OfSameKey(SinkRecord record) =>
             KeyOf(record) is { IsNull: false } key ? byKey[(record.Topic, key)] : [];

@@ -62,7 +62,7 @@ public sealed class WebhookTests(PipelineServers servers) : IClassFixture<Pipeli
     [Theory]
     [InlineData("POST", "delete", "ignore", "changed deleted alone")]
     [InlineData("POST", "delete", "delete", "changed alone")]
-    [InlineData("POST", "compact", "ignore", "deleted alone")]
+    [InlineData("POST", "compact", "ignore", "alone")]
     [InlineData("PUT", "delete", "delete", "alone")]
     [InlineData("PATCH", "delete", "delete", "alone")]
     public async Task AReplaySendsEventsAndUndoesNoState(string method, string policy, string tombstones, string sent)
@@ -75,6 +75,22 @@ public sealed class WebhookTests(PipelineServers servers) : IClassFixture<Pipeli
         await UntilStatusAsync($"\"written\":{accepted},");
 
         Assert.Equal(sent.Split(' ').Select(word => $"refuse me {word}"), await ReplayAsync());
+    }
+
+    /// <summary>The topic is as compaction leaves it, with only the tombstone of the deleted row.</summary>
+    [Fact]
+    public async Task ATombstoneThatATransformDropsSupersedesItsRow()
+    {
+        await ProduceAsync("compact", "a=refuse me deleted", "b=refuse me alone", "a", "c=last");
+        await CreateSinkAsync("PUT", "/${key}",
+        [
+            .. AsText, "transforms=drop", "transforms.drop.type=org.apache.kafka.connect.transforms.Filter",
+            "transforms.drop.predicate=gone", "predicates=gone",
+            "predicates.gone.type=org.apache.kafka.connect.transforms.predicates.RecordIsTombstone",
+        ]);
+        await UntilLastAsync();
+
+        Assert.Equal(["refuse me alone"], await ReplayAsync());
     }
 
     [Theory]
