@@ -97,8 +97,15 @@ internal sealed class Feed : IDisposable
             .Select(it => $"waiting for topic {it.Relation.Topic}, which does not exist"))
         .FirstOrDefault(wait => wait is not null);
 
-    /// <summary>Says that a watermark is ahead of the clock; null if none is.</summary>
-    public string? Warning => Watermarks.Where(it => it.Value > Now + Times.Second)
+    /// <summary>Says that a watermark or a row is ahead of the clock; null if none is.</summary>
+    public string? Warning => WatermarkWarning ?? FutureRowWarning;
+
+    private string? FutureRowWarning => Inputs.Where(it => it.FutureTimes.HasWaitingRow(Now))
+        .Select(it => $"\"{it.Relation.Name}\" has rows from the future, which close no window before its time. "
+            + "Correct the producers' clocks, or declare it WITH (idle_timeout = 0) for simulated or local times")
+        .FirstOrDefault();
+
+    private string? WatermarkWarning => Watermarks.Where(it => it.Value > Now + Times.Second)
         .Select(it => $"the watermark of \"{it.Key}\" is ahead of the clock, so rows of the present time are late. "
             + "Correct the producers' clocks, or watermark a column such as least(time, _timestamp)").FirstOrDefault();
 

@@ -13,15 +13,25 @@ internal sealed class FutureTimes(Relation relation)
     /// <summary>A row follows the clock if its time is this close to that of its record.</summary>
     private const long MaxAhead = 60 * Times.Second, MaxBehind = 3600 * Times.Second;
 
+    /// <summary>A smaller lead is that of a wrong clock. No time zone is less than an hour ahead of UTC.</summary>
+    private const long MinSimulatedLead = 45 * 60 * Times.Second;
+
+    /// <summary>The warning of a future row ends when later records span this time.</summary>
+    private const long WarningTime = 60 * Times.Second;
+
     /// <summary>Without an idle timeout the clock has no effect. ksqlDB's stream time has no limit either.</summary>
     private readonly bool _isGuarded = relation is { IdleTimeout: > 0, Layout: null };
-    private long _futureRows;
+    private long _simulatedRows;
+    private FutureRow? _latest;
 
     /// <summary>Whether any row has followed the clock. A view stores it with its positions.</summary>
     public bool FollowsClock { get; set; }
 
     /// <summary>Whether the limited times count. A single row does not show that the times are simulated.</summary>
-    public bool AreLimited => FollowsClock || _futureRows < 2;
+    public bool AreLimited => FollowsClock || _simulatedRows < 2;
+
+    /// <summary>Whether a recent row was limited, and its time has yet to come.</summary>
+    public bool HasWaitingRow(long now) => AreLimited && _latest?.Time > now;
 
     /// <summary>Returns the time to which a row may advance the watermark.</summary>
     /// <param name="recordTime">Not positive if the record has no timestamp.</param>
@@ -31,10 +41,16 @@ internal sealed class FutureTimes(Relation relation)
         if (!_isGuarded || recordTime <= 0)
             return time;
         var written = Math.Min(recordTime + Times.Millisecond, now);
+        if (written > _latest?.Written + WarningTime)
+            _latest = null;
+        if (time > written + MinSimulatedLead)
+            _simulatedRows++;
         if (time > written + MaxAhead)
-            _futureRows++;
+            _latest = new FutureRow(time, written);
         else if (time >= written - MaxBehind)
             FollowsClock = true;
         return Math.Min(time, written);
     }
+
+    private readonly record struct FutureRow(long Time, long Written);
 }

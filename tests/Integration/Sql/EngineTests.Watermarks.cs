@@ -12,7 +12,7 @@ public sealed partial class EngineTests
     private const string Vitals =
         "CREATE STREAM vitals (pulse int, taken timestamptz, WATERMARK FOR taken AS taken - INTERVAL '5 minutes')";
 
-    private const string FutureReading = "INSERT INTO vitals VALUES (70, now() + INTERVAL '30 minutes'); FLUSH";
+    private const string FutureReading = "INSERT INTO vitals VALUES (70, now() + INTERVAL '2 hours'); FLUSH";
 
     [Fact]
     public async Task AWrongClockMakesNoOtherRowLate()
@@ -25,6 +25,17 @@ public sealed partial class EngineTests
 
         Assert.Equal(["190"], await _sql.RunAsync("SELECT max(pulse) FROM pulses"));
         Assert.DoesNotContain("ahead of the clock", _sql.TakeLog());
+    }
+
+    [Fact]
+    public async Task AWrongClockThatSendsFirstIsLimitedAndReported()
+    {
+        const string Ahead = "INSERT INTO vitals VALUES (70, now() + INTERVAL '30 minutes'); FLUSH";
+        await _sql.RunAsync($"{Vitals}; {PulsesByMinute}; {Ahead}; {Ahead}; TABLE pulses");
+        Assert.Contains("\"vitals\" has rows from the future", _sql.TakeLog());
+
+        await _sql.RunAsync("INSERT INTO vitals VALUES (190, now()); FLUSH");
+        Assert.Equal(["190"], await _sql.RunAsync("SELECT max(pulse) FROM pulses"));
     }
 
     [Theory]
