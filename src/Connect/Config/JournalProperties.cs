@@ -20,6 +20,9 @@ internal static class JournalProperties
     public static readonly BoolSetting WritesTopics = new(All, "journal.topics.enabled", true,
         "Whether the tables' topics are a target of the journal");
 
+    public static readonly BoolSetting AllowsLz4 = new(All, "journal.topics.lz4.enabled", false,
+        "Set by a pipeline: whether compression.type=lz4 applies to the tables' topics. Otherwise they get gzip");
+
     public static readonly StringSetting TopicSuffixes = new(All, "journal.topics.suffixes", "",
         "Set by a pipeline: which tables' topics end with a hash of the table's name, so that no two collide");
 

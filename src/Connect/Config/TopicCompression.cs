@@ -1,4 +1,3 @@
-using Millrace.Base.Config;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Records.Compression;
 
@@ -13,16 +12,12 @@ internal static class TopicCompression
     /// <summary>The fastest level at which events with their schemas are no larger than with LZ4.</summary>
     private const int FastGzipLevel = 2;
 
-    public static readonly SettingList All = new();
-
-    public static readonly BoolSetting AllowsLz4 = new(All, "journal.topics.lz4.enabled", false,
-        "Set by a pipeline: whether compression.type=lz4 applies to the tables' topics. Otherwise they get gzip");
-
     public static CompressionType Compression(this ConnectorConfig config)
     {
         var codec = Enum.Parse<CompressionType>(config[KafkaProperties.CompressionType], ignoreCase: true);
-        return codec == CompressionType.Lz4 && JournalProperties.HasJournal(config.All) && !config[AllowsLz4]
-            ? CompressionType.Gzip : codec;
+        var isReleasedDefault = codec == CompressionType.Lz4 && JournalProperties.HasJournal(config.All)
+            && !config[JournalProperties.AllowsLz4];
+        return isReleasedDefault ? CompressionType.Gzip : codec;
     }
 
     public static int CompressionLevel(this ConnectorConfig config) =>

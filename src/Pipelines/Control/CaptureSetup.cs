@@ -32,7 +32,7 @@ internal sealed class CaptureSetup(
     public Dictionary<string, string> PropertiesOf(string prefix, TargetScheme? target) =>
         SourceProperties.Of(connectors.Plugins, prefix, url, request).With(Scheme.PipelinePropertiesFor(target))
             .With(JournalProperties.OfNew(prefix)).With(SourceProperties.OfPolicies(Scheme, request).Given())
-            .With([new(TopicCompression.AllowsLz4.Name, "true")])
+            .With([new(JournalProperties.AllowsLz4.Name, "true")])
             .With([new(KafkaProperties.OffsetStorageTopic, SourceProperties.OffsetsTopicOf(prefix))]);
 
     /// <summary>

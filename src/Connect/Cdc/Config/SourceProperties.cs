@@ -106,11 +106,7 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             table[property.Name] = property;
         IEnumerable<ConfigDefinition> relational = Relational ? CaptureProperties.Relational : [];
         IEnumerable<ConfigDefinition> migrations = HasMigrations ? MigrationProperties.All : [];
-        var common = Shared(
-        [
-            .. relational, .. CaptureProperties.Common, .. migrations, .. JournalProperties.All,
-            .. TopicCompression.All,
-        ]);
+        var common = Shared([.. relational, .. CaptureProperties.Common, .. migrations, .. JournalProperties.All]);
         foreach (var property in common)
             table.TryAdd(property.Name, property);
         return table;
