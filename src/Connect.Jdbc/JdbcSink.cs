@@ -59,6 +59,7 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         return new TargetKey(settings.KeyFieldsProperty, settings.KeyFields)
         {
             IsFromValue = settings.Keys == KeyMode.RecordValue,
+            MayExceedKey = settings.Keys == KeyMode.RecordKey,
             SettingForDeletions = settings.Deletes ? null : $"{JdbcProperties.DeleteEnabled}=true",
         };
     }

@@ -21,6 +21,8 @@ internal static class IcebergProperties
         "Keeps the last row of each key.");
     public static readonly ListSetting DefaultIdColumns = new(All, "iceberg.tables.default-id-columns", "",
         "The key; by default the table's or the record's.");
+    public static readonly ListSetting UniqueColumns = new(All, "iceberg.tables.unique-columns", "",
+        "Set by CREATE SINK: a view's key. An upsert uses it in place of id columns that contain it.");
     public static readonly StringSetting DefaultPartitionBy = new(All, "iceberg.tables.default-partition-by", "",
         "Partitions of a new table, such as day(at).");
     public static readonly StringSetting DefaultCommitBranch = new(All, "iceberg.tables.default-commit-branch", "",

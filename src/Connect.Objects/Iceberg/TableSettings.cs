@@ -80,9 +80,13 @@ internal sealed class TableSettings(ConnectorConfig config)
     public string Branch(string table) =>
         Of(table, IcebergProperties.DefaultCommitBranch) is { Length: > 0 } branch ? branch : "main";
 
-    public IReadOnlyList<string> IdColumns(string table) =>
-        Of(table, IcebergProperties.DefaultIdColumns)
+    public IReadOnlyList<string> IdColumns(string table)
+    {
+        var ids = Of(table, IcebergProperties.DefaultIdColumns)
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var unique = config[IcebergProperties.UniqueColumns];
+        return Upserts && unique.Count > 0 && !unique.Except(ids).Any() ? unique : ids;
+    }
 
     /// <summary>The request that creates a table for a record's columns. All but the id columns are optional.</summary>
     public JsonObject Creation(string table, Column columns, IReadOnlyList<string> key)

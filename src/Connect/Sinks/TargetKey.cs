@@ -14,6 +14,9 @@ public sealed record TargetKey(string Property, IReadOnlyList<string>? Fields)
     /// <summary>Whether the fields are read from the value, which a tombstone lacks.</summary>
     public bool IsFromValue { get; init; }
 
+    /// <summary>Whether the sink finds rows by the record's key if the fields name further columns.</summary>
+    public bool MayExceedKey { get; init; }
+
     /// <summary>The setting with which the sink would apply deletions; null if it does.</summary>
     public string? SettingForDeletions { get; init; }
 

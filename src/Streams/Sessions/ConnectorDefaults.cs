@@ -40,6 +40,13 @@ internal static class ConnectorDefaults
         // A tombstone finds only the document whose _id comes from the key, and not from a column named _id.
         if (given.GetValueOrDefault("document.id.strategy", "").EndsWith("KeyStrategy", StringComparison.Ordinal))
             defaults["document.id.strategy.overwrite.existing"] = "true";
+
+        // A tombstone has only the view's key, so Iceberg's further id columns cannot find its row.
+        if (KeyWithinIdColumns(input, given) is { } key)
+        {
+            defaults["iceberg.tables.unique-columns"] = string.Join(',', key);
+            notice(SinkKeys.NoticeOfWiderKey(input));
+        }
         var isPlainJson = input is { Encoding: Encoding.Json, IsDebezium: false, EmbedsSchemas: false };
         var types = isPlainJson && input.Plan is not null ? SinkTypes.Of(input, given) : null;
         if (types is not null && given.ContainsKey("transforms"))
@@ -61,6 +68,19 @@ internal static class ConnectorDefaults
                 defaults[$"{part}.{DeclaredJson.Property}"] = $"{schema}";
         }
         return defaults;
+    }
+
+    /// <summary>A view's key, if the id columns of an upsert have it and further columns; otherwise null.</summary>
+    private static List<string>? KeyWithinIdColumns(Relation input, Dictionary<string, string> given)
+    {
+        var upserts = bool.TryParse(given.GetValueOrDefault("iceberg.tables.upsert-mode-enabled"), out var on) && on;
+        if (!upserts || input is not { Plan.ChosenKey: not null, Key.Count: > 0 })
+            return null;
+        var key = input.Key.Select(index => input.Columns[index].Name).ToList();
+        var lists = given.Where(it => it.Key.EndsWith("id-columns", StringComparison.Ordinal))
+            .Select(it => it.Value.Split(',', StringSplitOptions.TrimEntries).ToHashSet());
+        var columns = input.Columns.Select(column => column.Name);
+        return lists.Any(ids => ids.IsProperSupersetOf(key) && ids.IsSubsetOf(columns)) ? key : null;
     }
 
     /// <summary>The names of a view's key columns, if it has a GROUP BY.</summary>

@@ -11,6 +11,11 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
     private readonly List<string> _viewKey =
         [.. view.Key!.Select(index => view.Columns[index].Name).Concat(view.HasCopies ? [Relation.CopyField] : [])];
 
+    public static string NoticeOfWiderKey(Relation view) =>
+        $"the sink finds rows by the key of \"{view.Name}\" alone, "
+        + $"({string.Join(", ", view.Key!.Select(index => view.Columns[index].Name))}); if other rows of the target "
+        + "share these values, create the view WITH (key = ...) of all the sink's key fields";
+
     /// <summary>Returns the target's key if it is only a part of the view's; otherwise null.</summary>
     public async Task<IReadOnlyList<string>?> CheckAsync(SinkKey key, CancellationToken cancellation)
     {
@@ -27,8 +32,14 @@ internal sealed class SinkKeys(SessionContext session, CatalogEntry entry, Relat
                 + $"\"{view.Name}\", whose key is ({string.Join(", ", _viewKey)})");
             return null;
         }
-        if (fields.Count == 0 || _viewKey.ToHashSet().SetEquals(fields) || ContainsViewKey(key, fields))
+        if (fields.Count == 0 || _viewKey.ToHashSet().SetEquals(fields))
             return null;
+        if (ContainsViewKey(key, fields))
+        {
+            if (!key.IsFromValue)
+                session.Notice(NoticeOfWiderKey(view));
+            return null;
+        }
         if (await ObstacleAsync(fields, cancellation) is not { } obstacle)
             return fields;
         var list = string.Join(", ", fields);

@@ -17,8 +17,6 @@ namespace Millrace.Web.Sql;
 /// <param name="all">The server's connectors.</param>
 internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : ISqlConnectors
 {
-    private static readonly string[] RelationalKeyModes = ["primary.key.mode", "pk.mode"];
-
     public async Task CreateAsync(string name, IReadOnlyDictionary<string, string> properties) =>
         Check(all.Properties(name) is null
             ? await permitted.PutAsync(name, new Dictionary<string, string>(properties) { ["name"] = name }, null)
@@ -34,7 +32,7 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
             var key = sink.KeyOf(config).BeforeTransforms(config);
             return new SinkKey(key.Property, key.Fields, key.IsFromValue, key.SettingForDeletions)
             {
-                MayExceedKey = RelationalKeyModes.Any(mode => config.All.GetValueOrDefault(mode) == "record_key"),
+                MayExceedKey = key.MayExceedKey,
             };
         }
         catch (ConfigException)

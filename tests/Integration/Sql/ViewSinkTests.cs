@@ -4,6 +4,7 @@ using Confluent.Kafka;
 using Millrace.Integration.Connect;
 using Millrace.Integration.MySql.Connector;
 using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Integration.Sinks.Relays;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 using static System.StringComparison;
@@ -112,6 +113,31 @@ public sealed class ViewSinkTests(Servers servers) : IAsyncLifetime
         using var admin = new AdminClientBuilder(new ClientConfig { BootstrapServers = _server.Bootstrap }).Build();
         await admin.CreatePartitionsAsync([new() { Topic = "wide", IncreaseTo = 2 }]);
         Assert.Contains("several partitions", await _sql.FailsAsync(ToPostgres("wide", "id")), Ordinal);
+    }
+
+    [Fact]
+    public async Task FieldsThatContainTheKeyAreAcceptedWithANotice()
+    {
+        const string Notice = "finds rows by the key of \"named\" alone, (id)";
+        const string Query = "SELECT id, name, count(*) FROM customers GROUP BY id, name";
+        await _postgres.RunAsync("CREATE TABLE named (id int PRIMARY KEY, name text, count bigint)");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW named AS {Query}; {ToPostgres("named", "id,name")}");
+        Assert.Contains(Notice, _sql.Notices, Ordinal);
+        await AwaitRowsAsync(Query, () => _postgres.RunAsync("TABLE named"));
+        await Poll.Until(() => _server.Errors.Contains("the same (id) become one", Ordinal), () => _server.Errors);
+
+        await using var catalog = await new HttpTarget().StartAsync();
+        catalog.Respond = (_, response) =>
+        {
+            response.StatusCode = 503;
+            return "{}";
+        };
+        await _sql.RunAsync($"""
+            CREATE SINK lake FROM named WITH (connector.class = 'IcebergSinkConnector',
+                iceberg.catalog.uri = '{catalog.Url}', iceberg.tables = 'a.b',
+                'iceberg.tables.upsert-mode-enabled' = true, 'iceberg.tables.default-id-columns' = 'id,name')
+            """);
+        Assert.Contains(Notice, _sql.Notices, Ordinal);
     }
 
     [Fact]
