@@ -29,7 +29,7 @@ public sealed partial class IcebergTests
                 return sorted(catalog.load_table(name).scan(filter).to_arrow().to_pylist(), key=lambda row: row['id'])
             show([rows('db.types'), rows('db.keyed'), rows('db.keyed', "id = 'b'"),
                 rows('db.types', "local >= '2023-11-14T22:00:00' and day = '1969-12-31' and big = 9007199254740993"),
-                rows('db.nested'), rows('db.a'), rows('db.b')])
+                rows('db.nested'), rows('db.a'), rows('db.b'), rows('db.wide')])
             show(rows('db.' + name) for name in sys.argv[1:])
 
             """ + ReadMaintained, [.. expected.Keys]);
@@ -41,9 +41,10 @@ public sealed partial class IcebergTests
         Assert.Equal("""[{"id":1,"tags":["x",null],"n":2}]""", tables[4].ToJsonString());
         Assert.Equal([1, 4], Ids(tables[5]));
         Assert.Equal([2], Ids(tables[6]));
+        Assert.Equal("""[{"id":1,"name":"anna"}]""", tables[7].ToJsonString());
         Assert.Multiple(
             () => Assert.All(expected.Values.Index(), table =>
-                Assert.Equal(JsonNode.Parse(table.Item)!.ToJsonString(), tables[7 + table.Index].ToJsonString())),
+                Assert.Equal(JsonNode.Parse(table.Item)!.ToJsonString(), tables[8 + table.Index].ToJsonString())),
             () => AssertMaintained(tables[^1]));
 
         static IEnumerable<int> Ids(JsonNode rows) => rows.AsArray().Select(row => (int)row!["id"]!);
@@ -94,6 +95,11 @@ public sealed partial class IcebergTests
         Assert.Empty(sink.Notices);
         await sink.RunAsync(12, $$"""{"id":"d","body":"{{Toast}}"}""");
         Assert.Equal((12, "body"), sink.Rejected[^1]);
+
+        var wide = Sink(server, "iceberg.tables=db.wide", Upserts, "iceberg.tables.default-id-columns=id,name",
+            "iceberg.tables.unique-columns=id");
+        await wide.RunAsync(0, """{"id":1,"name":"ann"}""", """{"id":2,"name":"bob"}""");
+        await wide.RunAsync(2, """{"id":1,"name":"anna"}""", """{"id":2}""" + "\t");
 
         var nested = Sink(server, "iceberg.tables=db.nested", Upserts);
         await nested.RunAsync(0, """{"id":1}""" + "\t" + """{"id":1,"tags":["x",null],"n":1}""");
