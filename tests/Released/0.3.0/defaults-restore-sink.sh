@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A restore leaves the rows that another program has added to a sink's table.
 # Needs: postgres psql
+export MILLRACE_COMPATIBILITY=0.3
 source "$(dirname "$0")/files/common.bash"
 
 ITEMS="SELECT string_agg(item, ',' ORDER BY id) FROM orders"
