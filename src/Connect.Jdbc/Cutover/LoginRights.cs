@@ -18,6 +18,9 @@ internal sealed record SourceLogin(string Name, bool Replicates, bool BypassesRo
     public static SourceLogin Of(string?[] row) => new(row[0]!, row[1] == "t", row[2] == "t", row[3] == "t",
         row[4] == "t", row[5] == "t", row[6] == "t", row[7]!.Split('\n'));
 
+    /// <summary>Whether it only reads, and either monitors the server or has no rights beyond general ones.</summary>
+    public bool IsUnrelated => !ActsAsOwner && !IsGrantedWrites && (!IsNamed || Roles.Contains("pg_monitor"));
+
     /// <summary>A capture may be a member of the tables' owner only in order to publish them.</summary>
     public bool OnlyReplicates(List<SourceLogin> all) => Replicates && !IsOwner && !IsGrantedWrites
         && (!ActsAsOwner || all.Exists(other => other.Name != Name && (other.ActsAsOwner || other.IsGrantedWrites)));

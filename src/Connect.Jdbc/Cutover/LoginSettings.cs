@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
@@ -52,13 +53,13 @@ internal sealed partial class LoginSettings(
     private static readonly string[] OfResults =
     [
         "TimeZone", "default_text_search_config", "search_path", "DateStyle", "IntervalStyle", "bytea_output",
-        "extra_float_digits", "standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals",
+        "standard_conforming_strings", "backslash_quote", "array_nulls", "transform_null_equals",
         "default_transaction_isolation", "xmloption", "xmlbinary", "timezone_abbreviations", "row_security",
         "session_replication_role", "gin_fuzzy_search_limit", ReadOnly,
     ];
 
-    /// <summary>These differ between most installations, and matter only for money and some formats.</summary>
-    private static readonly string[] OfLocale = ["lc_monetary", "lc_numeric", "lc_time"];
+    /// <summary>These differ between locales or versions, and matter only for money and some formats.</summary>
+    private static readonly string[] OfFormats = ["lc_monetary", "lc_numeric", "lc_time", "extra_float_digits"];
 
     /// <param name="login">The source's login; null for one without settings of its own.</param>
     /// <param name="successor">The login that takes its place in the target.</param>
@@ -75,7 +76,7 @@ internal sealed partial class LoginSettings(
             // The database's own settings are objects, which the cutover copies. Operators stop writers with ReadOnly.
             var isCopied = theirs.Level == SettingLevel.Database && !isOfRole;
             var isExempt = name == "default_tablespace" || (name == ReadOnly && Plain(own.Value) != "on");
-            if (isCopied || isExempt || !(matters || isOfRole || OfLocale.Contains(name)))
+            if (isCopied || isExempt || !(matters || isOfRole || OfFormats.Contains(name)))
                 continue;
             if (theirs.Value is null || (own.Value is null && !isChosen))
             {
@@ -84,7 +85,11 @@ internal sealed partial class LoginSettings(
             else if (Plain(theirs.Value) != Plain(own.Value))
             {
                 var difference = DifferenceOf(name, theirs.Value, own.Value, isOfRole ? successor : null);
-                if (matters)
+
+                // Providers append the schema of their extensions, which hides no name.
+                var isLongerPath = name == "search_path"
+                    && Plain(own.Value)?.StartsWith($"{Plain(theirs.Value)},", StringComparison.Ordinal) == true;
+                if (matters && !isLongerPath)
                     yield return difference;
                 else
                     report($"warning: {difference}. Fix: run {difference.Statement}");
@@ -105,8 +110,16 @@ internal sealed partial class LoginSettings(
             "true" or "yes" => "on",
             "false" or "no" => "off",
             "utf-8" => "utf8",
+            { } text when Duration().Match(text) is { Success: true } duration => InMilliseconds(duration),
             var text => text,
         };
+
+    /// <summary>A timeout without a unit is in milliseconds.</summary>
+    private static string InMilliseconds(Match duration)
+    {
+        var unitMs = duration.Groups[2].Value switch { "s" => 1000, "min" => 60_000, "h" => 3_600_000, _ => 1 };
+        return $"{long.Parse(duration.Groups[1].Value, CultureInfo.InvariantCulture) * unitMs}";
+    }
 
     private Difference DifferenceOf(string name, string wanted, string? present, string? role)
     {
@@ -127,4 +140,7 @@ internal sealed partial class LoginSettings(
 
     [GeneratedRegex("""("[^"]*")+|[^,\s]+""")]
     private static partial Regex ListItem();
+
+    [GeneratedRegex("^([0-9]{1,10}) *(ms|s|min|h)$")]
+    private static partial Regex Duration();
 }

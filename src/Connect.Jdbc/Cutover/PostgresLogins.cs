@@ -32,33 +32,45 @@ internal sealed class PostgresLogins(Database database, CutoverContext context) 
         var settings = new LoginSettings(await InSourceAsync(GivenSetting.Query, GivenSetting.Of),
             await InTargetAsync(GivenSetting.Query, GivenSetting.Of), Dialect, database.Settings.Url.Database,
             context.Report);
-        var (found, successors) = (new List<Difference>(), new Dictionary<string, string>());
-        foreach (var login in all.Where(it => !it.OnlyReplicates(all)))
+        var logins = all.Where(it => !it.OnlyReplicates(all)).ToLookup(it => it.IsUnrelated);
+        var found = new List<Difference>();
+        foreach (var login in logins[false])
+            found.AddRange(await LossesAsync(login));
+        if (!logins[false].Any(it => it.ActsAsOwner || RoleOf(it) is { CanLogIn: true }))
+            found.AddRange(settings.Find(login: null, successor: null));
+        foreach (var login in logins[true])
         {
-            var role = roles.Find(it => it.Name == login.Name);
+            foreach (var loss in (await LossesAsync(login)).Except(found))
+                context.Report($"warning: {loss}" + (loss.Statement is { } sql ? $". Fix: run {sql}" : ""));
+        }
+        return [.. found.Distinct()];
+
+        TargetRole? RoleOf(SourceLogin login) => roles.Find(it => it.Name == login.Name);
+
+        async Task<IEnumerable<Difference>> LossesAsync(SourceLogin login)
+        {
+            var role = RoleOf(login);
             if (role is { CanLogIn: true })
             {
-                successors[login.Name] = login.Name;
+                var ofSettings = settings.Find(login.Name, login.Name);
                 if (role.IsSuperuser || LacksAcceptedRole(login))
-                    continue;
+                    return ofSettings;
                 var query = LoginQueries.Rights(tables, Dialect.Literal(login.Name));
-                found.AddRange(new LoginRights(login, superusers, context.Accepted, Dialect)
-                    .Find(await InSourceAsync(query, ObjectRights.Of), await InTargetAsync(query, ObjectRights.Of)));
+                return new LoginRights(login, superusers, context.Accepted, Dialect)
+                    .Find(await InSourceAsync(query, ObjectRights.Of), await InTargetAsync(query, ObjectRights.Of))
+                    .Concat(ofSettings);
             }
-            else if (login.ActsAsOwner)
+            if (login.ActsAsOwner)
             {
-                var successor = successors[login.Name] = roles.Single(it => it.IsPipelines).Name;
+                var successor = roles.Single(it => it.IsPipelines).Name;
                 context.Report($"the target has no login {login.Name}, so the application must log in as {successor}");
+                return settings.Find(login.Name, successor);
             }
-            else if (login.IsNamed && !LacksAcceptedRole(login))
-            {
-                found.Add(new Difference("login", login.Name, Difference.Missing)
-                { Statement = $"{(role is null ? "CREATE" : "ALTER")} ROLE {Dialect.Quote(login.Name)} LOGIN" });
-            }
+            if (!login.IsNamed || LacksAcceptedRole(login))
+                return [];
+            var statement = $"{(role is null ? "CREATE" : "ALTER")} ROLE {Dialect.Quote(login.Name)} LOGIN";
+            return [new Difference("login", login.Name, Difference.Missing) { Statement = statement }];
         }
-        found.AddRange(successors.Count == 0 ? settings.Find(login: null, successor: null)
-            : successors.SelectMany(it => settings.Find(it.Key, it.Value)).Distinct());
-        return found;
 
         async Task<List<T>> InSourceAsync<T>(string sql, Converter<string?[], T> parse) =>
             (await context.View.QueryAsync(PostgresDefinitions.Session, sql, cancellation)).ConvertAll(parse);

@@ -37,13 +37,17 @@ internal sealed class ShownServers(ShownDatabase source, ShownDatabase copy, Sto
         {
             var had = (account == source.Login ? wide : global)[account].ToHashSet();
             var onlyReplicates = had.Contains("REPLICATION SLAVE") && !had.Overlaps(Writing);
+            var onlyMonitors = had.Contains("PROCESS") && !had.Overlaps(Writing);
             var has = roles.Where(it => it.Member == account).Select(it => it.Role).Append(account)
                 .SelectMany(holder => present[holder]);
             var lost = string.Join(", ", Compared.Intersect(had).Except(has));
             if (lost.Length == 0 || onlyReplicates || had.Contains("SUPER"))
                 continue;
             found.Add(new(Kinds.Rights, StoredPrograms.Bare(account), $"in the target, this account lacks {lost}")
-            { Statement = programs.Of(new ShownGrant(account, "", "", lost, IsGrantable: false), null).Create });
+            {
+                ChangesBehavior = !onlyMonitors,
+                Statement = programs.Of(new ShownGrant(account, "", "", lost, IsGrantable: false), null).Create,
+            });
         }
         return found;
     }
