@@ -26,8 +26,13 @@ internal static class ObjectRelease
         var editor = new ObjectEditor(database, new StepRunner(database, _ => { }, found: null, altered: null));
         foreach (var (kind, name, sql, session) in ledger.Restorations ?? [])
             await editor.TryAsync(new DatabaseObject(kind, name, "") { Session = session }, sql, cancellation);
-        return new([.. editor.Refusals.Values], ledger.Withheld);
+        var staysPassive = ledger.Withheld is { } withheld && NamesSwitch(withheld);
+        return new([.. editor.Refusals.Values], ledger.Withheld) { StaysPassive = staysPassive };
     }
+
+    /// <summary>Whether a kind, or a list of objects, names a state that only an activation turns on.</summary>
+    public static bool NamesSwitch(string text) => text.Contains(Kinds.ForcedRowSecurity, StringComparison.Ordinal)
+        || text.Contains(Kinds.EnabledEvent, StringComparison.Ordinal);
 
     /// <summary>Release 0.5.0 has stored only a list for people, which ends with "and N more" if it is long.</summary>
     private static async Task<ObjectLedger> UpgradedAsync(

@@ -57,7 +57,10 @@ internal sealed class Reconciliation(
     {
         var inactive = _difference.Unequal.Where(it => it.Phase == ObjectPhase.Activation && !_difference.IsTaken(it))
             .ToLookup(IsRestoredAtDeletion);
-        var withheld = NameList.Of(inactive[false].Select(it => $"{it.Kind} {it.Name}"));
+
+        // A long list is cut, and a deletion looks for the switches in it.
+        var withheld = NameList.Of(
+            inactive[false].OrderBy(it => !ObjectRelease.NamesSwitch(it.Kind)).Select(it => $"{it.Kind} {it.Name}"));
         var stored = ledger with
         {
             Withheld = withheld.Length == 0 ? null : withheld,

@@ -123,8 +123,9 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         {
             var release = await target.ReleaseAsync(sink, cancellation);
             Warnings.AddRange(release.Refusals);
+            var problem = release.StaysPassive ? "the target stays passive, so it lacks" : WithoutCutover;
             if (release.Withheld is { } withheld)
-                Warnings.Add($"{WithoutCutover}: {withheld}. Before an application writes to it, "
+                Warnings.Add($"{problem}: {withheld}. Before an application writes to it, "
                     + "add those, or repeat replicate with --adopt and run a cutover");
             await target.ForgetAsync(sink, cancellation);
         }

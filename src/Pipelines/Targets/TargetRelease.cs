@@ -6,4 +6,7 @@ namespace Millrace.Pipelines.Targets;
 internal sealed record TargetRelease(IReadOnlyList<string> Refusals, string? Withheld)
 {
     public static TargetRelease Complete { get; } = new([], null);
+
+    /// <summary>Whether something in <see cref="Withheld"/> exists but is off, which is easy to overlook.</summary>
+    public bool StaysPassive { get; init; }
 }
