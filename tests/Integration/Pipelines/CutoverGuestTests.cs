@@ -1,4 +1,5 @@
 using Millrace.Integration.Migrations;
+using Npgsql;
 
 namespace Millrace.Integration.Pipelines;
 
@@ -64,7 +65,14 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
             CREATE ROLE @stranger LOGIN; ALTER ROLE @app SET search_path = "$user", 'A, b', public;
             ALTER ROLE @app IN DATABASE {_name}_copy SET search_path = public;
             ALTER ROLE @app IN DATABASE {_name} SET statement_timeout = '1h';
-            ALTER DATABASE {_name}_copy SET DateStyle = 'ISO, YMD'
+            ALTER DATABASE {_name}_copy SET DateStyle = 'ISO, YMD'; GRANT SELECT ON orders TO PUBLIC;
+            CREATE ROLE @monitor LOGIN IN ROLE pg_monitor; GRANT SELECT ON orders TO @monitor;
+            ALTER ROLE @monitor SET lock_timeout = 9; ALTER ROLE @monitor IN DATABASE {_name}_copy SET lock_timeout = 0;
+            ALTER ROLE @stranger SET search_path = other;
+            ALTER ROLE @stranger IN DATABASE {_name}_copy SET search_path = public;
+            ALTER ROLE @web SET lock_timeout = '1min';
+            ALTER ROLE @web IN DATABASE {_name}_copy SET lock_timeout = 60000;
+            ALTER ROLE @web IN DATABASE {_name}_copy SET search_path = "$user", public, extensions
             """);
         pipeline.SourceUrl = pipeline.SourceUrl.Replace("_app@", "_cdc@");
         await pipeline.ReplicateAsync("--no-topics");
@@ -79,22 +87,18 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
             differences.Select(it => it.Split(':')[0].Replace($"{_name}_", "")).Order(StringComparer.Ordinal));
         await pipeline.Target.RunAsync(
             refusal.Split('\n').Where(it => it.StartsWith("    ", StringComparison.Ordinal)));
-        await pipeline.CommandAsync(0, "cutover");
+        Assert.Contains($"warning: setting {_name}_stranger.search_path", await pipeline.CommandAsync(0, "cutover"));
 
         Assert.Equal(await UseAsync(_name), await UseAsync($"{_name}_copy"));
 
         async Task<object?> UseAsync(string database)
         {
-            var token = TestContext.Current.CancellationToken;
-            await using var connection = new Npgsql.NpgsqlConnection("Host=127.0.0.1;Pooling=false;"
-                + $"Port={(await servers.PostgresAsync()).Port};Username={_name}_app;Database={database}");
-            await connection.OpenAsync(token);
-            await using var command = new Npgsql.NpgsqlCommand("""
+            await using var connection = await LogInAsAppAsync(database);
+            return await ScalarAsync(connection, """
                 BEGIN; ALTER TABLE orders ADD x int; INSERT INTO orders DEFAULT VALUES;
                 SELECT concat(count(*), current_setting('search_path'), current_setting('statement_timeout'),
                   current_setting('DateStyle')) FROM orders
-                """, connection);
-            return await command.ExecuteScalarAsync(token);
+                """);
         }
     }
 
@@ -117,8 +121,10 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
         Assert.Contains("The target stays active", await pipeline.CommandAsync(0, "cutover"));
         Assert.Equal(["3|2"], await pipeline.Target.LinesAsync("SELECT * FROM total, later"));
 
-        Assert.Equal(["1"], await pipeline.Target.LinesAsync(
-            "SELECT WHERE pg_stat_force_next_flush() IS NULL; INSERT INTO orders VALUES (9) RETURNING n"));
+        // A session that has just reported its statistics keeps the next ones for ten seconds.
+        await using var application = await LogInAsAppAsync($"{_name}_copy");
+        await ScalarAsync(application, "SELECT pg_stat_force_next_flush()::text FROM orders");
+        Assert.Equal(1, await ScalarAsync(application, "INSERT INTO orders VALUES (9) RETURNING n"));
         await pipeline.Source.RunAsync("INSERT INTO orders VALUES (9, 5)");
         await pipeline.UntilFailedAsync("a second time");
         Assert.Equal(["1"], await pipeline.Target.LinesAsync("SELECT n FROM orders WHERE id = 9"));
@@ -127,6 +133,33 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
         await pipeline.UntilEqualAsync(withDdl: false);
         await pipeline.UntilAsync(status => Task.FromResult(!status.Contains("stays active", StringComparison.Ordinal)),
             () => "the warning's end");
+    }
+
+    [Fact]
+    public async Task ADeletionWarnsOfRowSecurityThatIsNotForced()
+    {
+        await using var pipeline = await NewAsync(
+            "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; RESET ROLE; "
+            + "ALTER ROLE @app BYPASSRLS");
+        await pipeline.ReplicateAsync("--no-topics");
+
+        Assert.Contains("forced row security", await pipeline.SendAsync(HttpMethod.Delete, $"pipelines/{_name}"));
+        Assert.Equal(["1"], await pipeline.Target.LinesAsync("INSERT INTO orders VALUES (9) RETURNING n"));
+    }
+
+    private static async Task<object?> ScalarAsync(NpgsqlConnection connection, string sql)
+    {
+        await using var command = connection.CreateCommand();
+        command.CommandText = sql;
+        return await command.ExecuteScalarAsync(TestContext.Current.CancellationToken);
+    }
+
+    private async Task<NpgsqlConnection> LogInAsAppAsync(string database)
+    {
+        var connection = new NpgsqlConnection("Host=127.0.0.1;Pooling=false;"
+            + $"Port={(await servers.PostgresAsync()).Port};Username={_name}_app;Database={database}");
+        await connection.OpenAsync(TestContext.Current.CancellationToken);
+        return connection;
     }
 
     /// <summary>Roles are shared by a server's databases, so @ stands for this test's prefix.</summary>
