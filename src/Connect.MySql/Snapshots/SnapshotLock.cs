@@ -14,6 +14,9 @@ internal sealed class SnapshotLock(Server server, IReadOnlyList<TableName> captu
 {
     private const int LockTimeout = 1205;
 
+    /// <summary>What the user can do about a start without the lock.</summary>
+    public string Remedy { get; private set; } = "none is needed";
+
     /// <summary>Whether the user has set snapshot.locking.mode.</summary>
     public bool HasChosenMode => server.Context.Config.Given.Any(
         it => it.Key.Trim() == MySqlProperties.SnapshotLockingMode.Name && !string.IsNullOrWhiteSpace(it.Value));
@@ -25,6 +28,7 @@ internal sealed class SnapshotLock(Server server, IReadOnlyList<TableName> captu
     public async Task<ServerConnection?> TakeAsync(CancellationToken cancellation)
     {
         var config = server.Context.Config;
+        Remedy = "grant LOCK TABLES to the source's user" + (HasChosenMode ? ", and remove snapshot.locking.mode" : "");
         if (config[MySqlProperties.SnapshotLockingMode] == "none" || captured.Count == 0)
             return null;
         var tables = string.Join(", ", captured.Select(table => $"{table.Quoted()} READ"));
@@ -45,6 +49,7 @@ internal sealed class SnapshotLock(Server server, IReadOnlyList<TableName> captu
                 }
                 catch (MySqlServerException e) when (e.Code == LockTimeout)
                 {
+                    Remedy = "end the transactions that keep writing to the captured tables, which block LOCK TABLES";
                     var isLate = Environment.TickCount64 >= deadline;
                     if (isLate && (server.IsMariaDb || !HasChosenMode))
                         return null;

@@ -19,9 +19,6 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     /// <summary>A position after all that the sessions see, if they may see more than their position.</summary>
     public BinlogPosition? OverlapEnd { get; private set; }
 
-    private string AllowLock =>
-        "grant LOCK TABLES to the source's user" + (_lock.HasChosenMode ? ", and remove snapshot.locking.mode" : "");
-
     public async Task<StartedReaders> StartAsync(IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
         var started = await TryWithoutLockAsync(sessions, cancellation)
@@ -47,10 +44,7 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     private async Task<StartedReaders> StartUnderWritesAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
-        // A pipeline can apply a change twice if its table has a key.
-        var isOfPipeline = JournalProperties.HasJournal(server.Context.Config.All);
-        var needsLock = _lock.HasChosenMode
-            || (!server.IsMariaDb && (!isOfPipeline || await KeylessAsync(captured, cancellation) is [_, ..]));
+        var needsLock = _lock.HasChosenMode || (!server.IsMariaDb && !await CanOverlapAsync(cancellation));
         await using var locker = needsLock ? await _lock.TakeAsync(cancellation) : null;
         var started = server.IsMariaDb ? await StartOnMariaDbAsync(sessions, cancellation)
             : new StartedReaders(await StartOnMySqlAsync(sessions, locker is not null, cancellation), sessions);
@@ -58,6 +52,15 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
             await locker.QueryAsync("UNLOCK TABLES", cancellation); // Fails if the lock was lost meanwhile.
         return started;
     }
+
+    /// <summary>
+    /// A pipeline can apply a change twice if its table has a key. It still needs a position whose commits are all
+    /// visible, which a server without GTIDs may never show.
+    /// </summary>
+    private async Task<bool> CanOverlapAsync(CancellationToken cancellation) =>
+        JournalProperties.HasJournal(server.Context.Config.All)
+        && await KeylessAsync(captured, cancellation) is []
+        && await Visibility.WaitAsync(server, await server.EndAsync(cancellation), cancellation);
 
     /// <summary>Returns MySQL's position if no commit is in progress or begins while the readers start.</summary>
     private async Task<BinlogPosition?> TryQuietAsync(
@@ -98,7 +101,7 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         {
             if (attempt == 100)
                 throw new TimeoutException("MySQL has neither GTIDs nor a moment without commits, so a snapshot needs "
-                    + $"a lock: {AllowLock}");
+                    + $"a lock: {_lock.Remedy}");
         }
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
         if (isLocked)
@@ -113,11 +116,11 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
             return position;
         if (!_lock.HasChosenMode && await KeylessAsync(changed, cancellation) is [_, ..] keyless)
             throw new TimeoutException("MySQL has no moment without commits, so these tables without a key need a "
-                + $"lock to get no row twice: {NameList.Of(keyless.ConvertAll(it => $"{it}"))}. Fix: {AllowLock}");
+                + $"lock to get no row twice: {NameList.Of(keyless.ConvertAll(it => $"{it}"))}. Fix: {_lock.Remedy}");
         OverlapEnd = end;
         var overlap = new Finding("snapshot_overlap", "the snapshot began without a lock, so the changes from "
             + $"{position} to {OverlapEnd} may be both in its rows and in the stream",
-            AllowLock);
+            _lock.Remedy);
         server.Context.Findings.Add(overlap with { Severity = Severity.Hint }, server.Context.Log);
         return position;
     }

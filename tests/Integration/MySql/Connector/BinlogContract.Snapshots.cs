@@ -254,6 +254,26 @@ public abstract partial class BinlogContract
         }
     }
 
+    /// <summary>A session that owns an anonymous transaction looks like a commit that never ends.</summary>
+    [Fact]
+    public async Task PipelineTakesTheLockIfNothingElseShowsItsPosition()
+    {
+        Assert.SkipWhen(HasGtids, "GTIDs show which commits are visible");
+        await using var source = await DatabaseAsync(Simple);
+        await using var rig = Connector(
+            source, [.. await source.PlainUserAsync(), "journal.topic=journal", "journal.secret=secret"]);
+        await source.SqlAsync($"GRANT LOCK TABLES ON *.* TO {source.Database}");
+        await using var owner = await source.SessionAsync("SET gtid_next = 'ANONYMOUS'");
+        var locks = await LocksAsync();
+
+        await using (var database = await OpenAsync(source, rig))
+        await using (var view = await database.OpenViewAsync(1, null, Cancellation))
+            Assert.Equal(string.Join(':', (await source.EndAsync())[..2]), $"{view.Position}");
+        Assert.NotEqual(locks, await LocksAsync());
+
+        async Task<string?> LocksAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_lock_tables'"))[0][1];
+    }
+
     /// <summary>eventuate-cdc#115: a change arrived from the binlog before a query could see it.</summary>
     [Fact]
     public async Task ChunkWaitsForACommitThatIsPublishedButNotVisible()
