@@ -51,8 +51,12 @@ internal sealed class FieldNotes(ConnectorConfig config)
 
     /// <summary>A delete and its tombstone name their row by its key, which must be as exact as the row's.</summary>
     public RecordHeader[] AddOfOldKey(RecordHeader[] headers, TableSchema table, RowChange change, bool isInexact) =>
-        _isExact && isInexact && ListVerbatim(table, table.Keys, change, ofOldRow: true)
+        _isExact && isInexact && ListVerbatim(table, KeysInRow(table), change, ofOldRow: true)
             ? [.. headers, Header(ChangeReader.VerbatimHeader)] : headers;
+
+    /// <summary>A key column that is excluded from the row has no text in a create, so it gets none here.</summary>
+    private static IEnumerable<TableColumn> KeysInRow(TableSchema table) =>
+        table.Columns.IntersectBy(table.Keys.Select(key => key.Index), column => column.Index);
 
     private RecordHeader Header(string name) => RecordHeader.Text(name, Encoding.UTF8.GetString(_header.Written));
 

@@ -182,6 +182,8 @@ internal sealed class SinkPipeline(
             };
             if (_keepsFlaggedRows && record is { Kind: ChangeKind.Delete, Operation: null, Row: not null })
                 record = record with { Kind = ChangeKind.Upsert };
+            if (DeletesRefusedRow(record))
+                return new(partition, raw.Offset + 1);
             if (_refusesVerbatim && record.Row is { } row)
                 RefuseVerbatim(row);
             if (isMarked && _keepsRows)
@@ -227,6 +229,20 @@ internal sealed class SinkPipeline(
                 value = ChangeReader.MarkVerbatim(value, headers[i].Value);
         }
         return _reader.MarkUnchanged(value, unchanged);
+    }
+
+    /// <summary>
+    /// The sink takes no row with a verbatim value in its key, unless a transform removes that field. The delete of
+    /// such a row has a substitute in its key, such as 1970-01-01 for a zero date, and would remove another row.
+    /// </summary>
+    private bool DeletesRefusedRow(SinkRecord record)
+    {
+        if (!_refusesVerbatim || !_keepsRows || !record.IsOfDeletedRow
+            || record.Raw.Header(ChangeReader.VerbatimHeader) is not { } header)
+            return false;
+        var keyFields = record.Key.Struct?.Schema.Fields?.Select(it => it.Name) ?? [];
+        return keyFields.Any(ChangeReader.VerbatimFields(header).ContainsKey)
+            && config.HasOnlyTransforms("ExtractNewRecordState", "RegexRouter");
     }
 
     private static void RefuseVerbatim(Struct row)

@@ -107,6 +107,24 @@ public sealed class UnchangedTests
         Assert.Equal(expected, string.Join(',', JsonText.Strings(record.UnchangedFields())));
     }
 
+    [Theory]
+    [InlineData("id", false)]
+    [InlineData("status", true)]
+    public void ADeleteWithASubstituteInItsKeyRemovesNoOtherRow(string verbatim, bool isApplied)
+    {
+        var tombstone = Update with
+        {
+            ValueSchema = null,
+            Value = default,
+            Headers = [RecordHeader.Text(ChangeReader.VerbatimHeader, $$"""{"{{verbatim}}":"0000-00-00"}""")],
+        };
+        var item = Convert(new SearchSink(), "", tombstone);
+
+        Assert.Null(item.Failure);
+        Assert.Equal(isApplied, item.Record is not null);
+        Assert.NotNull(Convert(new HttpSink(), "", tombstone).Record);
+    }
+
     [Fact]
     public void ARefusalNamesThePlaceBothTypesAndTheProperty()
     {
