@@ -57,6 +57,12 @@ public sealed class SynchronousStandbyTests(PipelineServers servers) : IClassFix
         await UntilAsync("NOT EXISTS (SELECT FROM pg_stat_replication WHERE application_name ~ 'plain')");
         await SetAsync("");
 
+        // A shutdown waits until the streams have confirmed all, although the setting can no longer be read.
+        await source.RunAsync("INSERT INTO t DEFAULT VALUES");
+        await pipeline.UntilEqualAsync(withDdl: false);
+        await primary.StopAsync();
+        await primary.BootAsync();
+
         Task<string> PlainStatusAsync() => pipeline.SendAsync(HttpMethod.Get, "connectors/plain/status");
 
         Task UntilAsync(string condition) =>
