@@ -48,10 +48,14 @@ internal sealed record CopyPlan(TargetState Start)
         }
     }
 
-    /// <summary>The state to store at the target's position before the copy changes its tables.</summary>
+    /// <summary>
+    /// The state to store at the target's position before the copy changes its tables. It says where the copy must
+    /// delete, because a later attempt no longer sees the cascades of a foreign key that this one drops.
+    /// </summary>
     public TargetState Ordered => Names.Union(Migrated).Union(Retired)
         .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
-        .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true));
+        .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true))
+        .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false });
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
     public TargetState Begun => Tables.Aggregate(

@@ -107,6 +107,15 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
         || (Before?.Partitions ?? []).Join(After?.Partitions ?? [], old => old.Id, now => now.Id,
             (old, now) => old.File != now.File).Contains(true);
 
+    /// <summary>
+    /// Whether the log may lack deletes around it. In MySQL, the cascades of a new foreign key have no events, and a
+    /// migration without a statement may be the swap of a tool whose copy has left rows out.
+    /// </summary>
+    [JsonIgnore]
+    public bool MayHideDeletes => Product is "MySQL" or "MariaDB"
+        ? Statement is null || Statement.Contains("CASCADE", StringComparison.OrdinalIgnoreCase)
+        : Before?.IsUnlogged == true || Table.IsUnlogged;
+
     /// <summary>Whether old rows change in a way that a database of another product cannot derive.</summary>
     [JsonIgnore]
     public bool FillsRows =>

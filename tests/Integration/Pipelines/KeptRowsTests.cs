@@ -52,6 +52,32 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         Assert.DoesNotContain("secret", saved);
     }
 
+    [Fact]
+    public async Task AMigrationsCopyDeletesWhatTheSourceHasRemovedWithoutEvents()
+    {
+        await using var pipeline = await NewAsync("""
+            CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1), (2);
+            CREATE TABLE parts (id int PRIMARY KEY); INSERT INTO parts VALUES (1), (2);
+            CREATE TABLE tags (id int PRIMARY KEY); INSERT INTO tags VALUES (1), (2)
+            """, to: "mariadb", from: "mariadb");
+        await pipeline.ReplicateAsync();
+        await pipeline.CommandAsync(0, "pause");
+
+        // The first migration needs a copy, which then covers the new cascade and the tool's swap too.
+        await pipeline.Source.RunAsync(
+            "ALTER TABLE orders ADD made datetime DEFAULT CURRENT_TIMESTAMP",
+            "ALTER TABLE parts ADD FOREIGN KEY (id) REFERENCES orders (id) ON DELETE CASCADE",
+            "DELETE FROM orders WHERE id = 1",
+            "CREATE TABLE _tags_new (id int PRIMARY KEY, label text)",
+            "INSERT INTO _tags_new VALUES (2, 'new')",
+            "RENAME TABLE tags TO _tags_old, _tags_new TO tags");
+        await pipeline.CommandAsync(0, "resume");
+
+        await UntilAsync(pipeline, Ids, "2");
+        await UntilAsync(pipeline, "SELECT id FROM parts", "2");
+        await UntilAsync(pipeline, "SELECT id FROM tags", "2");
+    }
+
     [Theory]
     [InlineData(Postgres, "-source", "skipped.operations", "t", "TRUNCATE")]
     [InlineData("mysql", "-source", "skipped.operations", "d", "DELETE FROM")]
