@@ -46,6 +46,9 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
     /// <summary>How many documents stay although the view lacks them.</summary>
     public long Kept { get; private set; }
 
+    /// <summary>How many documents were removed because the view lacks them.</summary>
+    public long Deleted { get; private set; }
+
     public async Task StageAsync(CancellationToken cancellation)
     {
         var session = await _mongo.Client.StartSessionAsync(null, cancellation);
@@ -111,6 +114,7 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
         await foreach (var stored in extra)
         {
             _deletes.Add(stored.Id);
+            Deleted++;
             if (_deletes.Count % DocumentsAtOnce == 0)
                 await WriteIfDueAsync(session, cancellation);
         }

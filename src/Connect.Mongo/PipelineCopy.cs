@@ -35,6 +35,8 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
 
     public bool RunsBesideWrites => setup.Order.Filters.Count == 0;
 
+    public IEnumerable<string> Overwritten => rules.Overwritten;
+
     private CollectionCopier Copier => new(_source, setup.Mongo);
 
     public async Task StageAsync(CancellationToken cancellation)
@@ -67,7 +69,10 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
         foreach (var repair in _repairs.Where(repair => repair.Repaired > 0))
             setup.Context.Repaired(repair.Table.FullName, repair.Repaired);
         foreach (var repair in _repairs)
+        {
             rules.Drops.ReportExtraRows(repair.Table.FullName, repair.Kept);
+            rules.Drops.ReportDeletedRows(repair.Table.FullName, repair.Deleted);
+        }
         await rules.Known.CopiedAsync(setup.Order, cancellation);
         await ForEachAsync(IndexAsync, cancellation);
     }

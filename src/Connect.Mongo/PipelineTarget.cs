@@ -38,6 +38,8 @@ internal sealed class PipelineTarget(
 
     public JournalPosition? Durable { get; private set; }
 
+    public bool OverwritesKeptTables => true;
+
     private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared, CountAsync);
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
@@ -138,6 +140,7 @@ internal sealed class PipelineTarget(
             order.Progress.Advance(table.FullName, 0);
         }
         await _owners.StoreAsync(cancellation);
+        Rules.Overwritten = [.. retained.Where(it => it.Value.KeepsRows).Select(it => it.Key.FullName)];
         return new PipelineCopy(new CopySetup(sink, mongo, _store, context, order, retained), session, Rules);
     }
 
@@ -167,10 +170,7 @@ internal sealed class PipelineTarget(
     {
         var isOutdated = Rules.IsOutdated(table.FullName);
         if (isOutdated && _store.Uuids.ContainsKey(table.FullName))
-            throw new TableRefusedException(table.FullName, $"table {table.FullName} is copied again after a migration")
-            {
-                IsOfMigration = true,
-            };
+            throw MigrationRules.CopyFirst(table.FullName);
         return !isOutdated;
     }
 

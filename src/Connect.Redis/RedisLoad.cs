@@ -23,6 +23,8 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
 
     public bool TakesSmallBatches => true;
 
+    public long? Deleted { get; private set; } = 0;
+
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         var scripts = new Dictionary<int, WriteScript>();
@@ -52,7 +54,10 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
         var extra = RedisReader.KeysAsync(redis, oldKeys, cancellation).Where(key => _copied.IsExtra((byte[]?)key));
         var stale = Rows.AmongAsync(extra, cancellation);
         await foreach (var some in stale.Chunk(WriteScript.MaxKeys).WithCancellation(cancellation))
+        {
             await Task.WhenAll(some.GroupBy(redis.SlotOf).Select(DeleteAsync));
+            Deleted += some.Length;
+        }
         _copied.Dispose();
     }
 

@@ -43,7 +43,25 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         plan.Findings.AddRange(CheckWidths(tables));
         if (planner is null && !adopts)
             plan.Findings.AddRange(await CheckEmptyAsync(tables, cancellation));
+        if (!pair.Target.IsRelational)
+            NameOtherPipelines(plan.Findings);
         return plan;
+    }
+
+    /// <summary>Such a target lets pipelines share a table, so --adopt must not be the first advice.</summary>
+    private void NameOtherPipelines(List<Finding> findings)
+    {
+        var filled = findings.Index().Where(it => it.Item.Name == "target_not_empty").ToList();
+        if (filled is [] || sink.Given.GetValueOrDefault(PipelineSettings.ToProperty) is not { } url)
+            return;
+        var others = connectors.States.Select(it => it.Name).Where(name => name != sink.Name
+            && connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.ToProperty) == url).ToList();
+        if (others is [])
+            return;
+        var advice = $"if pipeline {string.Join(" or ", others)} writes that table, choose another name with --rename, "
+            + "because equal keys would replace its rows";
+        foreach (var (at, finding) in filled)
+            findings[at] = finding with { Cure = $"{advice}. Otherwise {finding.Cure}" };
     }
 
     /// <summary>Names what the target does not get, and the columns that it cannot hold exactly.</summary>

@@ -14,6 +14,8 @@ namespace Millrace.Pipelines.Core;
 /// </summary>
 internal sealed record TargetState
 {
+    public const string RequestedReason = "a user has requested it";
+
     /// <summary>Older ones are forgotten. A copy then takes a rename for a drop, and asks for consent.</summary>
     private const int MaxMissed = 2000;
 
@@ -125,7 +127,7 @@ internal sealed record TargetState
     /// <param name="keepsRows">Whether the request leaves the rows that the user has added to the target.</param>
     public TargetState Take(RepairRequest request, bool isOwn, bool keepsRows = false)
     {
-        var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
+        var reason = request.IsOfRestore ? "the server was restored from a backup" : RequestedReason;
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
         var ordered = Order(tables, reason, (keepsRows || request.KeepsRows) && !request.OverwritesTarget);
 

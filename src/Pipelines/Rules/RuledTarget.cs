@@ -21,6 +21,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool ComparesRows => target.ComparesRows;
 
+    public bool OverwritesKeptTables => target.OverwritesKeptTables;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;

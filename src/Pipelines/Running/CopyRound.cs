@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
@@ -23,6 +24,9 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
 
     /// <summary>Whether the round has come as far as loading rows.</summary>
     public bool HasStaged { get; private set; }
+
+    private IReadOnlySet<string> ReplayedAtSwitch =>
+        _parts.Target.OverwritesKeptTables ? FrozenSet<string>.Empty : kept.Replayed;
 
     /// <summary>Returns why a later view is needed; null if the tables are copied.</summary>
     public async Task<string?> RunAsync(CancellationToken cancellation)
@@ -54,6 +58,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
         await using var copy = await BeginAsync(view, plan, at, cancellation);
+        await CatchUpOverwrittenAsync(copy, at, cancellation);
         var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
             && cursor.Position.Offset == at.Offset && !_parts.Target.KeepsHistory;
         HasStaged = true;
@@ -137,6 +142,8 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             IsAbsent = plan.Selects,
             KeepsExtraRows = table => kept.Includes(table) || _parts.Kept?.Of(table)?.HasRows == true,
             Archives = kept.Archives,
+            MayHaveLostRows =
+                table => state.Tables[table] is { KeepsUsersRows: false, Reason: not TargetState.RequestedReason },
             DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
             AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
         };
@@ -156,6 +163,23 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         {
             await copy.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>The commits keep the old position, at which the tables are due, so a crash repeats this.</summary>
+    private async Task CatchUpOverwrittenAsync(ITableCopy copy, JournalPosition at, CancellationToken cancellation)
+    {
+        var tables = copy.Overwritten.Where(table => !kept.IsRefused(table)).ToHashSet();
+        if (tables.Count == 0)
+            return;
+        try
+        {
+            await foreach (var rows in RowsAsync(cursor.Position, at, tables.Contains, cancellation))
+                await cursor.CommitAsync(rows, cancellation);
+        }
+        catch (TableRefusedException refused) when (refused.Remedy is null && tables.Contains(refused.Table))
+        {
+            throw kept.Skip(refused);
         }
     }
 
@@ -190,7 +214,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     private async Task SwitchAsync(
         ITableCopy copy, CopyPlan plan, JournalPosition at, bool hasFollowed, CancellationToken cancellation)
     {
-        if (!hasFollowed && (plan.AtView.CopiesAll is null || kept.Replayed.Count > 0))
+        if (!hasFollowed && (plan.AtView.CopiesAll is null || ReplayedAtSwitch.Count > 0))
             await CatchUpAsync(plan, at, cancellation);
         await cursor.RequireWritableAsync([], cancellation);
         _progress.Await("the target to put the copied rows in place");
@@ -206,9 +230,10 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     {
         try
         {
-            await ReplayAsync(cursor.Position, at, it => plan.Replays(it) || kept.Replayed.Contains(it), cancellation);
+            await ReplayAsync(
+                cursor.Position, at, it => plan.Replays(it) || ReplayedAtSwitch.Contains(it), cancellation);
         }
-        catch (TableRefusedException refused) when (kept.Replayed.Contains(refused.Table))
+        catch (TableRefusedException refused) when (ReplayedAtSwitch.Contains(refused.Table))
         {
             throw kept.Skip(refused);
         }
@@ -217,13 +242,14 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     private async Task ReplayAsync(
         JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation)
     {
-        await foreach (var entries in _search.ReadAsync(from, to, JournalContent.Rows, cancellation))
-        {
-            var rows = entries.OfType<ChangeEntry>()
-                .Where(it => it is { Table: { } table, Migration: null } && includes(table.FullName));
-            await cursor.WriteAsync([.. rows], cancellation);
-        }
+        await foreach (var rows in RowsAsync(from, to, includes, cancellation))
+            await cursor.WriteAsync(rows, cancellation);
     }
+
+    private IAsyncEnumerable<List<ChangeEntry>> RowsAsync(
+        JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation) =>
+        _search.ReadAsync(from, to, JournalContent.Rows, cancellation).Select(entries => entries.OfType<ChangeEntry>()
+            .Where(it => it is { Table: { } table, Migration: null } && includes(table.FullName)).ToList());
 
     /// <param name="end">For a view that has seen later changes, the position at which its rows are consistent.</param>
     private async Task FinishAsync(ITableCopy copy, CopyPlan plan, LogPosition? end, CancellationToken cancellation)

@@ -35,7 +35,8 @@ internal sealed class KeptTables
         if (parts.Target.ComparesRows || !rule.Defaults.CopyDeletesExtraRows)
             Replayed.UnionWith(tables.Where(TellsUsersRows).Select(table => table.Table.Names.FullName));
 
-        var skipped = Replayed.Overlaps(plan.Migrated) ? await FindOutdatedAsync(between) : [];
+        var mayBeOutdated = Replayed.Overlaps(plan.Migrated) && !parts.Target.OverwritesKeptTables;
+        var skipped = mayBeOutdated ? await FindOutdatedAsync(between) : [];
         skipped.UnionWith(_refused);
         foreach (var name in Archives)
         {
@@ -62,6 +63,8 @@ internal sealed class KeptTables
         _refused.Add(refused.Table);
         return new TableRefusedException(refused.Table, refused.Message, refused) { IsExpected = true };
     }
+
+    public bool IsRefused(string table) => _refused.Contains(table);
 
     public void Finish() => _refused.Clear();
 

@@ -48,7 +48,12 @@ internal sealed class ScratchPlace
         Context = new TargetContext(config, plugins.Validate(capture), BootstrapServers: "")
         {
             Source = pair.Source,
-            Found = finding => Warnings.Enqueue(finding.Problem),
+            Found = finding =>
+            {
+                // Some steps have a copy delete rows on purpose.
+                if (finding.Name != Drops.DeletedFinding)
+                    Warnings.Enqueue(finding.Problem);
+            },
             Notes = new MemoryNotes([]),
         };
     }

@@ -27,6 +27,8 @@ internal sealed record Retention(bool KeepsRows, IReadOnlyList<string> Columns)
 internal sealed class Drops(
     TargetContext context, DeletionRule rule, TableOwners owners, KnownTables known, RowCounter count)
 {
+    public const string DeletedFinding = "rows_deleted";
+
     private KeptData Kept => context.Kept;
 
     private bool Asks => rule.Decide(Removal.KeptData) == Verdict.Ask;
@@ -118,11 +120,27 @@ internal sealed class Drops(
         var subject = $"the copy of table {table} has";
         context.Withdraw(it => it.Name == "rows_kept" && it.Problem.StartsWith(subject, StringComparison.Ordinal));
         if (rows is not <= 0)
-            Warn("rows_kept", $"{subject} kept {TextOf(rows)} that only the target has",
+            Warn("rows_kept", $"{subject} kept {TextOf(rows)} that only the target has. Such rows include any that "
+                + "the source has removed in a gap, or by truncating a partition",
                 $"none is needed. 'millrace pipeline verify {context.Config.Name}' names them");
     }
 
-    private static string TextOf(long? rows) => rows switch { null => "all rows", 1 => "1 row", _ => $"{rows} rows" };
+    public void ReportDeletedRows(string table, long rows)
+    {
+        if (rows > 0)
+            ReportDeletedRows(table, TextOf(rows));
+    }
+
+    /// <param name="rows">Such as "at least 2 rows".</param>
+    public void ReportDeletedRows(string table, string rows)
+    {
+        var problem = $"the copy of table {table} has deleted {rows} that the source does not have";
+        context.Noted(problem);
+        Warn(DeletedFinding, problem, "none is needed if the target is to equal the source. Otherwise restore the rows "
+            + "from a backup of the target");
+    }
+
+    private static string TextOf(long? rows) => rows is { } number ? ExtraRowLog.Rows(number) : "all rows";
 
     /// <summary>What can stay of a table's kept data, now that the source may have used its names again.</summary>
     private KeptTable Surviving(OwnedTable table, long? rows)

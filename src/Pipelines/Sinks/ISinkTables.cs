@@ -75,6 +75,9 @@ internal interface ITableLoad : IAsyncDisposable
     /// </summary>
     bool TakesSmallBatches => false;
 
+    /// <summary>After the swap: how many old rows the load lacked; null if it does not compare keys.</summary>
+    long? Deleted => null;
+
     /// <summary>
     /// Takes a few megabytes of whole rows, with keys that the load has not had, while the next are read. It may keep
     /// the records, and return before they are sent. The batch has no ranges.

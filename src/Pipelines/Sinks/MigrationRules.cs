@@ -1,7 +1,9 @@
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -10,7 +12,7 @@ namespace Millrace.Pipelines.Sinks;
 /// <summary>
 /// Decides how a keyed target that is not relational follows migrations: in place, or by a copy.
 /// Owned by one session.
-/// 1. A table that a migration has outdated gets no change until its copy.
+/// 1. A table that a migration has outdated gets no change until its copy begins.
 /// 2. A table is dropped only after the commit of its drop, and after the copies that may take its place.
 /// </summary>
 /// <param name="limits">Null if the target's tables can be neither altered nor dropped.</param>
@@ -31,7 +33,20 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
 
     public Drops Drops => field ??= new(context, _rule, owners, Known, count);
 
-    public bool IsOutdated(string table) => _outdated.Contains(table);
+    /// <summary>The <see cref="ITableCopy.Overwritten"/> tables of the copy that has begun.</summary>
+    public HashSet<string> Overwritten { get; set; } = [];
+
+    /// <summary>Has the target stand still before the open transaction, until a table is copied.</summary>
+    public static TableRefusedException CopyFirst(string table) =>
+        new(table, $"table {table} is copied again after a migration") { IsOfMigration = true };
+
+    public bool IsOutdated(string table) => _outdated.Contains(table) && !Overwritten.Contains(table);
+
+    /// <summary>Whether a table's next copy may delete nothing, and so cannot stand for the source's deletes.</summary>
+    public bool MayKeepRows(JournalTable table) =>
+        _rule.Decide(Removal.ExtraRows) != Verdict.Delete || !_rule.Defaults.CopyDeletesExtraRows
+        || context.Kept.Of(table.FullName)?.HasRows == true
+        || SnapshotLimits.Find(context.Capture, table.FullName, $"{table.Schema}.{table.Name}") is not null;
 
     /// <summary>Whether rows in a table's place would be the user's, as under a name that a migration gives.</summary>
     public bool IsForeign(OwnedTable table, CopyOrder order) => !owners.IsKnown(table.Place)
@@ -139,6 +154,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public void Switched()
     {
         _outdated.Clear();
+        Overwritten.Clear();
         _hasRetired = true;
     }
 

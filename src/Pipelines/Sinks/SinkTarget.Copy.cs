@@ -43,6 +43,7 @@ internal sealed partial class SinkTarget
         await _owners.StoreAsync(cancellation);
         await _places.AddAsync(tables.Select(NameOf), cancellation);
         await _progress.NoteAsync(cancellation);
+        Rules.Overwritten = [.. retained.Where(it => it.Value.KeepsRows).Select(it => it.Key)];
         return new Copy(this, order, filled, retained);
     }
 
@@ -130,12 +131,13 @@ internal sealed partial class SinkTarget
                 $"empty its table there, and run 'millrace pipeline resync {_context.Config.Name} --tables {table}'");
     }
 
-    private async Task SwapAsync(List<TableLoader> loaders, CancellationToken cancellation)
+    private async Task SwapAsync(List<TableLoader> loaders, CopyOrder order, CancellationToken cancellation)
     {
         await FlushAsync(isFinal: true, cancellation);
         foreach (var loader in loaders)
         {
             await loader.SwapAsync(cancellation);
+            ReportDeletedRows(loader, order);
             await loader.DisposeAsync();
             _writer.Forget(loader.Table.Topic);
             Rules.Drops.ReportExtraRows(loader.Table.FullName, rows: 0);
@@ -157,6 +159,8 @@ internal sealed partial class SinkTarget
 
         public bool RunsBesideWrites => false;
 
+        public IEnumerable<string> Overwritten => target.Rules.Overwritten;
+
         public async Task StageAsync(CancellationToken cancellation)
         {
             try
@@ -173,7 +177,7 @@ internal sealed partial class SinkTarget
         public async Task SwitchAsync(CancellationToken cancellation)
         {
             if (_loaders.Count > 0)
-                await target.SwapAsync(_loaders, cancellation);
+                await target.SwapAsync(_loaders, order, cancellation);
             target.Rules.Switched();
         }
 
@@ -211,7 +215,9 @@ internal sealed partial class SinkTarget
                 _loaders.Add(new TableLoader(target._writer, order, described, load)
                 {
                     Target = noted with { KeptColumns = retention.Columns },
+                    OldRows = load.IsFirst ? 0 : await target.TryCountAsync(table, cancellation),
                 });
+                order.Progress.Advance(table.FullName, 0);
             }
             if (target.Tables is not { } tables)
                 return;

@@ -1,3 +1,5 @@
+using Millrace.Base;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
@@ -23,7 +25,11 @@ internal sealed partial class SinkTarget
         var columns = Tables is not { } tables || !AppliesTruncates(table) ? null
             : await tables.UsersColumnsAsync(WithNotes(_records.Describe(described), table), cancellation);
         order.Progress.Advance(table.FullName, 0);
-        return await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
+        var retention = await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
+        if (columns is [_, ..] && retention != Retention.None && Tables?.MergesColumns != true)
+            Warn("own_values_reset", $"copies keep your own columns of {PlaceOf(table)} ({NameList.Of(columns)}), "
+                + "but an update in the source resets them in its row", "keep such values in a table of your own");
+        return retention;
     }
 
     private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>
@@ -56,6 +62,38 @@ internal sealed partial class SinkTarget
                 count = await keys.LongCountAsync(cancellation) is > 0 and var listed ? listed : null;
         }, cancellation);
         return count;
+    }
+
+    /// <summary>Null if the count fails: it only serves a report, and a copy must repair unreadable tables.</summary>
+    private async Task<long?> TryCountAsync(JournalTable table, CancellationToken cancellation)
+    {
+        long? count = null;
+        await _writer.RunAsync(isSlow: true, async () =>
+        {
+            try
+            {
+                await using var reader = await _sink.OpenReaderAsync(_context.Config, cancellation);
+                count = reader is null ? null : await reader.CountAsync(_records.RoutedTopicOf(table), cancellation);
+            }
+            catch (Exception failure) when (!cancellation.IsCancellationRequested)
+            {
+                _context.Log(
+                    $"cannot count the target's rows of {table.FullName.As("table")}: {failure.Message.As("reason")}");
+            }
+        }, cancellation);
+        return count;
+    }
+
+    /// <summary>Two counts give only a lower bound, because new rows can make up for deleted ones.</summary>
+    private void ReportDeletedRows(TableLoader loader, CopyOrder order)
+    {
+        var table = loader.Table.FullName;
+        if (loader.Deleted is { } exact)
+            Rules.Drops.ReportDeletedRows(table, exact);
+        else if (loader.OldRows - loader.Rows is > 0 and var fewer)
+            Rules.Drops.ReportDeletedRows(table, $"at least {ExtraRowLog.Rows(fewer)}");
+        else if (loader.OldRows != 0 && order.MayHaveLostRows(table))
+            Rules.Drops.ReportDeletedRows(table, loader.OldRows is { } old ? $"any of its {old} old rows" : "any rows");
     }
 
     /// <summary>A table that is written in place keeps its columns' types, so a further copy would fail too.</summary>

@@ -38,6 +38,8 @@ internal sealed partial class SinkTarget : ITarget
 
     public bool KeepsHistory { get; }
 
+    public bool OverwritesKeptTables => true;
+
     public bool MayBeOwn { get; private set; }
 
     /// <summary>Opens a sink's own target, or else one over its tasks.</summary>
@@ -124,11 +126,19 @@ internal sealed partial class SinkTarget : ITarget
     {
         foreach (var rows in changes.GroupBy(change => change.Table))
         {
-            if (rows.Key is not { } table || Rules.IsOutdated(table.FullName))
+            if (rows.Key is not { } table || !TakesRowsOf(table))
                 continue;
             await ClaimAsync(table, cancellation);
             await WriteAsync(table, [.. rows], kept: null, cancellation);
         }
+    }
+
+    private bool TakesRowsOf(JournalTable table)
+    {
+        var isOutdated = Rules.IsOutdated(table.FullName);
+        if (isOutdated && _owners.IsKnown(PlaceOf(table)) && Rules.MayKeepRows(table))
+            throw MigrationRules.CopyFirst(table.FullName);
+        return !isOutdated;
     }
 
     private async ValueTask ClaimAsync(JournalTable table, CancellationToken cancellation)

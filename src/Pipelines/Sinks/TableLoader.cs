@@ -24,6 +24,12 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     public long Rows { get; private set; }
 
+    /// <summary>How many rows the target had before; null if that is not known.</summary>
+    public long? OldRows { get; init; }
+
+    /// <inheritdoc cref="ITableLoad.Deleted"/>
+    public long? Deleted => Load.Deleted;
+
     private ITableLoad Load => _load ?? throw new InvalidOperationException("The load has not begun.");
 
     /// <param name="records">Used by no other task meanwhile.</param>

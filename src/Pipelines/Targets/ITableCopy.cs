@@ -6,13 +6,19 @@ namespace Millrace.Pipelines.Targets;
 /// <summary>
 /// Makes some tables of a target equal to a view of the source, whatever they contain. From its beginning until the
 /// switch, the pipeline writes no change to them. Only a table that keeps its extra rows gets the changes before the
-/// view, just before the switch. An interrupted copy is ordered again with a later view, and keeps what it has loaded
-/// where that is still right.
+/// view: just before the switch, unless it is <see cref="Overwritten"/>. An interrupted copy is ordered again with a
+/// later view, and keeps what it has loaded where that is still right.
 /// </summary>
 internal interface ITableCopy : IAsyncDisposable
 {
     /// <summary>Whether the pipeline may write other tables during <see cref="StageAsync"/>.</summary>
     bool RunsBesideWrites { get; }
+
+    /// <summary>
+    /// The full names of the tables that keep their extra rows, and that <see cref="StageAsync"/> writes in place. They
+    /// get their changes before that, so that no older change replaces a copied row.
+    /// </summary>
+    IEnumerable<string> Overwritten => [];
 
     /// <summary>Loads the rows that differ beside the old ones. The view is closed afterwards.</summary>
     Task StageAsync(CancellationToken cancellation);
@@ -66,6 +72,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>Those of these tables whose settings keep the rows, which not even a consent to drops removes.
     /// </summary>
     public IReadOnlySet<string> Archives { get; init; } = new HashSet<string>();
+
+    /// <summary>Whether a copied table may have lost rows without events, as in a gap.</summary>
+    public Func<string, bool> MayHaveLostRows { get; init; } = _ => false;
 
     /// <summary>Names the partitions that a copied table has lost, unless a user has requested its copy.</summary>
     public Func<string, string?> DroppedPartitionOf { get; init; } = _ => null;

@@ -29,6 +29,9 @@ internal interface ITarget : IAsyncDisposable
     /// <summary>Whether its copies replace single rows, so that a migration's copy can leave the user's.</summary>
     bool ComparesRows => false;
 
+    /// <summary>Whether each table that keeps its extra rows is among <see cref="ITableCopy.Overwritten"/>.</summary>
+    bool OverwritesKeptTables => false;
+
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
 

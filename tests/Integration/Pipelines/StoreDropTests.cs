@@ -19,6 +19,8 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
 
     private MillraceServer Server => _server ?? throw new InvalidOperationException("not started");
 
+    private string Source => $"postgresql://{_name}:secret@127.0.0.1:{servers.Postgres.Port}/{_name}";
+
     public async ValueTask InitializeAsync()
     {
         servers.Require();
@@ -64,6 +66,73 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "verify");
         await RequireAsync(store, "e(id=2 n=5) t(id=1 n=5) t(id=2 n=5)");
         Assert.DoesNotMatch("which the source has dropped|only the target has", await CommandAsync(0, "status"));
+        await CommandAsync(0, "delete");
+    }
+
+    [Theory]
+    [InlineData("redis")]
+    [InlineData("mongodb", Explicit = true)]
+    [InlineData("clickhouse", Explicit = true)]
+    [InlineData("opensearch", Explicit = true)]
+    [InlineData("iceberg", Explicit = true)]
+    public async Task DeletesArriveAroundACopyThatKeepsData(string product)
+    {
+        await using var shared = new SharedServers();
+        await using var store = TargetStores.Of(product, shared);
+        await store.StartAsync();
+        await ReplicateAsync(store.Url, $"""
+            {Partitioned}, (3), (4); CREATE TABLE t (id int PRIMARY KEY, old int); INSERT INTO t VALUES (1, 7), (2, 7)
+            """, "--keep-dropped", "--tables", "e,t");
+
+        // The partition and the column go while a copy is due.
+        await CommandAsync(0, "pause");
+        await SqlAsync("DELETE FROM e WHERE id = 2; INSERT INTO e VALUES (5); DELETE FROM t WHERE id = 2");
+        await SqlAsync("ALTER TABLE e DETACH PARTITION e1; ALTER TABLE e ADD n int DEFAULT 5; ALTER TABLE t DROP old");
+        await CommandAsync(0, "resync");
+        await CommandAsync(0, "resume");
+        await CommandAsync(1, "verify");
+        await RequireAsync(store, "e(id=1) e(id=3 n=5) e(id=4 n=5) e(id=5 n=5) t(id=1 old=7)");
+        Assert.Matches("public.t has deleted (at least )?1 row", await CommandAsync(0, "status"));
+
+        await SqlAsync("ALTER TABLE e ADD o int DEFAULT 6; DELETE FROM e WHERE id = 3");
+        await SqlAsync("DELETE FROM e WHERE id = 4");
+        await RequireAsync(store, "e(id=1) e(id=5 n=5 o=6) t(id=1 old=7)");
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task ATruncateArrivesBeforeACopyThatDeletesNothing()
+    {
+        await Server.DisposeAsync();
+        _server = await MillraceServer.StartWithEnvironment(
+            "AWS_EC2_METADATA_DISABLED=true", "MILLRACE_COMPATIBILITY=0.3");
+        await using var store = new RedisStore();
+        await store.StartAsync();
+        await ReplicateAsync(store.Url, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+        await CommandAsync(0, "pause");
+        await SqlAsync("ALTER TABLE t ADD n int DEFAULT 5; INSERT INTO t VALUES (2)");
+        await SqlAsync("TRUNCATE t; INSERT INTO t VALUES (3)");
+        await CommandAsync(0, "resume");
+
+        await RequireAsync(store, "t(id=3 n=5)");
+        await CommandAsync(0, "delete");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task IcebergKeepsARenamedTableForItsSnapshots()
+    {
+        await using var shared = new SharedServers();
+        await using var store = TargetStores.Of("iceberg", shared);
+        await store.StartAsync();
+        await ReplicateAsync(
+            store.Url, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", "--allow-drops=false");
+        await SqlAsync("INSERT INTO t VALUES (2)");
+        await CommandAsync(0, "verify");
+        await SqlAsync("ALTER TABLE t RENAME TO u");
+        await CommandAsync(0, "verify");
+
+        Assert.Contains("the earlier snapshots", await CommandAsync(0, "status"));
+        await RequireAsync(store, "t(id=1) t(id=2) u(id=1) u(id=2)");
         await CommandAsync(0, "delete");
     }
 
@@ -129,7 +198,9 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "verify");
 
         Assert.Equal("1\tn1\t7", await target.QueryAsync("SELECT id, n, mine FROM t FINAL"));
-        Assert.Contains("your column mine", await CommandAsync(0, "status"));
+        var status = await CommandAsync(0, "status");
+        Assert.All(["your column mine", "(mine), but an update", "has deleted at least 1 row"],
+            warning => Assert.Contains(warning, status));
         await CommandAsync(0, "delete");
     }
 
@@ -142,8 +213,9 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
             CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int PRIMARY KEY);
             INSERT INTO t VALUES (1); INSERT INTO u VALUES (2)
             """, "--tables", "t");
-        await ReplicateAsync(
-            store.Url, "SELECT", "--name", $"{_name}2", "--tables", "u", "--rename", "u=t", "--adopt");
+        string[] second = ["replicate", Source, store.Url, "--name", $"{_name}2", "--tables", "u", "--rename", "u=t"];
+        Assert.Contains($"if pipeline {_name} writes that table", await Server.RunAsync(2, second));
+        await Server.RunAsync(0, [.. second, "--adopt"]);
 
         await RequireAsync(store, "t(id=1) t(id=2)");
         Assert.Contains($"pipeline {_name} also writes", Server.Errors);
@@ -174,8 +246,7 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
     private async Task ReplicateAsync(string target, string schema, params string[] options)
     {
         await SqlAsync(schema);
-        var source = $"postgresql://{_name}:secret@127.0.0.1:{servers.Postgres.Port}/{_name}";
-        await Server.RunAsync(0, ["replicate", source, target, .. options]);
+        await Server.RunAsync(0, ["replicate", Source, target, .. options]);
     }
 
     private Task<string> CommandAsync(int code, string verb, params string[] options) =>

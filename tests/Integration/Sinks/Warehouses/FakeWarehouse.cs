@@ -45,9 +45,13 @@ internal sealed class FakeWarehouse : IAsyncDisposable
         CREATE MACRO to_varchar(x) AS x::VARCHAR, (x, format) AS x::VARCHAR
         """);
 
+    public bool HidesPolicies { get; init; }
+
     /// <exception cref="InvalidOperationException">The statement fails.</exception>
     public List<string?[]> Run(string sql)
     {
+        if (HidesPolicies && sql.Contains("POLICY_REFERENCES", StringComparison.Ordinal))
+            throw new InvalidOperationException("the role may not list policies");
         sql = Types.Aggregate(sql, (text, type) => Regex.Replace(text, $@"(?<= ){type.Snowflake}\b", type.DuckDb));
         sql = Rewrites.Aggregate(sql, (text, rewrite) => Regex.Replace(text, rewrite.Pattern, rewrite.Replacement));
         var rows = Send(Regex.Replace(sql, @"\\u(....)", it => $"' || chr({Convert.ToInt32(it.Value[2..], 16)}) || '"));

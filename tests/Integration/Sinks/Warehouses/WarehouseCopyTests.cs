@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Pipelines;
 using Millrace.Shared;
@@ -127,6 +128,28 @@ public sealed class WarehouseCopyTests(Servers servers)
         lock (fake.Gate)
             Assert.Equal(["1 n2 7 mine", "2"], warehouse
                 .Run("SELECT concat_ws(' ', ID, N, GONE, MINE) FROM SHOP.DATA.DOCS ORDER BY 1").Select(row => row[0]));
+    }
+
+    [Fact]
+    public async Task SnowflakeAsksBeforeItReplacesAColumnThatMayHaveAPolicy()
+    {
+        await using var warehouse = new FakeWarehouse { HidesPolicies = true };
+        await using var fake = new FakeSnowflake { Warehouse = warehouse };
+        await using var server = await StartAsync(fake, Small);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+        await servers.Postgres.SqlAsync(_name, "ALTER TABLE docs ADD gift boolean DEFAULT false");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+
+        await servers.Postgres.SqlAsync(_name, "ALTER TABLE docs ALTER n TYPE text USING 'n' || n");
+        var stop = await server.RunAsync(1, "pipeline", "verify", _name);
+        lock (fake.Gate)
+            warehouse.Run(Regex.Match(stop, @"ALTER TABLE .*?(?=\. Then set the policies)").Value);
+        await server.RunAsync(0, "pipeline", "resume", _name);
+        await server.RunAsync(0, "pipeline", "verify", _name);
+
+        lock (fake.Gate)
+            Assert.Equal("n1", warehouse.Run("SELECT N FROM SHOP.DATA.DOCS").Single()[0]);
+        await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
     [Fact]
