@@ -21,6 +21,7 @@ internal sealed class ExtractNewDocumentState : ITransform
     private readonly string? _delimiter;
     private readonly bool _refusesIncrements;
     private readonly bool _keepsTruncates;
+    private readonly Action<Finding>? _found;
     private readonly FieldReference[] _fields;
     private readonly FieldReference[] _headers;
 
@@ -31,6 +32,7 @@ internal sealed class ExtractNewDocumentState : ITransform
         _rewritesWithId = options.Flag("delete.tombstone.handling.mode.rewrite-with-id", false);
         _refusesIncrements = !options.MayTruncate;
         _keepsTruncates = options.KeepsDrops;
+        _found = options.IsInPipeline ? options.Found : null;
         var delimiter = options.Text("flatten.struct.delimiter", "_");
         _delimiter = options.Flag("flatten.struct", false) ? delimiter : null;
         _fields = FieldReference.Of(options, "add.fields");
@@ -56,6 +58,11 @@ internal sealed class ExtractNewDocumentState : ITransform
         if (DocumentEvents.EnvelopeOf(record) is not { } envelope)
             return record;
         var operation = envelope["op"].Text;
+        if (operation == "t" && !_keepsTruncates)
+            _found?.Invoke(new Finding("truncate_skipped",
+                $"the source has dropped or renamed the collection of {record.Topic}, and the target keeps its rows",
+                "none is needed. Save the rows before the name is used again, because a copy can then delete them")
+            { Severity = Severity.Hint });
         if (operation == "t")
             return _keepsTruncates ? record : null;
         if (operation == "d" && _deletes == "drop")

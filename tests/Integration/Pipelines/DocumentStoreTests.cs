@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Sinks.Objects;
 using Millrace.Integration.Sinks.Stores;
@@ -83,6 +84,27 @@ public sealed class DocumentStoreTests(DocumentServers source) : IClassFixture<D
 
         Task<long> CountAsync() => product == "redis" ? redis.Database.KeyExistsAsync(["things:1", "things:2"])
             : copy.CountDocumentsAsync("{}", null, Token);
+    }
+
+    [Fact]
+    public async Task APipelineWithoutAPolicyForDropsWarnsOfADroppedCollection()
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await ReplicateAsync($"redis://127.0.0.1:{redis.Port}", "{_id: 1}");
+        await CommandAsync(0, "pause");
+        using var http = new HttpClient();
+        using var patched = await http.PatchAsJsonAsync(
+            new Uri($"http://{source.Server!.Http}/connectors/{_name}/config"),
+            new JsonObject { ["pipeline.drops"] = null }, Token);
+        patched.EnsureSuccessStatusCode();
+        await CommandAsync(0, "resume");
+
+        await Database.DropCollectionAsync("things", Token);
+        await CommandAsync(0, "verify");
+
+        Assert.Contains("things, and the target keeps its rows", await CommandAsync(0, "status"));
+        Assert.True(await redis.Database.KeyExistsAsync("things:1"));
+        await CommandAsync(0, "delete");
     }
 
     [Fact(Explicit = true)]
