@@ -120,8 +120,12 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         await _pipeline.CommandAsync(0, "resync");
         await CompareAsync();
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
-        await Poll.Until(() => !Admin.GetMetadata(Librdkafka.Timeout).Topics.Exists(it => it.Topic.Contains(_name)),
-            () => _server.Errors);
+
+        // Only the rows that the resync has deleted in the target outlive the capture.
+        await Poll.Until(() => RemainingTopics().SequenceEqual([$"{_name}-millrace-removed"]), () => _server.Errors);
+
+        IEnumerable<string> RemainingTopics() =>
+            Admin.GetMetadata(Librdkafka.Timeout).Topics.Select(it => it.Topic).Where(topic => topic.Contains(_name));
     }
 
     [Fact]
