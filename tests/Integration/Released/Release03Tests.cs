@@ -1,6 +1,6 @@
 namespace Millrace.Integration.Released;
 
-/// <summary>Scripts of release 0.3.0 still give their results. Some need <c>compatibility=0.3</c> for that.</summary>
+/// <summary>Scripts of release 0.3.0 still give their results.</summary>
 public sealed class Release03Tests
 {
     [Theory]

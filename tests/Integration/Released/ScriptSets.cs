@@ -19,12 +19,16 @@ public static class ScriptSets
 
     public static IEnumerable<TheoryDataRow<string>> Release03 => Members(nameof(Release03));
 
+    public static IEnumerable<TheoryDataRow<string>> Release03Defaults => Members(nameof(Release03Defaults));
+
     private static IEnumerable<TheoryDataRow<string>> Members(string set) => ReleasedScript.All
         .Where(script => SetOf(script) == set).Select(script => new TheoryDataRow<string>(script.Name));
 
     private static string SetOf(ReleasedScript script) => script.Needs switch
     {
+        _ when script.Name is "0.3.0/archive" or "0.3.0/defaults-sql" => nameof(ShortForm),
         _ when script.Name is "0.5.0/start-quick-start" or "0.5.0/start-replicate" => nameof(ShortForm),
+        _ when script.Name.StartsWith("0.3.0/defaults-", StringComparison.Ordinal) => nameof(Release03Defaults),
         _ when script.Name.StartsWith("0.3.0/", StringComparison.Ordinal) => nameof(Release03),
         var needs when needs.Contains("etcd") => nameof(Cluster),
         var needs when needs.Contains("dotnet") => nameof(Packages),
