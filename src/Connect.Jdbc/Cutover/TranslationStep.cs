@@ -31,7 +31,9 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             differences.AddRange(OfLooserTypes(table, present));
             differences.AddRange(OfUnreadableLabels(table, present));
         }
-        differences.AddRange(OfCollations(tables).Concat(OfChosenTexts(tables)));
+        differences.AddRange(OfCollations(tables));
+        foreach (var note in OfChosenTexts(tables))
+            context.Report(note);
         return [.. differences, .. await FreeSequences.FindAsync(database, tables, cancellation)];
     }
 
@@ -138,27 +140,27 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
     private static bool IsCitext(ColumnDefinition column) => column.Type.Split('.')[^1] == "citext";
 
     /// <summary>Notes how the types that the user has chosen for texts differ from the source's.</summary>
-    private IEnumerable<Difference> OfChosenTexts(List<TranslatedTable> tables) =>
+    private IEnumerable<string> OfChosenTexts(List<TranslatedTable> tables) =>
         from table in tables
         from column in table.Creation.Table.Columns
         where ColumnTypes.IsText(column.Type)
         from note in NotesOfText(table, column)
         group NameOf(table, column.Name) by note into same
-        select same.Key with { Detail = $"{same.Key.Detail}: {NameList.Of(same)}", ChangesBehavior = false };
+        select $"note: {same.Key}: {NameList.Of(same)}";
 
-    private IEnumerable<Difference> NotesOfText(TranslatedTable table, ColumnDefinition column)
+    private IEnumerable<string> NotesOfText(TranslatedTable table, ColumnDefinition column)
     {
         if (table.Present?.Find(column.Name) is not { } stored)
             yield break;
         var collation = MySqlClause.CollationOf(table.Creation.Table, column);
         if (IsCitext(stored) && Collations.IgnoresAccents(collation))
-            yield return new("collation", "accents", "comparisons and unique keys ignore accents only in the source");
+            yield return "comparisons and unique keys ignore accents only in the source";
         if (IsCitext(stored) && !Collations.IgnoresCase(collation))
-            yield return new("collation", "citext", "comparisons and unique keys ignore case only in the target");
+            yield return "comparisons and unique keys ignore case only in the target";
         var isLimited = column.Type.Contains('(', StringComparison.Ordinal);
         if (isLimited && (IsCitext(stored) || column.Cast?.Type is not null)
             && Dialect.Parse(stored.Type) is { Kind: LogicalKind.String, Length: null })
-            yield return new("column", "lengths", "only the source limits the length of the text");
+            yield return "only the source limits the length of the text";
     }
 
     /// <summary>One difference names all columns, because nearly every text of MySQL ignores case.</summary>
