@@ -169,8 +169,10 @@ internal sealed class DefinedTypes(
                   AND NOT EXISTS (SELECT FROM pg_attribute WHERE atttypid = contypid)
                 """, cancellation);
             var wanted = RulesOf(table.Wanted).Where(rule => rule.Domain == domain).Select(rule => rule.Add);
-            var dropped = checks.ExceptBy(wanted, check => $"ADD CONSTRAINT {check[0]} {check[1]}");
+            var dropped = checks.ExceptBy(wanted, check => $"ADD CONSTRAINT {check[0]} {check[1]}").ToList();
             await RunAsync(table, [.. dropped.Select(it => Altered(domain, $"DROP CONSTRAINT {it[0]}"))], cancellation);
+            editor.ReportDisplaced(
+                table.Table.Name, dropped.Select(it => $"ALTER DOMAIN {domain} ADD CONSTRAINT {it[0]} {it[1]}"));
         }
     }
 

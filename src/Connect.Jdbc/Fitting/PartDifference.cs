@@ -19,8 +19,11 @@ internal sealed class PartDifference(TableDefinition wanted, FollowedTable forme
         || part.Role is PartRole.Other or PartRole.Sequence
         || (IsMySql && part is { Kind: "INDEX", Columns: [var first, ..] } && wanted.Find(first)?.IsCounted == true);
 
-    /// <summary>Whether a part of the target has come from the source, so that it may be dropped.</summary>
-    public bool IsOurs(PartDefinition part) => former.Parts.Contains(part.BareName)
+    public bool IsFromSource(PartDefinition part) => former.Parts.Contains(part.BareName);
+
+    /// <summary>Whether a part may be dropped: it has come from the source, or has a name that the source's needs.
+    /// </summary>
+    public bool IsOurs(PartDefinition part) => IsFromSource(part)
         || wanted.AllParts.Concat(wanted.LeftOut ?? []).Any(goal => HasName(part, goal));
 
     /// <summary>The names that <see cref="IsOurs"/> is to know once the target has all wanted parts.</summary>

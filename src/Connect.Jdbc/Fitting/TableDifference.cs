@@ -82,7 +82,8 @@ internal sealed class TableDifference
         var parts = (migration.Before?.AllParts ?? [])
             .ExceptBy(migration.Table.AllParts.Select(part => part.Id), part => part.Id)
             .ExceptBy(Wanted.AllParts.Select(part => part.Sql), part => part.Sql)
-            .Where(part => isNew || (!Parts.IsOurs(part) && part.Role != PartRole.PrimaryKey && Table.MayBeUsers));
+            .Where(part => isNew
+                || (!Parts.IsFromSource(part) && part.Role != PartRole.PrimaryKey && Table.MayBeUsers));
         var columns = migration.Kept.Where(it => isNew || _source.Find(it.New.Name) is null)
             .Where(it => (it.Old.NotNull && !it.New.NotNull) || it.Old.Clause != it.New.Clause
                 || (it.Old.Default is not null && it.Old.Default != it.New.Default));

@@ -3,13 +3,14 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Objects;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Schemas.Tables;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Target;
 
 /// <summary>
 /// Watches what a dropped key or index takes along in PostgreSQL. A view of the user's refuses the drop. A foreign key
-/// of the user's tables has nothing left to refer to, and is reported with its definition.
+/// of the user's has nothing left to refer to, and is reported with its definition.
 /// </summary>
 internal sealed class CascadedDrops(Database database, Blockers blockers, Action<Finding> found)
 {
@@ -61,7 +62,8 @@ internal sealed class CascadedDrops(Database database, Blockers blockers, Action
         }
         var followed = new FollowedTables(new StoredTexts(database, StoredTexts.Definitions));
         var isNamed = sql.Contains($" {lost.Key} ", StringComparison.Ordinal);
-        if (!isNamed && await followed.FindAsync(lost.Relation, cancellation) is null)
+        var given = (await followed.FindAsync(lost.Relation, cancellation))?.Parts ?? [];
+        if (!isNamed && !given.Contains(SqlNames.Split($"{lost.Key}")[0]))
             found(new Finding("definition_replaced",
                 $"the source has dropped the key to which {lost.Key} of {lost.Relation} referred: {lost.Definition}",
                 "add that foreign key again after the cutover, if you need it")
