@@ -200,6 +200,7 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         };
         var database = create();
         database.WithOriginsAsync = new CastColumns(database).WithOriginsAsync;
+        database.ClaimFieldsAsync = new FieldColumns(database).ClaimAsync;
         return database;
     }
 }

@@ -72,7 +72,7 @@ internal sealed class RuledTables(Database database, SchemaEditor editor, Follow
             var name = _names.NameUnder(rule);
             name = name with { Schema = name.Schema ?? table.Name.Schema };
             var known = await followed.FindAsync(name, cancellation);
-            var isOurs = known is null ? at == 0
+            var isOurs = known is null or { Source.Name: "" } ? at == 0
                 : known.Source.FullName == $"{rule.Table.Schema}.{rule.Table.Name}"
                     || known.Source.FullName == table.FullName;
             if (isOurs && await database.DescribeAsync(name, cancellation) is { } existing)

@@ -70,6 +70,7 @@ internal sealed class TargetSchema(
         foreach (var table in defined)
             _tables[table.FullName] = new TableDifference(table, table.WithOwner(FormerOf(table),
                 known.GetValueOrDefault(table.Name), found.GetValueOrDefault(table.Name)), database.Dialect);
+        await RequireFreeColumnsAsync(order, wanted, known, cancellation);
         RequireFittingTypes(found);
         var fitting = new DefinedTables(database, _editor, Followed, _tables.Values, found);
 
@@ -177,6 +178,15 @@ internal sealed class TargetSchema(
             _editor.RequireNone(table.FullName, twins.Check(table));
     }
 
+    private async Task RequireFreeColumnsAsync(CopyOrder order, WantedTables wanted,
+        Dictionary<TableName, FollowedTable> known, CancellationToken cancellation)
+    {
+        var taken = new TakenColumns(database, order);
+        foreach (var table in wanted.All.Where(it => _copied.Contains(it.FullName)))
+            _editor.RequireNone(
+                table.FullName, await taken.CheckAsync(table, known.GetValueOrDefault(table.Name), cancellation));
+    }
+
     private void RequireFittingTypes(Dictionary<TableName, TableDefinition> found)
     {
         var conflicts = _tables.Values.Where(it => _copied.Contains(it.Table.FullName) && found.ContainsKey(it.Name))
@@ -226,7 +236,8 @@ internal sealed class TargetSchema(
         var (names, existing) = (table.Described.Table.Names, await database.DescribeAsync(table.Name, cancellation));
         var columns = (existing?.Columns ?? []).Select(column => column.Definition);
         var prepared = new TableDefinition(names.Schema, names.Name, [.. columns], []);
-        await Followed.WriteAsync(table.Name, new(prepared, []) { IsPrepared = existing is not null }, cancellation);
+        await Followed.WriteAsync(
+            table.Name, new(prepared, []) { IsPrepared = existing is not null, Fields = [] }, cancellation);
     }
 
     private async Task PrepareFromRowAsync(

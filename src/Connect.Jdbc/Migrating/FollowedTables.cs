@@ -21,6 +21,9 @@ internal sealed record FollowedTable(TableDefinition Source, IReadOnlyList<strin
 
     /// <summary>From any source: whether the table was there before the pipeline, so that its types stay.</summary>
     public bool IsPrepared { get; init; }
+
+    /// <inheritdoc cref="Sql.Table.Fields"/>
+    public IReadOnlyList<string>? Fields { get; init; }
 }
 
 /// <summary>

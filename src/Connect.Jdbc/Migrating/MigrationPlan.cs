@@ -2,6 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Migrating;
 
@@ -28,6 +29,9 @@ internal sealed record MigrationStep(string Sql)
 
     /// <summary>The same for the fallback.</summary>
     public bool FallbackNeedsSourceRows { get; init; }
+
+    /// <summary>Whether it gives a column a type to which the database rounds values without an error.</summary>
+    public bool MayRound { get; init; }
 
     /// <summary>The user's own columns, if it removes their values from rows that the source still has.</summary>
     public IReadOnlyList<string> OwnColumns { get; init; } = [];
@@ -107,6 +111,23 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     /// <summary>A remembered table lacks the columns of its indexes, so only the key limits a type.</summary>
     protected string TypeOf(ColumnDefinition column, TableDefinition table) => IsSameProduct ? column.Type
         : CopiedColumns.TypeOf(migration.Product, table with { Parts = null }, column, dialect)?.Type ?? column.Type;
+
+    /// <summary>Whether a column's new type has fewer digits than the target's column has now.</summary>
+    protected bool MayRound(ColumnDefinition old, ColumnDefinition now)
+    {
+        if (old.Type == now.Type || existing?.Columns.FirstOrDefault(it => it.Name == old.Name)?.Logical is not { } own)
+            return false;
+        var next = dialect.Parse(TypeOf(now, migration.Table));
+        var hasFraction = own is { Kind: LogicalKind.Decimal or LogicalKind.Float, Scale: not 0 };
+        return next.Kind switch
+        {
+            LogicalKind.Integer => hasFraction,
+            LogicalKind.Float => hasFraction && !next.Covers(own),
+            LogicalKind.Decimal => hasFraction && next.Scale < (own.Scale ?? int.MaxValue),
+            LogicalKind.Date => own.Kind is LogicalKind.Timestamp or LogicalKind.ZonedTimestamp,
+            _ => own.IsTemporal && next.Scale < own.Scale,
+        };
+    }
 
     /// <summary>A column with only its name and its type in the target.</summary>
     protected ColumnDefinition Bare(ColumnDefinition column) =>

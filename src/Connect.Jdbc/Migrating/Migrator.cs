@@ -66,8 +66,8 @@ internal sealed class Migrator(
                 "rename or drop that table, and resume. Or accept that the source's rows replace its own");
         if (pipeline is null)
             await RequireSameCascadesAsync(run, former, cancellation);
-        else if (existing is not null && await pipeline.MeetsUsersTypeAsync(migration, existing, cancellation))
-            throw LeftToCopy(run, "the target has a type of its own for a column");
+        else if (existing is not null)
+            await RespectUsersColumnsAsync(run, pipeline, existing, cancellation);
         await (database.Settings.Url.Product switch
         {
             Product.Postgres => InPostgresAsync(run, existing, cancellation),
@@ -105,6 +105,24 @@ internal sealed class Migrator(
         if (mayDropOne || MySqlStatements.AddsCascade(run.Migration))
             throw Stopped(run, $"cascading foreign keys are not changed in {database.Dialect.Product}: {sql}",
                 "make the whole change in the target yourself");
+    }
+
+    private async Task RespectUsersColumnsAsync(
+        Run run, StreamedTables tables, Table existing, CancellationToken cancellation)
+    {
+        var (migration, taken) = (run.Migration, await tables.TakenByAsync(run.Migration, existing, cancellation));
+        foreach (var column in taken)
+        {
+            if (await column.CheckAsync(cancellation) is { } conflict)
+                throw _runner.Stop(migration.Table.FullName, conflict.Problem, $"{conflict.Cure}, and resume");
+        }
+        if (await tables.MeetsUsersTypeAsync(migration, existing, cancellation))
+            throw LeftToCopy(run, "the target has a type of its own for a column");
+        if (taken.Exists(column => !HasSourcesFill(column.Definition)))
+            throw LeftToCopy(run, "the target has a new column already, but not its values");
+
+        bool HasSourcesFill(ColumnDefinition own) => migration.Table.Find(own.Name) is { } added
+            && (own.Default is null ? !added.IsFilled : added.IsFilled && own.Default == added.Default);
     }
 
     private async Task FromEventAsync(Run run, Table? existing, CancellationToken cancellation)

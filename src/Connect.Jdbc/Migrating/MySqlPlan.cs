@@ -48,12 +48,19 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
 
     protected override IEnumerable<MigrationStep> Alter()
     {
+        var mayRound = Migration.Kept.Any(it => MayRound(it.Old, it.New));
         if (Replayed is { } statement)
-            return [new(statement) { Drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows }];
+            return [new(statement) { Drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows, MayRound = mayRound }];
         if (!Clauses(convertsValues: true).Any() && Repartitioning.Length == 0)
             return [];
-        var step = new MigrationStep(Altered(convertsValues: true)) { Drops = ColumnsNamed(Dropped) };
-        return [step with { Fallback = Altered(convertsValues: false), FallbackNeedsSourceRows = true }];
+        var step = new MigrationStep(Altered(convertsValues: true))
+        {
+            Drops = ColumnsNamed(Dropped),
+            MayRound = mayRound,
+            Fallback = Altered(convertsValues: false),
+            FallbackNeedsSourceRows = true,
+        };
+        return [step];
 
         string Altered(bool convertsValues) =>
             $"ALTER TABLE {Dialect.Quote(Existing!.Name)} {string.Join(", ", Clauses(convertsValues))}"

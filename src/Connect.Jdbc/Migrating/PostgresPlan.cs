@@ -147,7 +147,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         if (!isKey && old.NotNull && (!now.NotNull || (isRetyped && now.IsRewritten)))
             yield return Altered($"{column} DROP NOT NULL");
         if (isRetyped)
-            yield return Retyped(now, type);
+            yield return Retyped(now, type) with { MayRound = MayRound(old, now) };
         if (IsSameProduct && (old.Default != now.Default || (isRetyped && now.Default is not null)))
             yield return WithDefault(now);
         if (IsSameProduct && !old.NotNull && now.NotNull)

@@ -53,10 +53,13 @@ internal sealed partial class SourceCode(Database database)
     public async Task<bool> IsMissedAsync(DbException? refusal, CancellationToken cancellation) =>
         refusal?.SqlState == PostgresErrorCodes.UndefinedFunction && await IsGuardedAsync(cancellation);
 
-    /// <summary>Called for each statement that is tried, because an extension brings further functions.</summary>
+    /// <summary>
+    /// Called for each statement that is tried or left out. An extension brings further functions, and the target may
+    /// have got one with the name of a function that is left out.
+    /// </summary>
     public void Note(string sql)
     {
-        if (sql.StartsWith("CREATE EXTENSION ", StringComparison.Ordinal))
+        if (IsFunction(sql) || sql.StartsWith("CREATE EXTENSION ", StringComparison.Ordinal))
             _unsafe = null;
     }
 

@@ -69,6 +69,11 @@ internal sealed class StepRunner(
             && await database.HasRowsAsync(name, cancellation))
             throw Stop(table, $"{await SizeAsync(name, cancellation)}a migration of {table} would remove {data}",
                 $"save what you need of them, run DELETE FROM {quoted} in the target, and resume");
+        if (IsArchive && steps.Find(step => step.MayRound) is { } rounding
+            && await database.HasRowsAsync(name, cancellation))
+            throw Stop(table, $"{await SizeAsync(name, cancellation)}a migration of {table} would round values of the "
+                + $"rows that the target keeps after their deletes: {rounding.Sql}",
+                "save what you need of them, give the column that type yourself, and resume");
         if (steps.Find(NeedsConsent) is { } drop)
             throw Stop(table, await SizeAsync(NameOf(drop), cancellation)
                 + $"a migration of {table} would drop data in the target ({drop.Drops}): {drop.Sql}",
@@ -159,6 +164,7 @@ internal sealed class StepRunner(
     /// <summary>The warning about the source's objects names the functions.</summary>
     private void ReportLeftOut(string sql)
     {
+        _code.Note(sql);
         LeftOut?.Invoke(sql);
         if (!SourceCode.IsFunction(sql))
             found?.Invoke(new Finding("source_code_left_out", $"a statement is left out, because {CodeProblem(sql)}",

@@ -62,6 +62,16 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
             (table.DomainRules ?? []).Where(rule => rule.Domain == domain.Id).Select(rule => rule.Add);
     }
 
+    /// <summary>The user's columns that have the names of those which a migration adds.</summary>
+    public async Task<List<UsersColumn>> TakenByAsync(
+        Migration migration, Table existing, CancellationToken cancellation)
+    {
+        var added = migration.Added.Where(it => it.Generated is null && migration.Before?.Find(it.Name) is null);
+        var taken = await UsersColumn.ReadAsync(database, existing, added.Select(it => it.Name), cancellation);
+        var known = taken.Count == 0 ? null : await followed.FindAsync(existing.Name, cancellation);
+        return taken.FindAll(column => known?.Source.Find(column.Definition.Name) is null);
+    }
+
     /// <summary>Whether a migration meets a column with a type of the user's choice, which only a copy keeps.
     /// </summary>
     public async Task<bool> MeetsUsersTypeAsync(Migration migration, Table existing, CancellationToken cancellation)

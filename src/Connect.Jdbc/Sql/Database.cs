@@ -74,6 +74,10 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public Func<Table, CancellationToken, Task<Table>> WithOriginsAsync { get; set; } =
         (table, _) => Task.FromResult(table);
 
+    /// <summary>Adds names to the stored <see cref="Table.Fields"/> of a pipeline's table.</summary>
+    public Func<Table, IReadOnlyList<string>, CancellationToken, Task> ClaimFieldsAsync { get; set; } =
+        (_, _, _) => Task.CompletedTask;
+
     /// <summary>How long the current call has taken; null between calls. Any thread may read it.</summary>
     public TimeSpan? BusyFor => Volatile.Read(ref _calledAt) is > 0 and var at ? Stopwatch.GetElapsedTime(at) : null;
 

@@ -35,6 +35,9 @@ internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
     /// <summary>In a table that the user has made: the names of the constraints that the source has too.</summary>
     public IReadOnlyList<string>? SourceParts { get; init; }
 
+    /// <summary>In a collection's table: the columns whose fields any document has had; null if unknown.</summary>
+    public IReadOnlySet<string>? Fields { get; init; }
+
     /// <summary>Whether a pipeline's statements must leave out the tables that inherit from it.</summary>
     public bool HasChildren { get; init; }
 

@@ -48,10 +48,11 @@ internal sealed class CastColumns(Database database)
     public async Task<Table> WithOriginsAsync(Table table, CancellationToken cancellation)
     {
         if (database.Settings is { IsPipeline: true, Documents: DocumentMode.Whole }
-            && await FindAsync([table.Name], cancellation) is [{ IsPrepared: true, Source: var prepared }])
+            && await FindAsync([table.Name], cancellation) is [{ Source: var prepared, Fields: var fields }])
             return table with
             {
                 Columns = [.. table.Columns.Select(it => it with { IsUsers = prepared.Find(it.Name) is not null })],
+                Fields = fields?.ToHashSet(),
             };
         if (SourceOf(database) is not { } product || await FindAsync([table.Name], cancellation) is not [{ } known])
             return table;

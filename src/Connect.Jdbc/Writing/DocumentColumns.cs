@@ -10,7 +10,8 @@ namespace Millrace.Connect.Jdbc.Writing;
 
 /// <summary>
 /// Chooses the columns that a document is written to, in PostgreSQL and MySQL. A column has the field of its name, or
-/// NULL if the document lacks that field. Owned by one task.
+/// NULL if the document lacks that field. In a pipeline, a column whose field no document has had is not written.
+/// Owned by one task.
 /// </summary>
 internal sealed class DocumentColumns(Database database, Action<Notice> log, bool isWriter)
 {
@@ -33,7 +34,7 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log, boo
         var chosen = new List<(string Name, RecordField Field)>();
         foreach (var field in fields)
         {
-            var column = field.Name == DocumentToRow.TypedId ? IdColumn.Name
+            var column = field.Name == DocumentToRow.TypedId ? IdColumn.NameIn(table)
                 : database.Folded(database.Settings.Names.Column(field.Name, field.Schema));
             var hasRoom = taken.Count < MaxColumns || field.IsKey || field.Name == DocumentToRow.Document;
             if (existing.Remove(column, out var found) || (hasRoom && IsValid(column) && taken.Add(Comparable(column))))
@@ -57,7 +58,7 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log, boo
             var isForField = column is { IsComputed: false, IsIdentity: false } && plain?.Contains(column.Name) != false
                 && database.Settings.Includes(topic, column.Name);
             var field = fields.GetValueOrDefault(column.Name)
-                ?? (isForField ? AbsentField(table.Name, column) : null);
+                ?? (isForField ? AbsentField(table, column) : null);
             if (field is { IsKey: false })
                 all.Add((field, column));
         }
@@ -74,12 +75,17 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log, boo
     }
 
     /// <summary>A reader expects NULL even where the writer may not write it, and so finds the stale values.</summary>
-    private RecordField? AbsentField(TableName table, Column column)
+    private RecordField? AbsentField(Table table, Column column)
     {
+        if (table.Fields?.Contains(column.Name) == false)
+        {
+            Report(table.Name, $"column {column.Name} keeps its values, because no document has had such a field");
+            return null;
+        }
         if (!isWriter || database.Settings.ClearsAbsentFields)
             return new RecordField(column.Name, Absent, _ => default);
-        Report(table, "a column keeps its value when its field is removed. List the columns that you fill yourself in "
-            + $"the sink's field.exclude.list, and set {JdbcProperties.ClearAbsentFields}=true");
+        Report(table.Name, "a column keeps its value when its field is removed. List the columns that you fill "
+            + $"yourself in the sink's field.exclude.list, and set {JdbcProperties.ClearAbsentFields}=true");
         return null;
     }
 

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Connect.Transforms;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Writing;
@@ -21,6 +22,10 @@ internal sealed class IdColumn(Database database)
         new RecordField(Name, Schemas.Data.Schema.String, _ => default) { IsKey = true });
 
     private bool IsPostgres => database.Settings.Url.Product == Product.Postgres;
+
+    /// <summary>The column that copies _id, if the table has one.</summary>
+    public static string NameIn(Table? table) =>
+        table?.Columns.Any(column => column.Name == DocumentToRow.TypedId) == true ? DocumentToRow.TypedId : Name;
 
     public bool IsClaimedBy(RecordField field) => database.Folded(field.Name)
         .Equals(Name, IsPostgres ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase);
@@ -60,5 +65,18 @@ internal sealed class IdColumn(Database database)
             name, table with { Columns = [.. columns], Parts = [new("", "INDEX", "", $"KEY ({Name})")] });
     }
 
-    public string Removal(TableName table) => $"ALTER TABLE {database.Dialect.Quote(table)} DROP COLUMN {Name}";
+    /// <summary>The statement that frees the name. If the user has built on the column, it continues under another.
+    /// </summary>
+    public async Task<string> ReleaseAsync(TableName table, CancellationToken cancellation)
+    {
+        var (dialect, quoted) = (database.Dialect, database.Dialect.Quote(table));
+        var query = !IsPostgres ? $"SHOW INDEX FROM {quoted} WHERE column_name = '{Name}' AND key_name <> '{Name}'"
+            : $"""
+              SELECT 1 FROM pg_depend JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
+              WHERE attrelid = to_regclass({dialect.Literal(quoted)}) AND attname = '{Name}'
+              HAVING count(*) > 1 OR bool_or(classid <> 'pg_class'::regclass)
+              """;
+        return await database.QueryAsync(query, cancellation) is [] ? $"ALTER TABLE {quoted} DROP COLUMN {Name}"
+            : dialect.RenameColumn(table, Name, DocumentToRow.TypedId);
+    }
 }

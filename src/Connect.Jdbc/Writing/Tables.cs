@@ -80,7 +80,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
 
     /// <summary>Whether no later description of a table has replaced this one.</summary>
     public bool IsLatest(Table table) =>
-        !_tables.TryGetValue(table.Name, out var known) || known.Version == table.Version;
+        !_tables.TryGetValue(table.Name, out var known)
+        || (known.Version == table.Version && known.Fields?.Count == table.Fields?.Count);
 
     /// <summary>Forgets the tables whose columns have changed. Returns whether there are any.</summary>
     public async Task<bool> RefreshAsync(IEnumerable<Table> tables, CancellationToken cancellation)
@@ -218,9 +219,10 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         if (copiesId && hasOwnId && mayChange && table is not null && await _id.IsMarkedAsync(name, cancellation))
         {
             log($"The column id of {name.As("table")} no longer copies _id, because a document has a field id");
-            table = await ChangeAsync(name, _id.Removal(name), it => Find(it, IdColumn.Name) is null, cancellation);
+            var release = await _id.ReleaseAsync(name, cancellation);
+            table = await ChangeAsync(name, release, it => Find(it, IdColumn.Name) is null, cancellation);
         }
-        if (!copiesId || hasOwnId)
+        if ((!copiesId || hasOwnId) && IdColumn.NameIn(table) == IdColumn.Name)
             fields.RemoveAll(field => field.Name == DocumentToRow.TypedId);
         return _documents.Choose(name, table, fields);
     }
@@ -239,6 +241,12 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                     $"set {_settings.CreateSetting}, or create it" + (fields.Count > 0 ? $": {sql};" : ""));
             foreach (var (column, field) in fields)
                 ReportStandInDefault(name, column, field);
+        }
+        if (_settings is { IsPipeline: true, Documents: DocumentMode.Whole }
+            && fields.Exists(it => !it.Field.IsKey && table.Fields?.Contains(it.Name) != true))
+        {
+            await database.ClaimFieldsAsync(table, fields.ConvertAll(it => it.Name), cancellation);
+            table = await DescribeAsync(name, cancellation) ?? table;
         }
         foreach (var (column, field) in fields)
         {
@@ -301,9 +309,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         // What is turned on later changes the table's version, so its write is rolled back and comes here again.
         if (mayChange && await new Suspension(database, [name]).SuspendAsync(cancellation))
             return await DescribeAsync(name, cancellation);
+        table = await database.WithOriginsAsync(table, cancellation);
         if (!IsLatest(table))
             _layouts.Clear();
-        table = await database.WithOriginsAsync(table, cancellation);
         return _tables[name] = table with { Reactions = await database.ReactionsAsync(name, cancellation) };
     }
 

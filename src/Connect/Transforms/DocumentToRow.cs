@@ -19,8 +19,7 @@ internal sealed partial class DocumentToRow : ITransform
     public const string RowName = "millrace.Document";
     public const string Document = "_document";
 
-    /// <summary>In a pipeline: the field that has the _id with its own type, unless the document has a field id.
-    /// </summary>
+    /// <summary>In a pipeline: the field that has the _id with its own type.</summary>
     public const string TypedId = "$_id";
 
     /// <summary>The characters of a key column in MySQL.</summary>
@@ -140,8 +139,7 @@ internal sealed partial class DocumentToRow : ITransform
             var (schema, value) = FieldOf(member.Value);
             members.Add((new Field(member.Name, schema), value));
         }
-        if (_options.IsInPipeline && !taken.Contains("id") && document.TryGetProperty(Id, out var own)
-            && own.ValueKind != JsonValueKind.Null)
+        if (_options.IsInPipeline && document.TryGetProperty(Id, out var own) && own.ValueKind != JsonValueKind.Null)
         {
             // A long id would not fit an index.
             var (schema, value) = JsonMarshal.GetRawUtf8Value(own).Length > MaxIdLength ? (LongId, id) : FieldOf(own);

@@ -151,6 +151,33 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         await CommandAsync(0, "delete");
     }
 
+    [Theory]
+    [InlineData("postgresql")]
+    [InlineData("mariadb")]
+    public async Task TheUsersColumnsAndIndexesOutliveNewFields(string product)
+    {
+        var target = await CreateAsync(product);
+        await InsertAsync("{_id: 1, x: 1}");
+        await ReplicateAsync(target);
+        await target.RunAsync("ALTER TABLE things ADD own int, ADD early int DEFAULT 5", "UPDATE things SET own = 3",
+            "CREATE INDEX mine ON things (x, id)");
+        await Collection("things").UpdateOneAsync("{_id: 1}", "{$unset: {x: 1}}", cancellationToken: Token);
+        await InsertAsync("{_id: 2, id: 7, early: 6}");
+        await CommandAsync(0, "verify");
+
+        await InsertAsync("{_id: 3, own: 4}");
+        Assert.Contains("things.own in the target", await CommandAsync(1, "verify"));
+        await target.RunAsync("ALTER TABLE things RENAME COLUMN own TO kept");
+        await CommandAsync(0, "resync");
+        await CommandAsync(0, "verify");
+
+        var copy = target.IsPostgres ? "\"$_id\"" : "`$_id`";
+        Assert.Equal(["1|NULL|NULL|NULL|NULL|3", "2|7|NULL|6|NULL|NULL", "3|NULL|NULL|NULL|4|NULL"],
+            await target.LinesAsync($"SELECT {copy}, id, x, early, own, kept FROM things"));
+        await target.RunAsync(target.IsPostgres ? "DROP INDEX mine" : "DROP INDEX mine ON things");
+        await CommandAsync(0, "delete");
+    }
+
     [Fact]
     public async Task AColumnOfTheUsersDoesNotBecomeText()
     {

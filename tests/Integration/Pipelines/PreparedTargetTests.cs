@@ -106,20 +106,80 @@ public sealed class PreparedTargetTests(PipelineServers servers, BinlogServers b
         await pipeline.CommandAsync(0, "verify");
     }
 
+    [Theory]
+    [InlineData(Postgres)]
+    [InlineData("mariadb")]
+    public async Task ANewColumnOfTheSourceDoesNotReplaceTheUsersValues(string to)
+    {
+        await using var pipeline = await NewAsync(Postgres, to,
+            "CREATE TABLE t (id int PRIMARY KEY, old int); INSERT INTO t VALUES (1, 1)");
+        await pipeline.ReplicateAsync();
+        await pipeline.Target.RunAsync(
+            "ALTER TABLE t ADD a int, ADD b int, ADD early int DEFAULT 3", "UPDATE t SET a = 7, b = 8");
+
+        await pipeline.Source.RunAsync("ALTER TABLE t ADD a int, ADD early int DEFAULT 4; INSERT INTO t VALUES (2)");
+        await pipeline.UntilFailedAsync("t.a in the target");
+        await pipeline.Target.RunAsync("ALTER TABLE t RENAME COLUMN a TO my_a");
+        await pipeline.CommandAsync(0, "resume");
+        await pipeline.CommandAsync(0, "verify");
+
+        await pipeline.Source.RunAsync("ALTER TABLE t RENAME old TO b; INSERT INTO t VALUES (3)");
+        await pipeline.UntilFailedAsync("t.b in the target");
+        await pipeline.Target.RunAsync("ALTER TABLE t RENAME COLUMN b TO my_b");
+        await pipeline.CommandAsync(0, "resume");
+        await pipeline.CommandAsync(0, "verify");
+
+        Assert.Equal(["7|8|NULL|1|4"],
+            await pipeline.Target.LinesAsync("SELECT my_a, my_b, a, b, early FROM t WHERE id = 1"));
+    }
+
+    [Fact]
+    public async Task TheUsersFunctionStaysAndReplacedDefinitionsAreNamed()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres, "CREATE TABLE p (id int PRIMARY KEY, "
+            + "u int CONSTRAINT once UNIQUE); CREATE TABLE t (id int PRIMARY KEY, n int)");
+        await pipeline.Target.RunAsync($"GRANT SET ON PARAMETER session_replication_role TO {_name}");
+        await pipeline.ReplicateAsync();
+        await pipeline.CommandAsync(0, "pause");
+        await PrepareAsync(pipeline, """
+            CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE INDEX same ON t (n, id);
+            CREATE DOMAIN d AS int CHECK (VALUE > 77);
+            ALTER TABLE t ADD CONSTRAINT mine FOREIGN KEY (n) REFERENCES p (u)
+            """);
+
+        await pipeline.Source.RunAsync("""
+            CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 2'; CREATE INDEX same ON t (n);
+            CREATE DOMAIN d AS int; ALTER TABLE t ADD c d DEFAULT f(); ALTER TABLE p DROP CONSTRAINT once
+            """);
+        await pipeline.CommandAsync(0, "resume");
+        await pipeline.CommandAsync(0, "verify");
+
+        foreach (var definition in (string[])["(n, id)", "VALUE > 77", "mine of public.t"])
+            await pipeline.UntilStatusAsync(definition);
+        Assert.Equal(["1"], await pipeline.Target.LinesAsync("SELECT f()"));
+    }
+
     [Fact]
     public async Task AnArchiveIsNotEmptiedForANewType()
     {
         await using var pipeline = await NewAsync(Postgres, Postgres,
-            "CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (1, 'one'), (2, '2')");
+            "CREATE TABLE t (id int PRIMARY KEY, s text, n numeric); "
+            + "INSERT INTO t VALUES (1, 'one', 1.25), (2, '2', 2)");
         await pipeline.ReplicateAsync("--allow-drops");
         await pipeline.SendAsync(HttpMethod.Patch, $"connectors/{_name}-source/config",
             new Dictionary<string, string> { ["skipped.operations"] = "d" });
         await pipeline.CommandAsync(0, "verify");
 
-        await pipeline.Source.RunAsync("DELETE FROM t WHERE id = 1", "ALTER TABLE t ALTER s TYPE int USING s::int");
+        await pipeline.Source.RunAsync("DELETE FROM t WHERE id = 1", "ALTER TABLE t ALTER n TYPE numeric(4,1)");
+        await pipeline.UntilFailedAsync("would round");
+        Assert.Equal(["1.25"], await pipeline.Target.LinesAsync("SELECT n FROM t WHERE id = 1"));
+        await PrepareAsync(pipeline, "ALTER TABLE t ALTER n TYPE numeric(4,1)");
+        await pipeline.CommandAsync(0, "resume");
+
+        await pipeline.Source.RunAsync("ALTER TABLE t ALTER s TYPE int USING s::int");
 
         await pipeline.UntilFailedAsync("empty this one");
-        Assert.Equal(["1|one", "2|2"], await pipeline.Target.LinesAsync("DELETE FROM t RETURNING *"));
+        Assert.Equal(["1|one", "2|2"], await pipeline.Target.LinesAsync("DELETE FROM t RETURNING id, s"));
         await pipeline.CommandAsync(0, "resume");
         await pipeline.UntilEqualAsync();
     }
@@ -165,6 +225,7 @@ public sealed class PreparedTargetTests(PipelineServers servers, BinlogServers b
         await using var pipeline = await NewAsync("mariadb", Postgres,
             $"{Posts}; ALTER TABLE Posts ADD name varchar(8) UNIQUE; INSERT INTO Posts VALUES (1, 1, 'josé')");
         await pipeline.ReplicateAsync("--cast", "type varchar to citext");
+        Assert.Contains("accents only in the source", await pipeline.CommandAsync(0, "diff"));
         await PrepareAsync(pipeline, $"{Posts}; ALTER TABLE \"Posts\" ADD my_column int");
 
         var report = await pipeline.CommandAsync(1, "cutover");
