@@ -229,6 +229,10 @@ internal sealed class Migrator(
                 $"SELECT to_regclass({database.Dialect.Literal(step.Table)})", cancellation) is [[not null]])
                 steps.Add(step);
         }
+
+        // Only a copy reads the capture's settings again, which may have made the target an archive.
+        if (pipeline is not null && steps.Exists(it => it.MayRound || it.NeedsSourceRows))
+            throw LeftToCopy(run, "it does not keep the values of the old rows");
         return steps;
     }
 

@@ -24,7 +24,8 @@ internal sealed class UsersColumn(Database database, TableName table, ColumnDefi
         ? $"{Quoted}::text = CAST({column.Default} AS {column.Type})::text"
         : $"{Quoted} = {column.Default}";
 
-    /// <summary>Returns those of the named columns that a table has.</summary>
+    /// <summary>Returns those of the named columns that a table has. In PostgreSQL its name needs its schema.
+    /// </summary>
     public static async Task<List<UsersColumn>> ReadAsync(
         Database database, Table table, IEnumerable<string> names, CancellationToken cancellation)
     {

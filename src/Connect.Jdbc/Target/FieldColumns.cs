@@ -26,7 +26,7 @@ internal sealed class FieldColumns(Database database)
             ?? (await database.HasRowsAsync(table, cancellation) ? [.. table.Columns.Select(it => it.Name)] : []);
         var added = names.Except(fields).Except(table.Columns.Where(it => it.IsComputed).Select(it => it.Name))
             .Where(column => column != DocumentToRow.TypedId);
-        foreach (var column in await UsersColumn.ReadAsync(database, table, added, cancellation))
+        foreach (var column in await UsersColumn.ReadAsync(database, table with { Name = name }, added, cancellation))
         {
             var isPrepared = known.Source.Find(column.Definition.Name) is not null;
             if (!isPrepared && await column.CheckAsync(cancellation) is { } conflict)
