@@ -30,7 +30,11 @@ internal sealed class ImportedObject
         Name = _statement is CreateFunction function ? function.BareName : _statement.Name.Text;
         _kind = _statement is CreateFunction ? ObjectKind.Function : ObjectKind.View;
         if (TableOf(entry)?.CapturedTable!.Split('.', 2) is [var schema, var completed])
-            (_kind, Schema, Name) = (ObjectKind.Table, schema, completed);
+        {
+            _kind = ObjectKind.Table;
+            Schema = schema;
+            Name = completed;
+        }
     }
 
     public CatalogEntry Entry { get; }
