@@ -49,6 +49,9 @@ internal static class JdbcProperties
     public static readonly StringSetting InsertMode = new(Shared, "insert.mode", "insert",
         "Whether a record inserts its row, updates it, or does whichever applies.",
         ConfigRule.Among("insert", "upsert", "update"));
+    public static readonly BoolSetting RecordKeyIsUnique = new(Shared, "record.key.is.unique", false,
+        "Finds rows by the record's key alone if the key's fields name further columns. CREATE SINK sets it for a "
+        + "view.");
     public static readonly BoolSetting DeleteEnabled = new(Shared, "delete.enabled", false,
         "Applies delete events and tombstones.");
     public static readonly BoolSetting TruncateEnabled = new(Shared, "truncate.enabled", false,

@@ -52,6 +52,7 @@ internal sealed class JdbcSettings
         Keys = Enum.Parse<KeyMode>(
             config[KeyModeProperty].Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
         KeyFields = config[KeyFieldsProperty];
+        HasUniqueRecordKey = config[JdbcProperties.RecordKeyIsUnique];
         (Deletes, Truncates) = (config[JdbcProperties.DeleteEnabled], config[JdbcProperties.TruncateEnabled]);
         CreatesTables = _isDebezium ? config[JdbcProperties.SchemaEvolution] == "basic"
             : config[JdbcProperties.AutoCreate];
@@ -141,6 +142,8 @@ internal sealed class JdbcSettings
     public KeyMode Keys { get; }
 
     public IReadOnlyList<string> KeyFields { get; }
+
+    public bool HasUniqueRecordKey { get; }
 
     public bool Deletes { get; }
 
@@ -232,6 +235,8 @@ internal sealed class JdbcSettings
             report.Add(JdbcProperties.CascadesEnabled, "true",
                 "needs transactions.topic, delete.enabled, and PostgreSQL, MySQL or MariaDB");
         CheckMigrations(report);
+        if (HasUniqueRecordKey && Keys != KeyMode.RecordKey)
+            report.Warn(JdbcProperties.RecordKeyIsUnique, $"{KeyModeProperty} is not record_key");
         if (Keys == KeyMode.None && KeyFields.Count > 0)
             report.Warn(KeyFieldsProperty, $"{KeyModeProperty} is none");
         if (Url.Parameters.Count > 0)

@@ -61,13 +61,17 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
                 Remedy = "give the source table a primary key, or set message.key.columns in the source,",
             };
 
-        // The record's key identifies the row, and is all that a tombstone has. Further columns are written as values.
-        if (settings.Keys == KeyMode.RecordKey && all.Count > 0 && names.Count > all.Count
-            && all.TrueForAll(field => names.Contains(field.Name)))
+        // A unique key is all that a tombstone has, so further columns are written as values.
+        var namesMoreThanKey = settings.Keys == KeyMode.RecordKey && all.Count > 0 && names.Count > all.Count
+            && all.TrueForAll(field => names.Contains(field.Name));
+        if (namesMoreThanKey && settings.HasUniqueRecordKey)
             names = [.. names.Where(name => all.Exists(it => it.Name == name) || record.Row?.Schema.IndexOf(name) < 0)];
+        var advice = !namesMoreThanKey || settings.HasUniqueRecordKey ? ""
+            : $" in its key. If that key alone identifies a row, set {JdbcProperties.RecordKeyIsUnique}=true";
         return names.Count == 0 || settings.Keys == KeyMode.None ? all
             : [.. names.Select(name => all.Find(field => field.Name == name) ?? throw new SinkRecordException(
-                $"{settings.KeyFieldsProperty} names this field, which the record does not have", name, record))];
+                $"{settings.KeyFieldsProperty} names this field, which the record does not have{advice}",
+                name, record))];
     }
 
     /// <summary>Whether a record changes a row that is known only by its values.</summary>

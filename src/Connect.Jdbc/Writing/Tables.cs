@@ -26,7 +26,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<Shape, Layout> _layouts = [];
     private readonly Dictionary<string, (SourceTable From, TableName Name)> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
-    private readonly HashSet<string> _widelyKeyed = [];
     private readonly DocumentColumns _documents = new(database, log, isWriter: mayChange);
     private readonly IdColumn _id = new(database);
     private readonly Lazy<TransformChain?> _routers = new(database.Settings.NewRouters);
@@ -164,7 +163,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                 + $"offsets.table, has a forbidden character, or is too long for {database.Dialect.Product} (63 bytes "
                 + "in PostgreSQL, 64 characters in MySQL)", record: record);
         ReportPartialKey(record);
-        ReportWiderKey(record);
         var fields = shape.Operation switch
         {
             Operation.Truncate => [],
@@ -286,18 +284,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         var problem = $"{_settings.KeyFieldsProperty} omits the key field {omitted.Name}, so a row's changes may be in "
             + "several partitions and out of order. Key the topic by the table's primary key";
         log($"key_order: in topic {record.Topic.As("topic")}, {problem.As("problem")}");
-    }
-
-    /// <summary>Only the user knows whether a plain topic's key identifies its rows.</summary>
-    private void ReportWiderKey(SinkRecord record)
-    {
-        var key = record.Key.Struct?.Schema.Fields!.Select(field => field.Name).ToHashSet();
-        if (_settings is not { IsKeyed: true, Keys: KeyMode.RecordKey }
-            || key?.IsProperSubsetOf(_settings.KeyFields) != true || !_widelyKeyed.Add(record.Topic))
-            return;
-        var problem = $"{_settings.KeyFieldsProperty} names more than the record's key, so rows with the same "
-            + $"({string.Join(", ", key)}) become one. To separate them, set {_settings.KeyModeProperty}=record_value";
-        log($"In topic {record.Topic.As("topic")}, {problem.As("problem")}");
     }
 
     private async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)

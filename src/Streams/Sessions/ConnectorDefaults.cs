@@ -41,6 +41,13 @@ internal static class ConnectorDefaults
         if (given.GetValueOrDefault("document.id.strategy", "").EndsWith("KeyStrategy", StringComparison.Ordinal))
             defaults["document.id.strategy.overwrite.existing"] = "true";
 
+        // A relational sink cannot know by itself that its records' key identifies their rows.
+        var keyFields = given.GetValueOrDefault("primary.key.fields") ?? given.GetValueOrDefault("pk.fields", "");
+        var usesRecordKey = given.Values.Contains("record_key", StringComparer.OrdinalIgnoreCase);
+        if (usesRecordKey && input is { Plan: not null, Key.Count: > 0 and var keyLength }
+            && keyFields.Split(',').Length > keyLength)
+            defaults["record.key.is.unique"] = "true";
+
         // A tombstone has only the view's key, so Iceberg's further id columns cannot find its row.
         if (KeyWithinIdColumns(input, given) is { } key)
         {

@@ -124,7 +124,12 @@ public sealed class ViewSinkTests(Servers servers) : IAsyncLifetime
         await _sql.RunAsync($"CREATE MATERIALIZED VIEW named AS {Query}; {ToPostgres("named", "id,name")}");
         Assert.Contains(Notice, _sql.Notices, Ordinal);
         await AwaitRowsAsync(Query, () => _postgres.RunAsync("TABLE named"));
-        await Poll.Until(() => _server.Errors.Contains("the same (id) become one", Ordinal), () => _server.Errors);
+
+        // A plain connector lacks that property, and must not merge rows that only share the record's key.
+        await _postgres.RunAsync("CREATE TABLE plain (LIKE named, PRIMARY KEY (id, name))");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW plain AS {Query}; "
+            + ToPostgres("plain", "id,name").Replace("WITH (", "WITH ('record.key.is.unique' = false, ", Ordinal));
+        await Poll.Until(() => _server.Errors.Contains("set record.key.is.unique=true", Ordinal), () => _server.Errors);
 
         await using var catalog = await new HttpTarget().StartAsync();
         catalog.Respond = (_, response) =>
