@@ -140,12 +140,21 @@ internal sealed record ObjectLedger(Dictionary<string, Reprint> Objects, bool Is
         {
             Kinds.Extension => false, // Its tables may have the user's rows.
             Kinds.Type or Kinds.Sequence when present.IsOfTables && wanted.IsOfTables => true,
+            Kinds.Domain when present.IsOfTables && OnlyLacksRules(present, wanted) => true,
             Kinds.EnabledTrigger => true,
             Kinds.Comment when parent?.Kind == Kinds.Extension => true,
             Kinds.Grant when catalogs.DefaultGrantees.Overlaps(present.Roles) => true,
             _ => wanted.Definition == present.Definition
                 && (catalogs.Adopts || isAttribute || catalogs.NeededByTables.Contains(present.Key)),
         };
+    }
+
+    /// <summary>A table's domain is created without the default and the checks that call the source's code.</summary>
+    private static bool OnlyLacksRules(DatabaseObject present, DatabaseObject wanted)
+    {
+        var wantedLines = wanted.Definition.Split('\n');
+        return present.Definition.Split('\n').Except(wantedLines)
+            .All(line => wantedLines[0].StartsWith($"{line} DEFAULT ", StringComparison.Ordinal));
     }
 
     private static Reprint ReprintOf(DatabaseObject wanted, DatabaseObject present) =>
