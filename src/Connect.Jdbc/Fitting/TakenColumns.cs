@@ -23,7 +23,12 @@ internal sealed class TakenColumns(Database database, CopyOrder order)
         if (gained.Count == 0 || await database.DescribeAsync(table.Name, cancellation) is not { } existing)
             return conflicts;
         var former = Lineage.Of(source, known, order.Missed, []).Source;
-        var names = gained.Where(it => !IsRenamedAlready(it)).Select(it => it.Name);
+
+        // After a rename that MySQL has not logged, a later migration stores the column's former name again.
+        var renamedUnlogged = source.Columns.Zip(known.Source.Columns, (now, stored) => (now, stored))
+            .Where(it => source.Id is null && source.Find(it.stored.Name) is null && IsAbsent(it.stored.Name))
+            .Select(it => it.now.Name);
+        var names = gained.Where(it => !IsRenamedAlready(it)).Select(it => it.Name).Except(renamedUnlogged);
         foreach (var column in await UsersColumn.ReadAsync(database, existing, names, cancellation))
         {
             if (!MayBeOfInterruptedCopy(table, column) && await column.CheckAsync(cancellation) is { } conflict)
@@ -33,7 +38,9 @@ internal sealed class TakenColumns(Database database, CopyOrder order)
 
         bool IsRenamedAlready(ColumnDefinition column) => former.Find(column.Id)?.Name is { } old
             && (source.Find(old) is not null || old.Equals(column.Name, StringComparison.OrdinalIgnoreCase)
-                || existing.Columns.All(it => it.Name != database.Folded(old)));
+                || IsAbsent(old));
+
+        bool IsAbsent(string column) => existing.Columns.All(it => it.Name != database.Folded(column));
     }
 
     private bool IsMissed(WantedTable table, ColumnDefinition column) => order.Missed.Any(migration =>
