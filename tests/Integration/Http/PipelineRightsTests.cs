@@ -30,6 +30,7 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
         var data = new Dictionary<string, string[]> { ["data-collections"] = Names(20_001) };
         var signal = JsonSerializer.Serialize(new { type = "execute-snapshot", data });
         Assert.Contains("20000 items", (await client.Send("POST /connectors/team-source/signals", signal)).Body);
+        await servers.Postgres.SqlAsync("team_to", "GRANT team_to TO team_from"); // the source's owner moves too
         foreach (var verb in new[] { "verify", "cutover", "delete" })
             await RunAsync(server, "team", 0, "pipeline", verb, "team");
 
@@ -113,8 +114,10 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
         Assert.True(seen.Contains("set_aside") && !seen.Contains("confidential"), seen);
 
         await servers.Postgres.SqlAsync("second_to", "ALTER TABLE t DROP CONSTRAINT small");
-        foreach (var verb in new[] { "resync", "cutover", "delete" })
-            await RunAsync(server, "second", 0, "pipeline", verb, "second");
+        await RunAsync(server, "second", 0, "pipeline", "resync", "second");
+        await servers.Postgres.SqlAsync("second_to", "GRANT second_to TO second_from"); // the source's owner moves too
+        await RunAsync(server, "second", 0, "pipeline", "cutover", "second");
+        await RunAsync(server, "second", 0, "pipeline", "delete", "second");
         await server.UntilAudited(it => it is { Action: "RepairPipeline", Principal: "User:second" });
         Assert.Equal(1, await servers.Postgres.ScalarAsync<long>("second_to", "SELECT count(*) FROM t"));
     }
