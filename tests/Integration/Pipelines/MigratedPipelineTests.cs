@@ -292,9 +292,9 @@ public sealed class MigratedPipelineTests(PipelineServers servers, BinlogServers
         await pipeline.ReplicateAsync("--allow-drops");
         await pipeline.UntilEqualAsync(withDdl: false);
 
-        // The generated column makes PostgreSQL refuse the drop, as Redshift does.
+        // The policy makes PostgreSQL refuse to drop the column, as Redshift does.
         await pipeline.Target.RunAsync("COMMENT ON COLUMN t.n IS 'sort key'",
-            "ALTER TABLE t ADD sorted int GENERATED ALWAYS AS (n) STORED");
+            "CREATE POLICY sorted ON t USING (n > 0)");
         await pipeline.Source.RunAsync("ALTER TABLE t ALTER n TYPE bigint; UPDATE t SET n = 5000000000 WHERE id = 1");
         await pipeline.UntilEqualAsync(withDdl: false);
 
