@@ -104,11 +104,16 @@ internal sealed class Judge(Scene scene)
     {
         var waited = Stopwatch.StartNew();
         var suspected = Stopwatch.StartNew();
+        var reached = new HashSet<string>();
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1));
         do
         {
             var age = suspected.Elapsed;
             var status = await ObserveAsync();
+
+            // A slow pipeline is not stuck while it reaches further states. One that goes in circles is.
+            if (reached.Add(status.State))
+                waited.Restart();
 
             // A pipeline that works off a backlog says so by its lag. One that never ends it counts as stuck.
             var isOverdue = promise != Promise.Eventual && age > status.Lag + MaxEvidenceAge;
