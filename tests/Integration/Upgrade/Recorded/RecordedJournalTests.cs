@@ -50,10 +50,22 @@ public sealed class RecordedJournalTests
         foreach (var pipeline in new[] { Shop, Current })
             Assert.Equal(await samples.ExpectedAsync(), await samples.ReadAsync(shops.CopyOf(pipeline)));
 
+        if (samples is not DocumentSamples)
+            return;
+
+        // Today's program creates these tables, so they also have the column id, which the release leaves out.
+        foreach (var table in new[] { "imports", "samples" })
+        {
+            // The key quotes a string that looks like a number.
+            const string Differs = "id IS NULL OR _id NOT IN (id::text, to_json(id)::text)";
+            var copy = shops.CopyOf(Shop);
+            Assert.Empty(await copy.LinesAsync($"SELECT _id, id FROM {table} WHERE {Differs}"));
+            await copy.RunAsync($"ALTER TABLE {table} DROP id");
+        }
+
         // The source does not say which columns a document's fields become, so the release's result does.
-        if (samples is DocumentSamples)
-            Assert.Equal(await shops.CopyOf(Current).ContentsAsync(withDdl: true),
-                await shops.CopyOf(Shop).ContentsAsync(withDdl: true));
+        Assert.Equal(await shops.CopyOf(Current).ContentsAsync(withDdl: true),
+            await shops.CopyOf(Shop).ContentsAsync(withDdl: true));
     }
 
     private static async Task RecordAsync(Recording recording, string product)
