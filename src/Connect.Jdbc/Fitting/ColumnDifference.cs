@@ -95,7 +95,7 @@ internal sealed partial class ColumnDifference(
             ? column : column with { NotNull = true, Clause = ClauseOf(goal, column.Type, column) }),
     ];
 
-    /// <summary>MySQL declares a changed column anew, which must not take the collation from the user's type.
+    /// <summary>MySQL declares a changed column again, which must not take the collation from the user's type.
     /// </summary>
     private string? ClauseOf(ColumnDefinition goal, string type, ColumnDefinition present)
     {
