@@ -54,7 +54,7 @@ internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, Targ
     {
         foreach (var change in changes.Where(change => change.Migration is null))
         {
-            if (_records.Require(table, change.Record) is not { } record || settings.Skips(record))
+            if (_records.Require(table, change) is not { } record || settings.Skips(record))
                 continue;
             if (settings.LeavesOutId(record))
                 Findings.IdLeftOut(CollectionOf(table));

@@ -118,6 +118,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     private async Task FinishAllAsync(CancellationToken cancellation)
     {
         _loads.ForEach(load => load.Extra.Report());
+        _loads.ForEach(load => target.Folding.Missing.Forget(load.FullName));
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
         {
             if (load.Repaired > 0)

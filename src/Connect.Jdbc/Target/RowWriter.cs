@@ -21,10 +21,7 @@ internal sealed class RowWriter(Database database, SinkPipeline pipeline, BatchW
     /// <summary>Returns null for a change that a transform drops.</summary>
     public SinkRecord? Convert(JournalTable table, ChangeEntry change, int partition = 0)
     {
-        // A row filter may have replaced the record since it was prepared.
-        if (change.Prepared is SinkRecord prepared && ReferenceEquals(prepared.Raw, change.Record))
-            return prepared;
-        var item = pipeline.Convert(new TopicPartition(change.Topic, partition), change.Record);
+        var item = pipeline.Convert(new TopicPartition(change.Topic, partition), change);
         return item.Failure is { } failure ? throw refusals.Of(table, failure) : item.Record;
     }
 

@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Journal;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Mongo.Events;
@@ -21,36 +22,47 @@ internal sealed class DocumentEnvelope(SourceBlock source, bool looksUp) : Envel
         TableSchema table, RowChange change, Operation operation, in SourcePosition position, JsonOutput output)
     {
         output.Raw(table.ValuePrefix);
-        output.Raw("{\"before\":"u8);
-        Write(table, change.Before, Collections.Document,
-            change.BeforeKind == BeforeKind.Full && operation is Operation.Update or Operation.Delete, output);
-        output.Raw(",\"after\":"u8);
-        var hasDocument = Write(table, change.After, Collections.Document,
-            operation is not (Operation.Delete or Operation.Truncate), output);
-        var hints = ExtendedJson.TakeHints();
-        output.Raw(",\"updateDescription\":"u8);
-        Write(table, change.After, Collections.Update, operation == Operation.Update, output);
-        var isPartial = operation == Operation.Update && !hasDocument;
-        hints = hasDocument ? hints : isPartial ? ExtendedJson.TakeHints() : null;
-        _header = isPartial && looksUp ? RecordHeader.Text(DocumentEvents.DeletedHeader, "true")
-            : hints is null ? null : RecordHeader.Text(TypeHints.Header, hints);
+        WriteDocuments(table, change, operation, asCells: false, output);
         _source.WriteSource(table.Schema, table.Table, position, output);
         output.Raw(",\"op\":\""u8);
         output.Raw((byte)operation);
         output.Raw("\",\"ts_ms\":"u8);
         output.Long(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        SourceBlock.WriteTransaction(position, output);
+        _source.WriteTransaction(position, output);
         output.Raw(table.ValuePrefix.Length > 0 ? "}}"u8 : "}"u8);
     }
 
-    /// <summary>Returns whether it has written a value instead of null.</summary>
-    private static bool Write(TableSchema table, Row row, int column, bool applies, JsonOutput output)
+    public override void WriteCells(TableSchema table, RowChange change, Operation operation, JsonOutput output) =>
+        WriteDocuments(table, change, operation, asCells: true, output);
+
+    private void WriteDocuments(
+        TableSchema table, RowChange change, Operation operation, bool asCells, JsonOutput output)
     {
-        var hasValue = applies && row.Kind(column) == ValueKind.Text;
-        if (hasValue)
-            table.Row[column].Type.Write(row.Text(column), output);
-        else
-            output.Null();
-        return hasValue;
+        Write("{\"before\":"u8, change.Before, Collections.Document,
+            change.BeforeKind == BeforeKind.Full && operation is Operation.Update or Operation.Delete);
+        var hasDocument = Write(",\"after\":"u8, change.After, Collections.Document,
+            operation is not (Operation.Delete or Operation.Truncate));
+        var hints = ExtendedJson.TakeHints();
+        Write(",\"updateDescription\":"u8, change.After, Collections.Update, operation == Operation.Update);
+        var isPartial = operation == Operation.Update && !hasDocument;
+        hints = hasDocument ? hints : isPartial ? ExtendedJson.TakeHints() : null;
+        _header = isPartial && looksUp ? RecordHeader.Text(DocumentEvents.DeletedHeader, "true")
+            : hints is null ? null : RecordHeader.Text(TypeHints.Header, hints);
+
+        // Returns whether it has written a value instead of null.
+        bool Write(ReadOnlySpan<byte> member, Row row, int column, bool applies)
+        {
+            var hasValue = applies && row.Kind(column) == ValueKind.Text;
+            if (!asCells)
+                output.Raw(member);
+            switch (asCells, hasValue)
+            {
+                case (true, true): RowCells.WriteValue(table.Row[column].Type, row.Text(column), output); break;
+                case (true, false): Cell.Write(CellKind.Null, [], output); break;
+                case (false, true): table.Row[column].Type.Write(row.Text(column), output); break;
+                default: output.Null(); break;
+            }
+            return hasValue;
+        }
     }
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.Mongo.Events;
 
@@ -25,6 +26,25 @@ internal sealed class MongoSourceBlock(ConnectorConfig config, ulong time, bool 
     public override Envelope NewEnvelope() => new DocumentEnvelope(this, looksUp);
 
     public override string Describe() => MongoPosition.Describe(Time);
+
+    public override void Save(WireOutput output)
+    {
+        output.Varint(Time);
+        output.Zigzag(WallTime);
+        output.Zigzag(Transaction?.Session.Length ?? -1);
+        if (Transaction is not var (session, number))
+            return;
+        output.Raw(session);
+        output.Zigzag(number);
+    }
+
+    public override void Restore(PayloadReader input)
+    {
+        Time = input.Varint();
+        WallTime = input.Zigzag();
+        Transaction = input.Zigzag() is >= 0 and var length
+            ? (input.Take((ulong)length).ToArray(), input.Zigzag()) : null;
+    }
 
     protected override void WriteOwn(string schema, string table, in SourcePosition position, JsonOutput output)
     {

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.MySql.Events;
 
@@ -52,6 +53,29 @@ internal sealed class BinlogSource(ConnectorConfig config, string connector) : S
     }
 
     public override string Describe() => $"{Origin.File}:{Origin.Offset}";
+
+    public override void Save(WireOutput output)
+    {
+        output.Zigzag(Row);
+        output.Text(Origin.File);
+        output.Zigzag(Origin.Offset);
+        output.Varint(Origin.ServerId);
+        output.Text(Origin.Gtid);
+        output.Zigzag(Origin.Thread ?? -1L);
+        output.Text(Origin.Query);
+    }
+
+    public override void Restore(PayloadReader input)
+    {
+        Row = (int)input.Zigzag();
+        Origin = new EventOrigin(input.Text() ?? "", input.Zigzag())
+        {
+            ServerId = (uint)input.Varint(),
+            Gtid = input.Text(),
+            Thread = input.Zigzag() is >= 0 and var thread ? (uint)thread : null,
+            Query = input.Text(),
+        };
+    }
 
     protected override void WriteOwn(string schema, string table, in SourcePosition position, JsonOutput output)
     {

@@ -133,6 +133,6 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
     {
         var placeholder = new JsonOutput();
         placeholder.String(modes.Values.Placeholder);
-        return new ColumnType(schema, (text, output) => output.String(text), "\"\"", placeholder.ToArray());
+        return new ColumnType(schema, ValueWriters.String, "\"\"", placeholder.ToArray());
     }
 }

@@ -16,7 +16,7 @@ internal static class NumberTypes
 
     /// <summary>A type whose text in a row is its JSON.</summary>
     public static ColumnType Plain(Schema schema, string zero = "0") =>
-        new(schema, (text, output) => output.Raw(text), zero, NoPlaceholder);
+        new(schema, ValueWriters.Digits, zero, NoPlaceholder);
 
     public static ColumnType Boolean() =>
         new(Schema.Boolean, (text, output) => output.Bool(text is not [(byte)'0']), "false", NoPlaceholder);
@@ -37,7 +37,7 @@ internal static class NumberTypes
         DecimalMode.Double => new ColumnType(Schema.Double,
             (text, output) => JavaNumber.Write(JavaNumber.ParseDouble(text), output), "0.0", NoPlaceholder),
         DecimalMode.String =>
-            new ColumnType(Schema.String, (text, output) => output.String(text), "\"0\"", NoPlaceholder),
+            new ColumnType(Schema.String, ValueWriters.String, "\"0\"", NoPlaceholder),
         _ => Precise(column.Length is > 0 and { } precision ? precision : 10, column.Scale ?? 0),
     };
 

@@ -94,27 +94,6 @@ internal sealed class PostgresView : IRawCopyView
             yield return events.Take();
     }
 
-    public async IAsyncEnumerable<RowBatch> ReadRowsAsync(
-        ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        var read = await ReadOfAsync(table, cancellation);
-        var events = EventsOf(table, read);
-        var rows = new BareRows(read.Schema, events);
-        await foreach (var block in BlocksAsync(read, read.Columns, condition, cancellation))
-        {
-            for (var lines = block; !lines.IsEmpty;)
-            {
-                var end = lines.Span.IndexOf((byte)'\n');
-                CopyText.Parse(lines[..end], events.Row);
-                await rows.AddAsync(cancellation);
-                lines = lines[(end + 1)..];
-                if (rows.IsFull)
-                    yield return rows.Take();
-            }
-        }
-        yield return rows.Take();
-    }
-
     public bool CanCopy(ViewTable table) =>
         _catalog.IsUtf8 && _context.Config[CaptureProperties.Transforms].Count == 0
         && _catalog.ReadOf(table) is { Select: null, Table: var found }
@@ -160,7 +139,7 @@ internal sealed class PostgresView : IRawCopyView
     {
         var at = _snapshot.Position.OfRows() with { TransactionId = _snapshot.Position.TransactionId };
         return new SnapshotEvents(
-            _context.Config, table.Names, read.Schema, WalSourceBlock.Of(_context.Config, at), _log);
+            _context.Config, table.Names, read.Schema, () => WalSourceBlock.Of(_context.Config, at), _log);
     }
 
     private async Task<TableRead> ReadOfAsync(ViewTable table, CancellationToken cancellation)

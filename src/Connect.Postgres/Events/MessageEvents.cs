@@ -52,7 +52,8 @@ internal sealed class MessageEvents
         _output.Raw(_valuePrefix);
         _output.Raw("{\"op\":\"m\",\"ts_ms\":"u8);
         _output.Long(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        _source.Write("", "", position, _output);
+        _source.WriteSource("", "", position, _output);
+        _source.WriteTransaction(position, _output);
         _output.Raw(",\"message\":{\"prefix\":"u8);
         _output.String(message.Prefix);
         _output.Raw(",\"content\":"u8);

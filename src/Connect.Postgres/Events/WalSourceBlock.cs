@@ -4,6 +4,7 @@ using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.Postgres.Events;
 
@@ -80,17 +81,31 @@ internal sealed class WalSourceBlock : ISourceBlock
         OriginLsn = number,
     };
 
-    public void Write(string schema, string table, in SourcePosition position, JsonOutput output)
+    public void Save(WireOutput output)
     {
-        WriteSource(schema, table, position, output);
-        WriteTransaction(position, output);
+        output.Varint(_at.Lsn);
+        output.Varint(_at.LastCommitLsn);
+        output.Varint(_at.TransactionId);
+        output.Varint(_at.Xmin);
+        output.Text(_at.Origin);
+        output.Varint(_at.OriginLsn);
     }
+
+    public void Restore(PayloadReader input) => _at = new WalPosition
+    {
+        Lsn = input.Varint(),
+        LastCommitLsn = input.Varint(),
+        TransactionId = (uint)input.Varint(),
+        Xmin = (uint)input.Varint(),
+        Origin = input.Text(),
+        OriginLsn = input.Varint(),
+    };
 
     /// <summary>
     /// Writes the source block; logical messages have no schema or table. Consecutive events usually differ only in
     /// their LSN, and snapshot rows not at all, so the unchanged parts are cached.
     /// </summary>
-    private void WriteSource(string schema, string table, in SourcePosition position, JsonOutput output)
+    public void WriteSource(string schema, string table, in SourcePosition position, JsonOutput output)
     {
         var origin = (schema, table, position.CommitMicros, _at.LastCommitLsn, _at.TransactionId,
             position.Snapshot, _at.Origin, _at.OriginLsn, _at.Xmin);
@@ -190,7 +205,7 @@ internal sealed class WalSourceBlock : ISourceBlock
         output.Raw((byte)'}');
     }
 
-    private void WriteTransaction(in SourcePosition position, JsonOutput output)
+    public void WriteTransaction(in SourcePosition position, JsonOutput output)
     {
         if (position.TotalOrder == 0)
         {

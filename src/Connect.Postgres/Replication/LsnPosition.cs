@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
+using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Postgres.Replication;
 
@@ -78,35 +79,44 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
 
     public override string Describe() => End.ToString();
 
-    public override JsonObject ToJson()
+    public override JsonObject ToJson() => JsonNode.Parse(ToUtf8())!.AsObject();
+
+    public override byte[] ToUtf8()
     {
-        var value = new JsonObject
-        {
-            ["lsn_proc"] = (long)End.Value,
-            ["messageType"] = "COMMIT",
-            ["lsn_commit"] = (long)LastCommit.Value,
-            ["lsn"] = (long)End.Value,
-            ["txId"] = (long)TransactionId,
-            ["ts_usec"] = CommitMicros,
-            ["snapshot_completed"] = SnapshotCompleted,
-            ["system_id"] = SystemId,
-            ["timeline"] = Timeline,
-        };
+        var json = new JsonOutput();
+        Add("{\"lsn_proc\":"u8, (long)End.Value);
+        Add(",\"messageType\":\"COMMIT\",\"lsn_commit\":"u8, (long)LastCommit.Value);
+        Add(",\"lsn\":"u8, (long)End.Value);
+        Add(",\"txId\":"u8, TransactionId);
+        Add(",\"ts_usec\":"u8, CommitMicros);
+        json.Raw(",\"snapshot_completed\":"u8);
+        json.Bool(SnapshotCompleted);
+        json.Raw(",\"system_id\":"u8);
+        json.String(SystemId);
+        Add(",\"timeline\":"u8, Timeline);
         if (DatabaseOid != 0)
         {
-            value["database_oid"] = (long)DatabaseOid;
-            value["server_start_ms"] = ServerStartMs;
+            Add(",\"database_oid\":"u8, DatabaseOid);
+            Add(",\"server_start_ms\":"u8, ServerStartMs);
         }
         if (Mark is not null)
         {
-            value["mark_lsn"] = (long)Mark.Lsn.Value;
-            value["mark_usec"] = Mark.CommitMicros;
-            value["mark_filter"] = Mark.Filter;
-            value["mark_until"] = (long)End.Value;
+            Add(",\"mark_lsn\":"u8, (long)Mark.Lsn.Value);
+            Add(",\"mark_usec\":"u8, Mark.CommitMicros);
+            json.Raw(",\"mark_filter\":"u8);
+            json.String(Mark.Filter);
+            Add(",\"mark_until\":"u8, (long)End.Value);
         }
         if (Resync.Count > 0)
-            value["resync"] = new JsonArray([.. Resync.Select(table => JsonValue.Create(table))]);
-        return value;
+            json.Raw($",\"resync\":{JsonSerializer.Serialize(Resync)}");
+        json.Raw((byte)'}');
+        return json.ToArray();
+
+        void Add(ReadOnlySpan<byte> member, long number)
+        {
+            json.Raw(member);
+            json.Long(number);
+        }
     }
 
     /// <summary>Reads a stored position, ours or Debezium's.</summary>

@@ -1,6 +1,4 @@
-using System.Buffers;
 using System.Globalization;
-using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -21,7 +19,7 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
 
         // The bytes of Bits do not say how many zeros a value begins with.
         "varbit" when modes.IsExact =>
-            new ColumnType(Schema.String, (text, output) => output.String(text), "\"\"", Null, HasDefaults: false),
+            new ColumnType(Schema.String, ValueWriters.String, "\"\"", Null, HasDefaults: false),
         "varbit" => Bits(typMod > 0 ? typMod : Unlimited),
         _ => null,
     };
@@ -35,8 +33,9 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
         BinaryMode.Hex => new ColumnType(Schema.String, (text, output) => output.String(text[2..]), "\"\"",
             Written(output => output.String(modes.Placeholder)), false),
         BinaryMode.Base64UrlSafe => EncodedText(WriteUrlSafe),
-        BinaryMode.Base64 => EncodedText(WriteBase64),
-        _ => new ColumnType(Schema.Bytes, WriteBase64, "\"\"", Base64Of(modes), false),
+        // A writer of its own keeps a journal from storing this string as bytes.
+        BinaryMode.Base64 => EncodedText((text, output) => ValueWriters.HexAsBase64(text, output)),
+        _ => new ColumnType(Schema.Bytes, ValueWriters.HexAsBase64, "\"\"", Base64Of(modes), false),
     };
 
     /// <summary>The placeholder is encoded too, and nothing in the schema says so.</summary>
@@ -47,17 +46,10 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
         Schema.Bytes.Named("io.debezium.data.Bits", 1, ("length", length.ToString(CultureInfo.InvariantCulture))),
         WriteBits, "\"\"", Null);
 
-    private static void WriteBase64(ReadOnlySpan<byte> text, JsonOutput output)
-    {
-        var bytes = ArrayPool<byte>.Shared.Rent(text.Length / 2);
-        output.Base64(bytes.AsSpan(0, FromHex(text, bytes)));
-        ArrayPool<byte>.Shared.Return(bytes);
-    }
-
     private static void WriteUrlSafe(ReadOnlySpan<byte> text, JsonOutput output)
     {
         var bytes = new byte[text.Length / 2];
-        var encoded = Convert.ToBase64String(bytes.AsSpan(0, FromHex(text, bytes)));
+        var encoded = Convert.ToBase64String(bytes.AsSpan(0, ValueWriters.FromHex(text, bytes)));
         output.String(encoded.Replace('+', '-').Replace('/', '_'));
     }
 
@@ -71,14 +63,6 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
                 bytes[i / 8] |= (byte)(1 << (i % 8));
         }
         output.Base64(bytes.AsSpan().TrimEnd((byte)0));
-    }
-
-    private static int FromHex(ReadOnlySpan<byte> text, Span<byte> bytes)
-    {
-        if (text is not [(byte)'\\', (byte)'x', .. var digits]
-            || Convert.FromHexString(digits, bytes, out _, out var written) != OperationStatus.Done)
-            throw new FormatException("bytea is not in hexadecimal form: " + Encoding.ASCII.GetString(text[..2]));
-        return written;
     }
 
     private static byte[] Written(Action<JsonOutput> write)

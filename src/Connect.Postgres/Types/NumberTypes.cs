@@ -27,7 +27,7 @@ internal sealed class NumberTypes(PostgresValueModes modes)
     };
 
     private static ColumnType Integer(Schema schema) =>
-        new(schema, (text, output) => output.Raw(text), "0", NoPlaceholder);
+        new(schema, ValueWriters.Digits, "0", NoPlaceholder);
 
     private ColumnType Numeric(int typMod)
     {

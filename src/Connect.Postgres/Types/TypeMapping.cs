@@ -31,9 +31,9 @@ internal sealed class TypeMapping(PostgresValueModes modes, IReadOnlyDictionary<
                 (oid, typMod, dimensions) = (type.BaseType, type.TypMod, Math.Max(dimensions, type.Dimensions));
                 continue;
             }
-            if (type.Element != 0)
-                return ArrayText.TypeOf(Resolve(type.Element, typMod), ElementKind(type.Element), dimensions, modes);
-            return Scalar(type, typMod);
+            var mapped = type.Element == 0 ? Scalar(type, typMod)
+                : ArrayText.TypeOf(Resolve(type.Element, typMod), ElementKind(type.Element), dimensions, modes);
+            return HasMoney(oid, depth: 0) ? mapped : mapped with { SourceType = $"{type.Name}({typMod})" };
         }
         return Unknown();
     }
@@ -43,6 +43,11 @@ internal sealed class TypeMapping(PostgresValueModes modes, IReadOnlyDictionary<
 
     /// <summary>The type's name in the catalog.</summary>
     public string NameOf(uint oid) => types.TryGetValue(oid, out var type) ? type.Name : "unknown";
+
+    /// <summary>The text of money depends on the session's locale, so another database may misread it.</summary>
+    private bool HasMoney(uint oid, int depth) => depth < MaxDepth && types.TryGetValue(oid, out var type)
+        && (type.Name == "money" || type.Attributes.Select(it => it.TypeOid).Append(type.Element).Append(type.BaseType)
+            .Any(part => HasMoney(part, depth + 1)));
 
     private ColumnType Scalar(PgType type, int typMod) => type.Kind switch
     {
@@ -93,7 +98,7 @@ internal sealed class TypeMapping(PostgresValueModes modes, IReadOnlyDictionary<
         : Text(Schema.String) with { HasDefaults = false };
 
     private ColumnType Text(Schema schema) =>
-        new(schema, (text, output) => output.String(text), "\"\"", Encoding.UTF8.GetBytes(PlaceholderText()));
+        new(schema, ValueWriters.String, "\"\"", Encoding.UTF8.GetBytes(PlaceholderText()));
 
     private string PlaceholderText()
     {

@@ -52,7 +52,7 @@ internal sealed class ColumnTypes(ValueModes modes)
         };
     }
 
-    private static ColumnType Number(Schema schema) => new(schema, (text, output) => output.Raw(text), "0", Null);
+    private static ColumnType Number(Schema schema) => new(schema, ValueWriters.Digits, "0", Null);
 
     private static ColumnType Floating(Schema schema) => new(schema, (text, output) =>
     {
@@ -142,7 +142,7 @@ internal sealed class ColumnTypes(ValueModes modes)
         "datetimeoffset" => Iso("ZonedTimestamp", "1970-01-01T00:00:00Z", Zoned),
         "binary" or "varbinary" or "image" or "timestamp" or "geometry" or "geography" or "hierarchyid"
             or "assembly" => Binary(),
-        _ => new(Schema.String, (text, output) => output.String(text), "\"\"",
+        _ => new(Schema.String, ValueWriters.String, "\"\"",
             Json(output => output.String(modes.Placeholder))),
     };
 
@@ -181,7 +181,7 @@ internal sealed class ColumnTypes(ValueModes modes)
     {
         ValueWriter write = modes.Binary switch
         {
-            BinaryMode.Hex => (text, output) => output.String(text),
+            BinaryMode.Hex => ValueWriters.String,
             BinaryMode.Base64UrlSafe => (text, output) =>
                 output.String(Convert.ToBase64String(Convert.FromHexString(text)).Replace('+', '-').Replace('/', '_')),
             _ => (text, output) => output.Base64(Convert.FromHexString(text)),

@@ -5,6 +5,7 @@ using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.SqlServer.Reading;
 
@@ -31,6 +32,22 @@ internal sealed class SqlServerSourceBlock(ConnectorConfig config, SqlServerPosi
     /// <summary>The names of databases and schemas may both contain dots.</summary>
     public static string? DatabaseOf(string qualified, IEnumerable<string> databases) =>
         databases.Where(name => qualified.StartsWith(name + ".", StringComparison.Ordinal)).MaxBy(name => name.Length);
+
+    public override void Save(WireOutput output)
+    {
+        output.Zigzag(Serial);
+        output.Varint((ulong)Change.Value);
+        output.Varint((ulong)(Change.Value >> 64));
+        output.Text(Commit);
+    }
+
+    public override void Restore(PayloadReader input)
+    {
+        Serial = (int)input.Zigzag();
+        var (lower, upper) = (input.Varint(), input.Varint());
+        Change = new Lsn(new UInt128(upper, lower));
+        Commit = input.Text();
+    }
 
     protected override string DatabaseOf(string schema) => DatabaseOf(schema, _databases)!;
 

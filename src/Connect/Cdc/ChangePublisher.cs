@@ -5,7 +5,9 @@ using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Journal;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc;
@@ -30,6 +32,8 @@ internal sealed class ChangePublisher
     private readonly RecordPipeline _pipeline;
     private readonly RecordHeader[] _context = [];
     private readonly JsonOutput _output = new();
+    private readonly WireOutput _origin = new();
+    private readonly bool _canWriteRows;
     private readonly HashSet<(string Topic, string Loss)> _loggedLosses = [];
     private readonly bool _tombstones;
     private readonly HashSet<char> _skipped;
@@ -57,6 +61,7 @@ internal sealed class ChangePublisher
         _progress = progress;
         _server = config[CaptureProperties.TopicPrefix];
         var settings = config.ConverterSettings();
+        _canWriteRows = _tagger is not null && settings is { KeySchemas: true, ValueSchemas: true };
         _source = source;
         _envelope = source.NewEnvelope();
         _control = new ControlRecords(settings);
@@ -79,6 +84,15 @@ internal sealed class ChangePublisher
         ];
     }
 
+    /// <summary>
+    /// Whether a journal gets rows, of which its readers make the events. It stays false for a capture with transforms
+    /// or other converters than JSON with schemas.
+    /// </summary>
+    public bool WritesRows { get; set => field = value && _canWriteRows; }
+
+    /// <summary>Whether the change that is being published becomes a row.</summary>
+    private bool IsRow => _tagger?.Definition is not null;
+
     public ValueTask PublishAsync(
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
@@ -97,12 +111,15 @@ internal sealed class ChangePublisher
     {
         _output.Clear();
         _tagger?.Table = table.InJournal;
+        _tagger?.Definition = null;
         if (change.Migration is { } migration)
             return _pipeline.WriteAsync(
                 migration is { After.Key.Count: > 0 } or { Before.Key.Count: > 0 } ? _keyedMigrations : _writer,
                 table.Topic, default, EventOf(table, change, Operation.Migration, position),
                 [RecordHeader.Text(Migration.Header, migration.ToJson()), .. _context], cancellation);
         table = table.For(change, position.CommitOrder);
+        if (WritesRows && change.Operation != Operation.Truncate)
+            _tagger?.Definition = table.Definition;
         try
         {
             if (table.ChangesKey(change))
@@ -165,15 +182,30 @@ internal sealed class ChangePublisher
 
     public ValueTask BeginAsync(SourcePosition position, CancellationToken cancellation)
     {
+        if (WritesRows)
+            return StoreBoundaryAsync(position, counts: null, cancellation);
         var (key, value) = _control.Begin(position);
         return SendOtherAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
-    public ValueTask EndAsync(
-        SourcePosition position, IReadOnlyDictionary<string, long> counts, CancellationToken cancellation)
+    public ValueTask EndAsync(SourcePosition position, Dictionary<string, long> counts, CancellationToken cancellation)
     {
+        if (WritesRows)
+            return StoreBoundaryAsync(position, counts, cancellation);
         var (key, value) = _control.End(position, counts);
         return SendOtherAsync(_topics.Transaction, key, value, [], cancellation);
+    }
+
+    private ValueTask StoreBoundaryAsync(
+        in SourcePosition position, Dictionary<string, long>? counts, CancellationToken cancellation)
+    {
+        _tagger?.Table = null;
+        _tagger?.Definition = null;
+        _origin.Length = 0;
+        RowOrigin.WriteBoundary(position, counts, _origin);
+        var boundary = counts is null ? TransactionBoundary.Begin : TransactionBoundary.End;
+        return _writer.WriteAsync(
+            new SourceRecord(_topics.Transaction, default, _origin.Written) { Boundary = boundary }, cancellation);
     }
 
     private async ValueTask TombstoneAsync(
@@ -219,13 +251,25 @@ internal sealed class ChangePublisher
     private Payload EventOf(TableSchema table, RowChange change, Operation operation, in SourcePosition position)
     {
         var start = _output.Length;
-        _envelope.Write(table, change, operation, position, _output);
+        if (IsRow)
+            WriteRow(table, change, operation, position);
+        else
+            _envelope.Write(table, change, operation, position, _output);
         if (_output.UnmappedByte is { } unmapped)
             _unmapped.Report(table, change, unmapped);
         if (_output.Loss is { } loss && _loggedLosses.Add((table.Topic, loss)))
             _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null instead "
                 + $"of {loss.As("loss")}");
         return new Payload(table.ValueSchema, _output.Since(start));
+    }
+
+    private void WriteRow(TableSchema table, RowChange change, Operation operation, in SourcePosition position)
+    {
+        _origin.Length = 0;
+        RowOrigin.Write(position, _source, _origin);
+        Cell.Write(CellKind.Literal, _origin.Written, _output);
+        _output.Raw((byte)operation);
+        _envelope.WriteCells(table, change, operation, _output);
     }
 
     /// <summary>Sends a record that describes no row, such as a schema change.</summary>
@@ -239,6 +283,7 @@ internal sealed class ChangePublisher
         IReadOnlyList<RecordHeader> headers, CancellationToken cancellation)
     {
         _tagger?.Table = null;
+        _tagger?.Definition = null;
         return SendAsync(topic, key, value, headers, cancellation);
     }
 
@@ -250,7 +295,10 @@ internal sealed class ChangePublisher
         if (table.Keys.Count == 0)
             return default;
         var start = _output.Length;
-        table.WriteKey(row, before, old, _output);
+        if (IsRow)
+            table.WriteKeyCells(row, before, old, _output);
+        else
+            table.WriteKey(row, before, old, _output);
         return new Payload(table.KeySchema, _output.Since(start));
     }
 

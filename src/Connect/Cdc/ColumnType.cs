@@ -14,6 +14,18 @@ internal delegate void ValueWriter(ReadOnlySpan<byte> text, JsonOutput output);
 internal sealed record ColumnType(
     Schema Schema, ValueWriter Write, string Zero, byte[] Placeholder, bool HasDefaults = true)
 {
+    private readonly (string Name, ValueWriter? Writer) _sourceType;
+
+    /// <summary>
+    /// Names the source's type if a column of that type in another database reads a row's bytes as the same value;
+    /// otherwise empty. Another writer, such as a mask's, voids it.
+    /// </summary>
+    public string SourceType
+    {
+        get => ReferenceEquals(_sourceType.Writer, Write) ? _sourceType.Name : "";
+        init => _sourceType = (value, Write);
+    }
+
     /// <summary>
     /// Whether the bytes of a string column are its UTF-8 text, which column rules then use directly.
     /// </summary>

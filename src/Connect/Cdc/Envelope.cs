@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Journal;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc;
@@ -28,7 +29,7 @@ internal class Envelope(ISourceBlock source)
         JsonOutput output)
     {
         output.Raw(table.ValuePrefix);
-        if (change.BeforeKind != BeforeKind.None && operation is (Operation.Update or Operation.Delete))
+        if (HasOldRow(change, operation))
         {
             output.Raw("{\"before\":"u8);
             table.WriteRow(change.Before, change.BeforeKind, null, output);
@@ -42,8 +43,22 @@ internal class Envelope(ISourceBlock source)
             output.Null();
         else
             table.WriteRow(change.After, BeforeKind.None, change.Before, output);
-        source.Write(table.Schema, table.Table, position, output);
+        source.WriteSource(table.Schema, table.Table, position, output);
+        source.WriteTransaction(position, output);
         WriteEnd(table, operation, output);
+    }
+
+    /// <summary>Writes a journal's cell for each field of the envelope that has rows, in the schema's order.</summary>
+    public virtual void WriteCells(TableSchema table, RowChange change, Operation operation, JsonOutput output)
+    {
+        if (HasOldRow(change, operation))
+            table.WriteRowCell(change.Before, change.BeforeKind, null, output);
+        else
+            Cell.Write(CellKind.Null, [], output);
+        if (operation == Operation.Delete)
+            Cell.Write(CellKind.Null, [], output);
+        else
+            table.WriteRowCell(change.After, BeforeKind.None, change.Before, output);
     }
 
     /// <summary>Returns the headers with those of the event that was written last.</summary>
@@ -63,6 +78,9 @@ internal class Envelope(ISourceBlock source)
         output.Raw(_now.Written);
         output.Raw(table.ValuePrefix.Length > 0 ? "}}"u8 : "}"u8);
     }
+
+    private static bool HasOldRow(RowChange change, Operation operation) =>
+        change.BeforeKind != BeforeKind.None && operation is Operation.Update or Operation.Delete;
 
     /// <summary>Writes ts_ms, ts_us and ts_ns, formatting their shared digits once.</summary>
     private static void WriteNow(JsonOutput output)

@@ -1,4 +1,5 @@
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.Cdc;
 
@@ -11,8 +12,18 @@ internal interface ISourceBlock
     /// <summary>The settings that write as text the values that do not fit their event types.</summary>
     string TextFormats => "time.precision.mode=isostring";
 
-    /// <summary>Writes the event's source and transaction members, each with a leading comma.</summary>
-    void Write(string schema, string table, in SourcePosition position, JsonOutput output);
+    /// <summary>Writes the event's source member, with a leading comma.</summary>
+    void WriteSource(string schema, string table, in SourcePosition position, JsonOutput output);
+
+    /// <summary>Writes the event's transaction member, with a leading comma.</summary>
+    void WriteTransaction(in SourcePosition position, JsonOutput output);
+
+    /// <summary>Writes the block's own fields for the current change. Journals store them, so their form is fixed.
+    /// </summary>
+    void Save(WireOutput output);
+
+    /// <summary>Takes the fields that <see cref="Save"/> has written.</summary>
+    void Restore(PayloadReader input);
 
     /// <summary>
     /// Sets the fields that differ between a table's events to a number, so that verification can find where transforms

@@ -47,6 +47,20 @@ internal sealed record TableColumn
     /// <summary>The member name with its colon.</summary>
     public byte[] JsonName { get; }
 
+    /// <summary>
+    /// NULL is written as the column's default if the converter says so. Of an old row known only by its key, NOT
+    /// NULL columns cannot be null: they hold the default or the type's zero.
+    /// </summary>
+    public void WriteNull(BeforeKind before, bool replaceNull, JsonOutput output)
+    {
+        if (Default is { } value && (replaceNull || (NotNull && before == BeforeKind.Key)))
+            output.Raw(value);
+        else if (NotNull && before == BeforeKind.Key)
+            output.Raw(Type.Zero);
+        else
+            output.Null();
+    }
+
     public TableColumn With(ColumnType type) => this with { Type = type };
 
     public TableColumn Hidden(string json) => this with { Constant = Encoding.UTF8.GetBytes(json), Default = null };

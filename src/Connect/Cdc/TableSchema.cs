@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Journal;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc;
@@ -96,6 +97,13 @@ internal sealed class TableSchema
 
     public byte[] ValuePrefix => field ?? Once(ref field, _settings.ValueSchemas ? SchemaPrefix(ValueSchema) : []);
 
+    /// <summary>What a journal stores once for the rows.</summary>
+    public RowDefinition Definition => field ?? Once(ref field, new RowDefinition(new(Topic, Schema, Table),
+        _keys.Length > 0 ? KeyPrefix : [], ValuePrefix, SourceTypesOf(_keyFields), SourceTypesOf(_columns)));
+
+    /// <summary>The JSON that precedes a payload of this schema.</summary>
+    public static byte[] SchemaPrefix(Schema schema) => Encoding.UTF8.GetBytes($"{{\"schema\":{schema},\"payload\":");
+
     /// <summary>
     /// Returns the schema with which to publish a change. NOT NULL and defaults come from the catalog, which may be
     /// ahead of the stream. If a NULL would violate NOT NULL or be replaced by a later default, the column gets
@@ -135,6 +143,22 @@ internal sealed class TableSchema
     /// <summary>Writes a row; <paramref name="old"/> supplies TOASTed values that did not change.</summary>
     public void WriteRow(Row row, BeforeKind before, Row? old, JsonOutput output) =>
         WriteStruct(_columns, row, before, old, _settings.ReplaceNullInValue, output);
+
+    /// <summary>Writes what <see cref="WriteKey"/> does as a journal's cells.</summary>
+    public void WriteKeyCells(Row row, BeforeKind before, Row? old, JsonOutput output)
+    {
+        output.ShowsUnmappedBytes = true;
+        RowCells.Write(_keyFields, row, before, old, _settings.ReplaceNullInKey, output);
+        output.ShowsUnmappedBytes = false;
+    }
+
+    /// <summary>Writes what <see cref="WriteRow"/> does as one cell of a journal.</summary>
+    public void WriteRowCell(Row row, BeforeKind before, Row? old, JsonOutput output)
+    {
+        var place = Cell.Begin(output);
+        RowCells.Write(_columns, row, before, old, _settings.ReplaceNullInValue, output);
+        Cell.End(place, CellKind.Row, output);
+    }
 
     /// <summary>Whether the server sent every key column of the old row. An unsent column may appear as NULL.</summary>
     public bool HasOldKey(RowChange change)
@@ -213,6 +237,9 @@ internal sealed class TableSchema
             columns.Contains(column.Index) ? column with { NotNull = false, Default = null } : column;
     }
 
+    private static string[] SourceTypesOf(TableColumn[] columns) =>
+        Array.ConvertAll(columns, column => column.Constant is null ? column.Type.SourceType : "");
+
     private static bool Contains(IReadOnlyList<byte[]> labels, ReadOnlySpan<byte> value)
     {
         foreach (var label in labels)
@@ -257,24 +284,10 @@ internal sealed class TableSchema
             {
                 case ValueKind.Text: column.Type.Write(from.Text(column.Index), output); break;
                 case ValueKind.Unchanged: output.Raw(column.Type.Placeholder); break;
-                default: WriteNull(column, before, replaceNull, output); break;
+                default: column.WriteNull(before, replaceNull, output); break;
             }
         }
         output.Raw((byte)'}');
-    }
-
-    /// <summary>
-    /// NULL is written as the column's default if the converter says so. Of an old row known only by its key, NOT
-    /// NULL columns cannot be null: they hold the default or the type's zero.
-    /// </summary>
-    private static void WriteNull(TableColumn column, BeforeKind before, bool replaceNull, JsonOutput output)
-    {
-        if (column.Default is { } value && (replaceNull || (column.NotNull && before == BeforeKind.Key)))
-            output.Raw(value);
-        else if (column.NotNull && before == BeforeKind.Key)
-            output.Raw(column.Type.Zero);
-        else
-            output.Null();
     }
 
     /// <summary>All threads get the same object, because caches go by its identity.</summary>
@@ -289,6 +302,4 @@ internal sealed class TableSchema
         Optional = !column.NotNull,
         Default = column.Default is null ? null : Encoding.UTF8.GetString(column.Default),
     });
-
-    private static byte[] SchemaPrefix(Schema schema) => Encoding.UTF8.GetBytes($"{{\"schema\":{schema},\"payload\":");
 }

@@ -20,10 +20,6 @@ internal abstract class DelegatingView(ICopyView inner) : IRawCopyView
         ViewTable table, string? condition, CancellationToken cancellation) =>
         inner.ReadAsync(table, condition, cancellation);
 
-    public virtual IAsyncEnumerable<RowBatch> ReadRowsAsync(
-        ViewTable table, string? condition, CancellationToken cancellation) =>
-        ((IRawCopyView)inner).ReadRowsAsync(table, condition, cancellation);
-
     public virtual IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
         ((IRawCopyView)inner).CopyAsync(table, columns, condition, cancellation);

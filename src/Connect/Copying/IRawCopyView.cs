@@ -12,9 +12,6 @@ internal interface IRawCopyView : ICopyView
     /// </summary>
     bool CanCopy(ViewTable table);
 
-    /// <summary>Reads a table that <see cref="CanCopy"/> allows. The first batch with rows has an event.</summary>
-    IAsyncEnumerable<RowBatch> ReadRowsAsync(ViewTable table, string? condition, CancellationToken cancellation);
-
     /// <summary>Reads blocks of whole lines. Each block is valid until the next is requested.</summary>
     /// <param name="columns">The names of captured columns.</param>
     /// <param name="condition">Null for all rows.</param>

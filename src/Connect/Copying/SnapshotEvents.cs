@@ -4,24 +4,30 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Journal;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Copying;
 
-/// <summary>Turns the rows of one table into batches of the events that a snapshot writes. Owned by one task.</summary>
+/// <summary>Turns the rows of one table into batches of a snapshot's changes. Owned by one task.</summary>
+/// <param name="newSource">Makes source blocks at the snapshot's position.</param>
 internal sealed class SnapshotEvents(
-    ConnectorConfig config, JournalTable table, TableSchema schema, ISourceBlock source, Action<Notice> log)
+    ConnectorConfig config, JournalTable table, TableSchema schema, Func<ISourceBlock> newSource, Action<Notice> log)
     : IRecordWriter, ICaptureProgress
 {
     /// <summary>Each garbage collection visits the batches of all of a copy's jobs.</summary>
     private const int MaxBatchBytes = 1 << 20;
 
-    /// <summary>Small events share arrays of this size, which stay out of the large object heap.</summary>
+    /// <summary>What a row costs beside its cells, with the event that a reader may make of it.</summary>
+    private const int RowBytes = 600;
+
+    /// <summary>Small rows share arrays of this size, which stay out of the large object heap.</summary>
     private const int BlockBytes = 64 * 1024;
 
     private readonly string _runId = Guid.CreateVersion7().ToString();
     private readonly RowChange _change = new() { Operation = Operation.Read };
     private readonly long _readMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private readonly RowEvents _events = new(newSource());
     private ChangePublisher? _publisher;
     private List<ChangeEntry> _batch = [];
     private Memory<byte> _free;
@@ -43,7 +49,7 @@ internal sealed class SnapshotEvents(
 
     public ValueTask AddAsync(CancellationToken cancellation)
     {
-        _publisher ??= new ChangePublisher(config, _runId, source, this, this, log);
+        _publisher ??= new ChangePublisher(config, _runId, newSource(), this, this, log) { WritesRows = true };
         var position = new SourcePosition { CommitMicros = _readMs * 1000, Snapshot = "true" };
         return _publisher.PublishUncountedAsync(schema, _change, position, cancellation);
     }
@@ -59,6 +65,19 @@ internal sealed class SnapshotEvents(
     ValueTask IRecordWriter.WriteAsync(in SourceRecord record, CancellationToken cancellation)
     {
         var time = DateTimeOffset.FromUnixTimeMilliseconds(record.Timestamp ?? _readMs);
+        if (record.Definition is { } definition)
+        {
+            var value = Keep(record.Value);
+            var origin = Cell.Take(ref value).Bytes;
+            var row = new StoredRow(definition, Keep(record.Key), origin, value, record.Headers ?? [], _events)
+            {
+                Time = time,
+            };
+            _batch.Add(new ChangeEntry(table, row));
+            _bytes += RowBytes + row.Bytes;
+            return default;
+        }
+
         var read = new ReadRecord(0, 0, time, null, null, record.Headers ?? [])
         {
             KeyBytes = Keep(record.Key, schema.KeyPrefix),

@@ -20,8 +20,13 @@ internal sealed class CaptureJournal : IJournal
         _config = capture;
         _router = new RequestRouter(capture.ClientSettings(capture.BootstrapServers ?? bootstrapServers));
         _cursor = new FrameCursor(_router, capture);
-        _finder = new CommitFinder(_cursor, JournalContent.Definitions);
+        _finder = new CommitFinder(_cursor);
     }
+
+    /// <summary>Makes the events of a reader that starts at a position. Only readers of rows and events need it.
+    /// </summary>
+    public Func<JournalPosition, IRowEvents> Events { get; init; } =
+        _ => throw new InvalidOperationException("The journal was opened without its source's events.");
 
     public async Task<JournalPosition?> OriginAsync(CancellationToken cancellation) =>
         (await InTurnAsync(_finder.OriginAsync, cancellation))?.Position;
@@ -40,7 +45,10 @@ internal sealed class CaptureJournal : IJournal
     }
 
     public IJournalReader ReadAfter(JournalPosition position, JournalContent content) =>
-        new JournalReader(_router, _config, position, content);
+        new JournalReader(_router, _config, position, () => NewReplay(position, content));
+
+    public IJournalReader ReadEarlyAfter(JournalPosition position, JournalContent content) =>
+        new JournalReader(_router, _config, position, () => NewReplay(position, content)) { PrecedesCommits = true };
 
     public async Task TrimAsync(JournalPosition slowest, CancellationToken cancellation)
     {
@@ -54,6 +62,9 @@ internal sealed class CaptureJournal : IJournal
         _router.Dispose();
         _turn.Dispose();
     }
+
+    private JournalReplay NewReplay(JournalPosition start, JournalContent content) =>
+        content == JournalContent.Definitions ? new() : new(content, Events(start));
 
     private Task<JournalCommit?> FindAsync(JournalPosition position, CancellationToken cancellation) =>
         InTurnAsync(token => _finder.FindAsync(position, token), cancellation);

@@ -7,7 +7,8 @@ namespace Millrace.Connect.Journal;
 /// Finds commits, by decoding from the checkpoint that each frame names. It continues its last replay where it can.
 /// Owned by one task.
 /// </summary>
-internal sealed class CommitFinder(FrameCursor cursor, JournalContent content)
+/// <param name="newReplay">Makes the replay that a reader continues with; null if only the commits are needed.</param>
+internal sealed class CommitFinder(FrameCursor cursor, Func<JournalReplay>? newReplay = null)
 {
     private const int SearchGrowth = 8;
 
@@ -45,7 +46,7 @@ internal sealed class CommitFinder(FrameCursor cursor, JournalContent content)
                 && await ReplayAsync(Replay, frame.Header, cancellation) is { } later)
                 return later;
         }
-        return await ReplayAsync(new JournalReplay(content), frame.Header, cancellation);
+        return await ReplayAsync(newReplay?.Invoke() ?? new JournalReplay(), frame.Header, cancellation);
     }
 
     public async Task<JournalCommit?> EndAsync(CancellationToken cancellation)

@@ -51,7 +51,7 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
         {
             Passed = (record, frame) => foreign ??= frame is null ? record.Offset : null,
         };
-        var finder = new CommitFinder(cursor, JournalContent.Definitions);
+        var finder = new CommitFinder(cursor);
         while (true)
         {
             var whole = await Backoff.RetryAsync(router.Settings, async () => await cursor.RangeAsync(cancellation)
@@ -73,6 +73,9 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
 
     /// <summary>Notes that the next frame begins the checkpoint of the next commit, and returns its offset.</summary>
     public long BeginCheckpoint() => _nextCheckpoint = _next.Offset;
+
+    /// <summary>Gives all further frames the version that an earlier release refuses with a clear message.</summary>
+    public void BeginRows() => _seal.Version = FrameSeal.RowsVersion;
 
     public void Add(FrameKind kind, ReadOnlySpan<byte> body)
     {

@@ -17,6 +17,12 @@ internal interface IJournal : IDisposable
 
     IJournalReader ReadAfter(JournalPosition position, JournalContent content);
 
+    /// <summary>
+    /// Reads for a target that rolls back. It gets the rows of a large transaction while the capture still writes them,
+    /// and an <see cref="IOException"/> if their commit does not follow.
+    /// </summary>
+    IJournalReader ReadEarlyAfter(JournalPosition position, JournalContent content) => ReadAfter(position, content);
+
     /// <summary>Deletes records that no reader at this position or after it needs.</summary>
     Task TrimAsync(JournalPosition slowest, CancellationToken cancellation);
 }
@@ -39,7 +45,7 @@ internal interface IJournalReader : IDisposable
 {
     /// <summary>
     /// Returns the next entries: a few megabytes at most, or one larger row. They may end within a transaction, but
-    /// only one whose commit is in the journal. Returns none after half a second at the journal's end.
+    /// only one that the source has committed. Returns none after half a second at the journal's end.
     /// </summary>
     /// <exception cref="IOException">The journal no longer has the reader's position.</exception>
     Task<IReadOnlyList<JournalEntry>> ReadAsync(CancellationToken cancellation);

@@ -27,17 +27,52 @@ internal sealed record JournalTable(string FullName, string Schema, string Name,
 /// <summary>What a reader gets from a journal. Each transaction ends with a <see cref="CommitEntry"/>.</summary>
 internal abstract record JournalEntry;
 
-/// <summary>One record, exactly as a plain connector writes it to its topic.</summary>
-/// <param name="Table">Null for a record of no table, such as the end of a transaction.</param>
-/// <param name="Record">Its schemas are shared prefixes. Its offset is the same whenever it is read, and is higher
-/// than that of each earlier change in the journal. A row of a copy has the offset 0.</param>
-internal sealed record ChangeEntry(JournalTable? Table, string Topic, ReadRecord Record) : JournalEntry
+/// <summary>One record of a plain connector. That of a stored row is made only if a reader asks for it.</summary>
+internal sealed record ChangeEntry : JournalEntry
 {
+    private ReadRecord? _record;
+
+    public ChangeEntry(JournalTable? table, string topic, ReadRecord record) =>
+        (Table, Topic, _record) = (table, topic, record);
+
+    public ChangeEntry(JournalTable table, StoredRow row) => (Table, Topic, Row) = (table, table.Topic, row);
+
+    /// <summary>Null for a record of no table, such as the end of a transaction.</summary>
+    public JournalTable? Table { get; }
+
+    public string Topic { get; }
+
+    /// <summary>Null for a record that is stored as its event, or that has been replaced.</summary>
+    public StoredRow? Row { get; private init; }
+
+    /// <summary>The record exactly as a plain connector writes it. Its schemas are shared prefixes.</summary>
+    public ReadRecord Record
+    {
+        get => _record ??= Row!.Events.EventOf(Row);
+        init => (_record, Row) = (value, null);
+    }
+
     /// <summary>Set if the record changes the table's definition.</summary>
     public Migration? Migration { get; init; }
 
-    /// <summary>What the reader's target has made of the record ahead of its turn. Only that target uses it.</summary>
-    public object? Prepared { get; set; }
+    /// <summary>
+    /// The same whenever the change is read, and higher than that of each earlier change in the journal. A row of a
+    /// copy has the offset 0.
+    /// </summary>
+    public long Offset => Row?.Offset ?? Record.Offset;
+
+    /// <summary>The size of the key and the value, without their schemas.</summary>
+    public int Bytes => Row?.Bytes ?? Record.OwnLength;
+
+    /// <summary>
+    /// Returns the record for a reader that takes its value from <see cref="ChangeValues"/>. For a stored row, the
+    /// value's bytes are the row's cells, and so give only its size.
+    /// </summary>
+    public ReadRecord Outline() => Row is not { } row ? Record : new(0, row.Offset, row.Time, null, null, row.Headers)
+    {
+        KeyBytes = row.Events.KeyOf(row),
+        ValueBytes = new RecordBytes(row.Value, row.Definition.ValuePrefix),
+    };
 }
 
 /// <summary>Says that the journal lacks rows of some tables, so that each reader must copy them.</summary>

@@ -19,7 +19,9 @@ internal sealed record JournalCommit(
 }
 
 /// <summary>Turns the frames of committed transactions into entries, from a checkpoint on. Owned by one task.</summary>
-internal sealed class JournalReplay(JournalContent content) : IEntryVisitor
+/// <param name="events">Needed for any content but definitions.</param>
+internal sealed class JournalReplay(JournalContent content = JournalContent.Definitions, IRowEvents? events = null)
+    : IEntryVisitor
 {
     /// <summary>What an entry costs in memory beside its key and value.</summary>
     private const int EntryBytes = 400;
@@ -43,6 +45,11 @@ internal sealed class JournalReplay(JournalContent content) : IEntryVisitor
 
     /// <summary>The size of the entries that have not been taken.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>Counts the migrations and notes, which do more to a target than write rows.</summary>
+    public long Orders { get; private set; }
+
+    private IRowEvents Events => events ?? throw new InvalidOperationException("A reader of definitions has no rows.");
 
     public void Read(JournalFrame frame)
     {
@@ -70,11 +77,39 @@ internal sealed class JournalReplay(JournalContent content) : IEntryVisitor
             ValueBytes = BytesOf(change.Value),
         };
         var migration = change.IsMigration ? Migration.Parse(record.Header(Migration.Header)) : null;
+        Orders += change.IsMigration ? 1 : 0;
         Add(new ChangeEntry(TableOf(change.Channel), change.Channel.Topic, record) { Migration = migration },
             record.OwnLength);
     }
 
-    void IEntryVisitor.Note(byte[] note) => Add(StoredNote.Decode(note), note.Length);
+    void IEntryVisitor.Row(in DecodedRow row)
+    {
+        if ((row.Value.IsEmpty && content != JournalContent.Events) || TableOf(row.Definition.Name) is not { } table)
+            return;
+
+        var stored = new StoredRow(row.Definition, row.Key, row.Origin, row.Value, row.Headers, Events)
+        {
+            Offset = row.Number,
+            Time = _frame.Time,
+        };
+        // A reader of events needs each one, and here they are made while it writes the earlier ones.
+        var change = content == JournalContent.Events ? new(table, table.Topic, Events.EventOf(stored))
+            : new ChangeEntry(table, stored);
+        Add(change, change.Bytes);
+    }
+
+    void IEntryVisitor.Boundary(long number, string topic, bool isEnd, byte[] stored)
+    {
+        var (key, value) = Events.BoundaryOf(isEnd, stored);
+        var record = new ReadRecord(0, number, _frame.Time, null, null, []) { KeyBytes = key, ValueBytes = value };
+        Add(new ChangeEntry(table: null, topic, record), record.OwnLength);
+    }
+
+    void IEntryVisitor.Note(byte[] note)
+    {
+        Orders++;
+        Add(StoredNote.Decode(note), note.Length);
+    }
 
     void IEntryVisitor.Checkpoint(byte[] facts, byte[] state)
     {

@@ -31,7 +31,7 @@ internal sealed class JournalTopic(RequestRouter router, ConnectorConfig config)
     public async Task<JournalCommit?> EndAsync(CancellationToken cancellation)
     {
         using var cursor = new FrameCursor(router, config);
-        return await new CommitFinder(cursor, JournalContent.Definitions).EndAsync(cancellation);
+        return await new CommitFinder(cursor).EndAsync(cancellation);
     }
 
     /// <summary>Deletes the records before an offset, which may be beyond the end.</summary>

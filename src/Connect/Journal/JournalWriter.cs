@@ -54,6 +54,23 @@ internal sealed class JournalWriter
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
         _encoder.Change(channel, key, value, headers, isMigration: headers is [{ Key: Migration.Header }, ..]);
 
+    /// <param name="value">A cell with the <see cref="StoredRow.Origin"/>, and then the
+    /// <see cref="StoredRow.Value"/>; empty for a tombstone.</param>
+    public void Row(RowDefinition definition, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        _frames.BeginRows();
+        var origin = value.IsEmpty ? default : Cell.Take(ref value).Bytes;
+        _encoder.Row(definition, key, origin.Span, value.Span, headers);
+    }
+
+    /// <inheritdoc cref="JournalEncoder.Boundary"/>
+    public void Boundary(string topic, bool isEnd, ReadOnlySpan<byte> content)
+    {
+        _frames.BeginRows();
+        _encoder.Boundary(topic, isEnd, content);
+    }
+
     /// <summary>Writes a <see cref="CopyEntry"/> or a <see cref="DeselectEntry"/>.</summary>
     public void Note(JournalEntry note) => _encoder.Note(StoredNote.Encode(note));
 

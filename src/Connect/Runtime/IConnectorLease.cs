@@ -15,6 +15,9 @@ public interface IConnectorLease
     /// <summary>Whether the lease is known to be lost. A connector that stops then leaves the source alone.</summary>
     bool IsLost { get; }
 
+    /// <summary>False while a node may run a release that reads only events in a journal.</summary>
+    bool AllNodesReadRows => true;
+
     /// <summary>Returns once the cluster has confirmed the lease. If it is lost, waits until cancelled.</summary>
     Task ConfirmAsync(CancellationToken cancellation);
 }

@@ -13,6 +13,9 @@ internal sealed class SharedSources(IReadOnlyList<string> fields)
     private const int MaxTopics = 10_000;
     private readonly Dictionary<string, SourceTable> _tables = [];
 
+    /// <summary>Whether the fields are the same in all events of a table.</summary>
+    public bool HasOnlyNames => fields.All(name => name is "connector" or "name" or "db" or "schema" or "table");
+
     /// <summary>Returns null for a sink that needs whole events.</summary>
     public static SharedSources? For(ISink sink, ConnectorConfig config) =>
         sink.SourceFields(config) is { } fields ? new(fields) : null;

@@ -1,7 +1,14 @@
 using Millrace.Connect.Journal;
 using Millrace.Protocol.Records;
+using Millrace.Schemas.Journal;
 
 namespace Millrace.Connect.Sources;
+
+internal enum TransactionBoundary : byte
+{
+    Begin,
+    End,
+}
 
 /// <summary>
 /// A record to be produced. A segment without an array means null. The bytes belong to the caller and are valid only
@@ -19,6 +26,12 @@ internal readonly record struct SourceRecord(
 
     /// <summary>The table of a change, for a journal.</summary>
     public JournalTable? Table { get; init; }
+
+    /// <summary>Set if the key and the value are the cells of a row, for a journal.</summary>
+    public RowDefinition? Definition { get; init; }
+
+    /// <summary>Set if the value is what a transaction's record says, for a journal.</summary>
+    public TransactionBoundary? Boundary { get; init; }
 
     public int Size => Key.Count + Value.Count;
 

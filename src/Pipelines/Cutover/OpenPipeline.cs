@@ -30,7 +30,7 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
 
     public string Name => config.Name;
 
-    public CaptureJournal Journal { get; } = new(capture, connectors.BootstrapServers);
+    public CaptureJournal Journal { get; } = connectors.JournalOf(capture);
 
     public ISink Sink => ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
 

@@ -54,7 +54,7 @@ internal sealed class RecentChanges(OpenPipeline pipeline, IReadOnlySet<string> 
             return;
         }
         _pending.Add((table, change));
-        _pendingBytes += change.Record.OwnLength;
+        _pendingBytes += change.Bytes;
     }
 
     /// <summary>At a commit: checks the changes so far, unless they can wait for more. Returns whether none is left.

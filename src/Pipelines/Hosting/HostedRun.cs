@@ -117,7 +117,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
-        var journal = new CaptureJournal(source, servers);
+        var journal = host.Connectors.JournalOf(source);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         var selection = new TableSelection(source);

@@ -68,7 +68,7 @@ internal sealed class PipelineConnector(
         if (!JournalProperties.HasJournal(capture.Given))
             return;
         using var state = new StateTopic(capture, connectors.BootstrapServers);
-        using var journal = new CaptureJournal(capture, connectors.BootstrapServers);
+        using var journal = connectors.JournalOf(capture);
         using var backlog = new Backlog(journal);
         using var group = new PipelineGroup(config, connectors.BootstrapServers);
         for (; ; await Task.Delay(Interval, cancellation))

@@ -20,6 +20,7 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
     private const string OldKey = "__debezium.oldkey", NewKey = "__debezium.newkey";
 
     private readonly JsonRecords _json = new(withSchemas: true, replaceNull: false);
+    private readonly ChangeValues _values = new();
     private readonly ChangeReader _reader = new(placeholder: "");
     private readonly JsonOutput _output = new();
 
@@ -30,8 +31,8 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
     /// <exception cref="TableRefusedException">Only a copy can bring the change.</exception>
     public ChangeEntry? Apply(string table, RowFilter filter, ChangeEntry entry)
     {
-        var record = entry.Record;
-        var value = _json.Read(record.ValueBytes.Prefix, record.ValueBytes.Own).Value;
+        var record = entry.Outline();
+        var value = _values.ValueOf(entry).Value;
         var unchanged = record.Header(ChangeReader.UnchangedHeader);
         var change = ChangeReader.Read(_reader.MarkUnchanged(
             ChangeReader.MarkVerbatim(value, record.Header(ChangeReader.VerbatimHeader)), unchanged));
@@ -47,7 +48,7 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
                 throw NeedsCopy(table);
             case Truth.False or Truth.Null:
                 return isUpdate ? entry with { Record = AsDelete(record, envelope, envelope["after"]) } : null;
-            case Truth.True when unchanged is null || (isUpdate && KeyDecides(filter, record)):
+            case Truth.True when unchanged is null || (isUpdate && KeyDecides(filter, entry)):
                 return Unpaired(entry);
             default:
                 PartlyWritten.Add(table);
@@ -69,22 +70,22 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
     /// <summary>The filter may pass only one half of a changed key, so they become a plain delete and create.</summary>
     private static ChangeEntry Unpaired(ChangeEntry entry)
     {
-        var record = entry.Record;
-        return (record.Header(OldKey) ?? record.Header(NewKey)) is null ? entry : entry with
+        var headers = entry.Row?.Headers ?? entry.Record.Headers;
+        return !headers.Any(it => it.Key is OldKey or NewKey) ? entry : entry with
         {
-            Record = record with { Headers = [.. record.Headers.Where(it => it.Key is not (OldKey or NewKey))] },
+            Record = entry.Record with { Headers = [.. headers.Where(it => it.Key is not (OldKey or NewKey))] },
         };
     }
 
     /// <summary>An update keeps its key, so then the row has belonged before.</summary>
-    private bool KeyDecides(RowFilter filter, ReadRecord record) =>
-        _json.Read(record.KeyBytes.Prefix, record.KeyBytes.Own).Value.Struct is { } key && filter.Of(key) == Truth.True;
+    private bool KeyDecides(RowFilter filter, ChangeEntry entry) =>
+        _values.KeyOf(entry).Value.Struct is { } key && filter.Of(key) == Truth.True;
 
     /// <summary>Such a change has its whole old row, which the target must have if it is to remove it.</summary>
     private ChangeEntry? ApplyWithoutKey(
         string table, RowFilter filter, ChangeEntry entry, Struct envelope, (Struct Old, Struct? New) rows)
     {
-        var record = entry.Record;
+        var record = entry.Outline();
         var old = ChangeReader.MarkVerbatim(Value.Of(rows.Old), record.Header(ChangeReader.OldVerbatimHeader));
         var (was, now) = (filter.Of(old.Struct ?? rows.Old), rows.New is null ? Truth.False : filter.Of(rows.New));
         if (was == Truth.Undecided || now == Truth.Undecided)
@@ -92,7 +93,7 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
         if ((was == Truth.True) == (now == Truth.True))
             return was == Truth.True ? entry : null;
         var schema = envelope.Schema;
-        var unmarked = _json.Read(record.ValueBytes.Prefix, record.ValueBytes.Own).Value.Struct ?? envelope;
+        var unmarked = _values.ValueOf(entry).Value.Struct ?? envelope;
         var half = was == Truth.True ? AsDelete(record, envelope, envelope["before"])
             : Rewritten(record, unmarked.With(schema, "before", default).With(schema, "op", Value.Of("c")));
         return entry with { Record = half with { Headers = record.Headers } };

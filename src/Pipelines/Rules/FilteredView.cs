@@ -11,10 +11,6 @@ internal sealed class FilteredView(ICopyView whole, IReadOnlyDictionary<string, 
         ViewTable table, string? condition, CancellationToken cancellation) =>
         base.ReadAsync(table, Narrowed(table, condition), cancellation);
 
-    public override IAsyncEnumerable<RowBatch> ReadRowsAsync(
-        ViewTable table, string? condition, CancellationToken cancellation) =>
-        base.ReadRowsAsync(table, Narrowed(table, condition), cancellation);
-
     public override IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
         base.CopyAsync(table, columns, Narrowed(table, condition), cancellation);

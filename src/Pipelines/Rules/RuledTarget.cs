@@ -23,6 +23,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool OverwritesKeptTables => target.OverwritesKeptTables;
 
+    public bool RollsBack => target.RollsBack;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;
@@ -50,8 +52,6 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
         target.MayWriteWhileActiveAsync(cancellation);
-
-    public void Prepare(IReadOnlyList<JournalEntry> entries) => target.Prepare(entries);
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 

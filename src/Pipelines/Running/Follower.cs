@@ -51,8 +51,9 @@ internal sealed class Follower(TargetCursor cursor)
     {
         if (EndsAt(cursor.Position))
             return;
-        await using var journal =
-            new ReadAhead(cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content), _target, cancellation);
+        var reader = _target.RollsBack ? cursor.Parts.Journal.ReadEarlyAfter(cursor.Position, _target.Content)
+            : cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content);
+        await using var journal = new ReadAhead(reader, cancellation);
         try
         {
             for (var isEnded = false; !isEnded;)

@@ -12,10 +12,6 @@ internal sealed class PacedView(ICopyView whole, CopyPace pace) : DelegatingView
         ViewTable table, string? condition, CancellationToken cancellation) =>
         PacedAsync(base.ReadAsync(table, condition, cancellation), events => events.Count, cancellation);
 
-    public override IAsyncEnumerable<RowBatch> ReadRowsAsync(
-        ViewTable table, string? condition, CancellationToken cancellation) => PacedAsync(
-        base.ReadRowsAsync(table, condition, cancellation), it => it.Events.Count + it.Rows.Count, cancellation);
-
     public override IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
         PacedAsync(

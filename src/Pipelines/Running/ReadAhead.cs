@@ -1,5 +1,4 @@
 using Millrace.Connect.Journal;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
 
@@ -16,15 +15,14 @@ internal sealed class ReadAhead : IAsyncDisposable
     private const int EntryBytes = 400;
 
     private readonly IJournalReader _reader;
-    private readonly ITarget _target;
     private readonly CancellationTokenSource _ended;
     private Task<IReadOnlyList<JournalEntry>>? _reading;
     private List<JournalEntry> _gathered = [];
 
-    public ReadAhead(IJournalReader reader, ITarget target, CancellationToken cancellation) =>
-        (_reader, _target, _ended) = (reader, target, CancellationTokenSource.CreateLinkedTokenSource(cancellation));
+    public ReadAhead(IJournalReader reader, CancellationToken cancellation) =>
+        (_reader, _ended) = (reader, CancellationTokenSource.CreateLinkedTokenSource(cancellation));
 
-    private Task<IReadOnlyList<JournalEntry>> Reading => _reading ??= ReadAsync();
+    private Task<IReadOnlyList<JournalEntry>> Reading => _reading ??= _reader.ReadAsync(_ended.Token);
 
     /// <summary>Returns the next entries; none if the journal is silent for a while.</summary>
     public async Task<IReadOnlyList<JournalEntry>> NextAsync()
@@ -45,7 +43,7 @@ internal sealed class ReadAhead : IAsyncDisposable
                 return;
             var entries = await TakeAsync();
             _gathered.AddRange(entries);
-            bytes += entries.Sum(entry => (long)EntryBytes + ((entry as ChangeEntry)?.Record.OwnLength ?? 0));
+            bytes += entries.Sum(entry => (long)EntryBytes + ((entry as ChangeEntry)?.Bytes ?? 0));
         }
     }
 
@@ -55,13 +53,6 @@ internal sealed class ReadAhead : IAsyncDisposable
         await (_reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ended.Dispose();
         _reader.Dispose();
-    }
-
-    private async Task<IReadOnlyList<JournalEntry>> ReadAsync()
-    {
-        var entries = await _reader.ReadAsync(_ended.Token);
-        _target.Prepare(entries);
-        return entries;
     }
 
     private async Task<IReadOnlyList<JournalEntry>> TakeAsync()

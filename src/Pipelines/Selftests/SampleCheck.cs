@@ -66,6 +66,6 @@ internal sealed class SampleCheck(ScratchPlace place)
     {
         var records = place.NewRecords();
         return [.. (await table.EventsOfAsync(rows, cancellation))
-            .Select(entry => records.Require(table.Names, entry.Record)).OfType<SinkRecord>()];
+            .Select(entry => records.Require(table.Names, entry)).OfType<SinkRecord>()];
     }
 }

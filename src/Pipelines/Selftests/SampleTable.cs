@@ -106,7 +106,7 @@ internal sealed class SampleTable(ISampleSource source, ConnectorConfig capture,
     public async Task<List<ChangeEntry>> EventsOfAsync(IEnumerable<RowChange> changes, CancellationToken cancellation)
     {
         var block = source.NewSourceBlock(capture);
-        var written = new SnapshotEvents(capture, Names, Schema, block, _ => { });
+        var written = new SnapshotEvents(capture, Names, Schema, () => block, _ => { });
         var publisher = new ChangePublisher(capture, capture.Name, block, written, written, _ => { });
         var events = new List<ChangeEntry>();
         foreach (var change in changes)

@@ -85,7 +85,7 @@ internal sealed class ScratchPlace
         if (_tables.Contains(table.Names))
             return;
         var probe = await table.EventsOfAsync([new RowChange { Operation = Operation.Truncate }], cancellation);
-        var record = NewRecords().Require(table.Names, probe[0].Record);
+        var record = NewRecords().Require(table.Names, probe[0]);
         await using var task = await Sink.OpenAsync(SinkWriter.ContextOf(Context), cancellation);
         var place = task.TargetOf(NewRecords().RoutedTopicOf(table.Names), record?.Source);
         var isOwn = place is { IsRouted: false }

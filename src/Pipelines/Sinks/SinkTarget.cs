@@ -158,7 +158,7 @@ internal sealed partial class SinkTarget : ITarget
         var items = new SinkItem[rows.Count];
         for (var i = 0; i < items.Length; i++)
         {
-            items[i] = _records.Convert(table, rows[i].Record, first + i);
+            items[i] = _records.Convert(table, rows[i], first + i);
             if (items[i].Record is { Kind: ChangeKind.Truncate } && !KeepsHistory
                 && !await PassesTruncateAsync(table, rows[i], cancellation))
                 items[i] = new SinkItem(items[i].Partition, items[i].To);

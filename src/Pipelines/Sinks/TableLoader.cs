@@ -13,7 +13,6 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
     private const int SmallBatchRows = 100;
 
     private ITableLoad? _load;
-    private RowTemplate? _template;
     private KeptValues? _kept;
 
     public required SinkTable Target { get; init; }
@@ -68,31 +67,17 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
     }
 
     /// <summary>Small batches are decoded only when they are written.</summary>
-    private IAsyncEnumerable<IEnumerable<Decoded>> Read(TableRecords records, CancellationToken cancellation)
-    {
-        if (Load.TakesSmallBatches && records.DeliversAll && copy.View is IRawCopyView raw && raw.CanCopy(source.Table))
-            return raw.ReadRowsAsync(source.Table, null, cancellation).Select(batch => Decode(batch, records));
-        return copy.View.ReadAsync(source.Table, null, cancellation).Select(changes => Load.TakesSmallBatches
+    private IAsyncEnumerable<IEnumerable<Decoded>> Read(TableRecords records, CancellationToken cancellation) =>
+        copy.View.ReadAsync(source.Table, null, cancellation).Select(changes => Load.TakesSmallBatches
             ? changes.Chunk(SmallBatchRows).Select(it => Decode(it, records))
             : [Decode(changes, records)]);
-    }
-
-    /// <summary>An event that fails ends the load, so bare rows always follow a record.</summary>
-    private IEnumerable<Decoded> Decode(RowBatch batch, TableRecords records)
-    {
-        var events = Decode(batch.Events, records);
-        _template ??= events.Rows is [{ Key.IsNull: false } first, ..] ? new RowTemplate(first) : null;
-        yield return events;
-        foreach (var rows in batch.Rows.Chunk(SmallBatchRows))
-            yield return new Decoded([.. Array.ConvertAll(rows, _template!.RecordOf)], []);
-    }
 
     private Decoded Decode(IReadOnlyList<ChangeEntry> changes, TableRecords records)
     {
         var decoded = new Decoded(new(changes.Count), []);
         foreach (var change in changes)
         {
-            var item = records.Convert(Table, change.Record, order.Version);
+            var item = records.Convert(Table, change, order.Version);
             if (item.Failure is { } failure)
                 decoded.Failures.Add(failure);
             else if (item.Record is { Kind: ChangeKind.Upsert } row)
@@ -135,9 +120,8 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
         }
     }
 
-    /// <summary>The record of a bare row lacks the bytes of its key, which the message needs.</summary>
-    private static RecordFailure FailureOf(SinkRecord record, Exception refusal) => new(record.Partition,
-        record.Raw with { Key = record.Raw.Key ?? record.Key.ToJson() }, RecordFailure.Put, "", refusal);
+    private static RecordFailure FailureOf(SinkRecord record, Exception refusal) =>
+        new(record.Partition, record.Raw, RecordFailure.Put, "", refusal);
 
     private sealed record Decoded(List<SinkRecord> Rows, List<RecordFailure> Failures);
 }

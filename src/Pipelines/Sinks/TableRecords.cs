@@ -71,10 +71,11 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
     public SinkItem Convert(JournalTable table, ReadRecord record) =>
         _pipeline.Convert(new TopicPartition(table.Topic, 0), record);
 
+    /// <summary>Converts a change without its event, if the journal has its row.</summary>
     /// <param name="version">Also the record's offset. It includes version.epoch.</param>
-    public SinkItem Convert(JournalTable table, ReadRecord record, long version)
+    public SinkItem Convert(JournalTable table, ChangeEntry change, long version)
     {
-        var item = Convert(table, record with { Offset = version });
+        var item = _pipeline.Convert(new TopicPartition(table.Topic, 0), change, version);
         return item.Record is { } row && row.Version != version
             ? item with { Record = row with { Version = version } } : item;
     }
@@ -101,9 +102,9 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
 
     /// <summary>Returns null if a transform drops the record.</summary>
     /// <exception cref="TableRefusedException">The record cannot be converted.</exception>
-    public SinkRecord? Require(JournalTable table, ReadRecord record)
+    public SinkRecord? Require(JournalTable table, ChangeEntry change)
     {
-        var item = Convert(table, record);
+        var item = _pipeline.Convert(new TopicPartition(table.Topic, 0), change);
         return item.Failure is { } failure ? throw Refusal(table, failure) : item.Record;
     }
 

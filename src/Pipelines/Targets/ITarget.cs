@@ -10,7 +10,7 @@ internal sealed record Checkpoint(JournalPosition Position, string State);
 /// <summary>
 /// A session with something that follows a journal. After any exception it is disposed of, which rolls back its open
 /// transaction and never waits for the server, and another is opened. Calls are not concurrent, apart from
-/// <see cref="Prepare"/>, <see cref="ActivityAsync"/> and <see cref="ITableCopy.StageAsync"/>.
+/// <see cref="ActivityAsync"/> and <see cref="ITableCopy.StageAsync"/>.
 /// A <see cref="TableRefusedException"/> or a ConnectorException needs the user. Anything else is retried.
 /// </summary>
 internal interface ITarget : IAsyncDisposable
@@ -32,6 +32,10 @@ internal interface ITarget : IAsyncDisposable
     /// <summary>Whether each table that keeps its extra rows is among <see cref="ITableCopy.Overwritten"/>.</summary>
     bool OverwritesKeptTables => false;
 
+    /// <summary>Whether its open transaction leaves no trace, so that it may begin one that the journal has in part.
+    /// </summary>
+    bool RollsBack => false;
+
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
 
@@ -40,11 +44,6 @@ internal interface ITarget : IAsyncDisposable
 
     /// <summary>Fences earlier sessions and returns the checkpoint; null if there is none. Called first.</summary>
     Task<Checkpoint?> ClaimAsync(CancellationToken cancellation);
-
-    /// <summary>Works on entries that it may get next, while it writes earlier ones. It changes no state.</summary>
-    void Prepare(IReadOnlyList<JournalEntry> entries)
-    {
-    }
 
     /// <summary>Applies rows and migrations in the open transaction, or in a new one, and leaves it open.</summary>
     Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation);

@@ -33,7 +33,7 @@ internal sealed class TargetRows(VerificationPass pass)
         if (pass.Sink is IChecksumTarget)
             await pass.CatchUpAsync(cancellation);
         pass.ReadPosition();
-        using var journal = new CaptureJournal(pass.Capture, servers);
+        using var journal = pass.Connectors.JournalOf(pass.Capture);
         using var changes = pass is { IsStalled: false, Position: { } start }
             ? journal.ReadAfter(start, JournalContent.Rows) : null;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

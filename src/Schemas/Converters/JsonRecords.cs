@@ -32,6 +32,31 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     /// <summary>Returns the bytes before the payload if an earlier record had the same; otherwise null.</summary>
     public byte[]? PrefixOf(ReadOnlySpan<byte> json) => FrameOf(json)?.Prefix;
 
+    /// <summary>Returns the schema in the bytes before a payload; null if they have none that this reader takes.
+    /// </summary>
+    /// <exception cref="FormatException">The bytes are not the beginning of a record.</exception>
+    public Schema? SchemaOf(byte[] prefix) =>
+        (_byArray.TryGetValue(prefix, out var known) ? known : Learn(prefix))?.Schema;
+
+    /// <summary>Reads the JSON of one field.</summary>
+    /// <exception cref="FormatException">The bytes are not JSON, or do not match the field's schema.</exception>
+    public Value ReadLiteral(Field field, ReadOnlyMemory<byte> json)
+    {
+        var compact = field.Schema.Fields is null ? null : CompactJson.Of(field.Schema, replaceNull, _readers);
+        if (compact?.Read(json) is { } read)
+            return Value.Of(read);
+        try
+        {
+            var reader = new Utf8JsonReader(json.Span);
+            reader.Read();
+            return new TypedJson(json, replaceNull).Read(field.Schema, field.Name, ref reader);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            throw new FormatException($"it is not valid JSON: {e.Message}", e);
+        }
+    }
+
     /// <summary>Reads a key or value that is split before its payload.</summary>
     /// <exception cref="FormatException">The bytes are not JSON, or do not match their schema.</exception>
     public (Schema? Schema, Value Value) Read(byte[]? prefix, ReadOnlyMemory<byte> rest)
@@ -135,7 +160,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
             return Payload(null, json[content]);
         var isPayloadFirst = content.Start.Value < described.Start.Value;
         if (isPayloadFirst)
-            return Payload(SchemaOf(json[described]), json[content]);
+            return Payload(Cached(json[described]), json[content]);
         _last = Remember(json[..content.Start].ToArray(), json[described]);
         return Payload(_last.Schema, json[content]);
     }
@@ -161,7 +186,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         _cachedBytes = bytes;
     }
 
-    private Schema SchemaOf(ReadOnlyMemory<byte> json)
+    private Schema Cached(ReadOnlyMemory<byte> json)
     {
         var text = json.ToArray();
         if (_schemas.TryGetValue(text, out var schema))

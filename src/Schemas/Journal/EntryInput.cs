@@ -26,7 +26,7 @@ internal sealed class EntryInput(bool skipsChanges, int maxBlobBytes)
     {
         while (!_body.IsAtEnd)
         {
-            var kind = (EntryKind)Count((int)EntryKind.Commit);
+            var kind = (EntryKind)Count((int)EntryKind.End);
             var length = Count(int.MaxValue);
             _bytesAfterEntry = _body.Rest.Length - length;
             if (kind == EntryKind.Piece)
@@ -59,10 +59,14 @@ internal sealed class EntryInput(bool skipsChanges, int maxBlobBytes)
     public byte[] Bytes()
     {
         var length = Count(int.MaxValue);
-        if (length <= EntryOutput.MaxInlineBytes)
-            return Take(length).ToArray();
-        return _blobs.TryDequeue(out var blob) && blob.Length == length ? blob
-            : throw new FormatException("a blob is missing");
+        return length <= EntryOutput.MaxInlineBytes ? Take(length).ToArray() : TakeBlob(length);
+    }
+
+    /// <summary>Like <see cref="Bytes"/>, but a part of the frame is not copied.</summary>
+    public ReadOnlyMemory<byte> Slice()
+    {
+        var length = Count(int.MaxValue);
+        return length <= EntryOutput.MaxInlineBytes ? _body.Take((ulong)length) : TakeBlob(length);
     }
 
     /// <summary>Returns the same array for a schema after each checkpoint, because converters know it by that.
@@ -90,9 +94,12 @@ internal sealed class EntryInput(bool skipsChanges, int maxBlobBytes)
         return _scratch;
     }
 
+    private byte[] TakeBlob(int length) => _blobs.TryDequeue(out var blob) && blob.Length == length ? blob
+        : throw new FormatException("a blob is missing");
+
     private void Announce()
     {
-        _skipsBlob = (EntryKind)Count((int)EntryKind.Commit) == EntryKind.Change && skipsChanges;
+        _skipsBlob = (EntryKind)Count((int)EntryKind.End) is EntryKind.Change or EntryKind.Row && skipsChanges;
         var length = Count(maxBlobBytes);
         if (_skipsBlob)
             return;

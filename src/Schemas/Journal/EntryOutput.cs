@@ -14,6 +14,7 @@ internal enum EntryKind
     /// <summary>Gives the next number to a topic and its table.</summary>
     Channel = 2,
 
+    /// <summary>A record as its topic has it.</summary>
     Change = 3,
 
     /// <summary>A change that depends on no earlier one, so that it can be read without the rows.</summary>
@@ -25,6 +26,15 @@ internal enum EntryKind
     Checkpoint = 6,
 
     Commit = 7,
+
+    /// <summary>Gives the next number to a <see cref="RowDefinition"/>. This and the later kinds need version 2.
+    /// </summary>
+    Table = 8,
+    Row = 9,
+
+    /// <summary>What the record of a transaction's beginning says.</summary>
+    Begin = 10,
+    End = 11,
 }
 
 /// <summary>Collects entries in the bodies of frames. No entry spans two frames. Owned by one task.</summary>

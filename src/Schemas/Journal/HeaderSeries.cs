@@ -6,45 +6,23 @@ namespace Millrace.Schemas.Journal;
 /// <summary>The headers of one topic's records, each list as its difference from the last. Owned by one task.</summary>
 internal sealed class HeaderSeries
 {
+    private readonly ByteSeries _series = new(usesRuns: false);
     private IReadOnlyList<KeyValuePair<string, byte[]?>> _headers = [];
     private byte[] _bytes = [];
 
-    private enum Form
-    {
-        Same,
-        Whole,
-        Middle,
-    }
-
     public void Write(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, EntryOutput output)
     {
-        var bytes = ReferenceEquals(headers, _headers) ? _bytes : Encode(headers);
-        var form = bytes.AsSpan().SequenceEqual(_bytes) ? Form.Same
-            : bytes.Length > EntryOutput.MaxInlineBytes ? Form.Whole : Form.Middle;
-        output.Count((int)form);
-        if (form == Form.Whole)
-            output.Bytes(bytes);
-        else if (form == Form.Middle)
-            ValueDelta.Write(DeltaKind.Middle, _bytes, bytes, output.Entry);
-        (_headers, _bytes) = (headers, bytes);
+        if (!ReferenceEquals(headers, _headers))
+            (_headers, _bytes) = (headers, Encode(headers));
+        _series.Write(_bytes, output);
     }
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> Read(EntryInput input)
     {
-        switch ((Form)input.Count((int)Form.Middle))
-        {
-            case Form.Same:
-                return _headers;
-            case Form.Whole:
-                _bytes = input.Bytes();
-                break;
-            default:
-                var bytes = input.EmptyScratch();
-                ValueDelta.Read(DeltaKind.Middle, _bytes, input, bytes);
-                _bytes = [.. bytes.Written];
-                break;
-        }
-        return _headers = Decode(_bytes);
+        var bytes = _series.Read(input);
+        if (bytes != _bytes)
+            (_headers, _bytes) = (Decode(bytes), bytes);
+        return _headers;
     }
 
     private static byte[] Encode(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)

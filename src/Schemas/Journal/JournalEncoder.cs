@@ -17,6 +17,22 @@ internal sealed class ChannelHistory(int number, ChannelName name)
     public ShapeSet Values { get; } = new();
 
     public HeaderSeries Headers { get; } = new();
+
+    public ByteSeries Beginnings { get; } = new(usesRuns: true);
+
+    public ByteSeries Ends { get; } = new(usesRuns: true);
+}
+
+/// <summary>What the next row of a table is compared with.</summary>
+internal sealed class TableHistory(int number, RowDefinition definition)
+{
+    public int Number => number;
+
+    public RowDefinition Definition => definition;
+
+    public ByteSeries Origins { get; } = new(usesRuns: true);
+
+    public HeaderSeries Headers { get; } = new();
 }
 
 /// <summary>
@@ -30,6 +46,7 @@ internal sealed class JournalEncoder(long changes, Action<FrameKind, ReadOnlySpa
 {
     private readonly EntryOutput _output = new(cut);
     private readonly Dictionary<ChannelName, ChannelHistory> _channels = [];
+    private readonly Dictionary<RowDefinition, TableHistory> _tables = [];
     private ChannelHistory? _last;
     private ShapeSet _positions = new();
     private long _changes = changes;
@@ -42,7 +59,7 @@ internal sealed class JournalEncoder(long changes, Action<FrameKind, ReadOnlySpa
     public void Change(ChannelName name, ArraySegment<byte> key, ArraySegment<byte> value,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers, bool isMigration)
     {
-        var channel = _last = _last?.Name == name ? _last : _channels.GetValueOrDefault(name) ?? Define(name);
+        var channel = ChannelOf(name);
         if (isMigration)
             channel = new ChannelHistory(channel.Number, name);
         _output.Begin(isMigration ? EntryKind.Migration : EntryKind.Change);
@@ -50,6 +67,35 @@ internal sealed class JournalEncoder(long changes, Action<FrameKind, ReadOnlySpa
         channel.Keys.Write(key, _output);
         channel.Values.Write(value, _output);
         channel.Headers.Write(headers, _output);
+        _output.End();
+        _changes++;
+    }
+
+    /// <param name="key">The key's cells; none for a row without a key.</param>
+    /// <param name="origin">The change's place in the source, which differs little from the last one.</param>
+    /// <param name="value">The operation and the event's cells; none for a tombstone.</param>
+    public void Row(RowDefinition definition, ReadOnlySpan<byte> key, ReadOnlySpan<byte> origin,
+        ReadOnlySpan<byte> value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var table = _tables.GetValueOrDefault(definition) ?? Define(definition);
+        _output.Begin(EntryKind.Row);
+        _output.Count(table.Number);
+        _output.Bytes(key);
+        _output.Bytes(value);
+        if (!value.IsEmpty)
+            table.Origins.Write(origin, _output);
+        table.Headers.Write(headers, _output);
+        _output.End();
+        _changes++;
+    }
+
+    /// <summary>Stores what the record of a transaction's beginning or end says.</summary>
+    public void Boundary(string topic, bool isEnd, ReadOnlySpan<byte> content)
+    {
+        var channel = ChannelOf(new ChannelName(topic, "", ""));
+        _output.Begin(isEnd ? EntryKind.End : EntryKind.Begin);
+        _output.Count(channel.Number);
+        (isEnd ? channel.Ends : channel.Beginnings).Write(content, _output);
         _output.End();
         _changes++;
     }
@@ -68,6 +114,7 @@ internal sealed class JournalEncoder(long changes, Action<FrameKind, ReadOnlySpa
     public void Checkpoint(ReadOnlySpan<byte> facts, ReadOnlySpan<byte> state)
     {
         _channels.Clear();
+        _tables.Clear();
         _last = null;
         _positions = new ShapeSet();
         _currentAtMs = 0;
@@ -89,12 +136,29 @@ internal sealed class JournalEncoder(long changes, Action<FrameKind, ReadOnlySpa
         _currentAtMs = currentAtMs;
     }
 
+    private ChannelHistory ChannelOf(ChannelName name) =>
+        _last = _last?.Name == name ? _last : _channels.GetValueOrDefault(name) ?? Define(name);
+
     private ChannelHistory Define(ChannelName name)
     {
         _output.Begin(EntryKind.Channel);
-        foreach (var text in (ReadOnlySpan<string>)[name.Topic, name.Schema, name.Table])
-            _output.Definition(Encoding.UTF8.GetBytes(text));
+        WriteName(name);
         _output.End();
         return _channels[name] = new ChannelHistory(_channels.Count, name);
+    }
+
+    private TableHistory Define(RowDefinition definition)
+    {
+        _output.Begin(EntryKind.Table);
+        WriteName(definition.Name);
+        definition.Write(_output);
+        _output.End();
+        return _tables[definition] = new TableHistory(_tables.Count, definition);
+    }
+
+    private void WriteName(ChannelName name)
+    {
+        foreach (var text in (ReadOnlySpan<string>)[name.Topic, name.Schema, name.Table])
+            _output.Definition(Encoding.UTF8.GetBytes(text));
     }
 }

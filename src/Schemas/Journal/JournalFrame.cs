@@ -32,12 +32,20 @@ internal sealed record JournalFrame(FrameHeader Header, uint Name, DateTimeOffse
 /// <summary>Writes and checks the tags by which only the capture's own records count. Owned by one task.</summary>
 internal sealed class FrameSeal(string secret, string topic) : IDisposable
 {
-    private const int Version = 1;
+    /// <summary>The version of frames that have only events, which release 0.5.0 reads.</summary>
+    public const int EventsVersion = 1;
+
+    /// <summary>The version of frames that may have rows.</summary>
+    public const int RowsVersion = 2;
+
     private const int TagBytes = 12;
 
     private readonly WireOutput _record = new();
     private readonly IncrementalHash _hmac = IncrementalHash.CreateHMAC(
         HashAlgorithmName.SHA256, HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(topic)));
+
+    /// <summary>The version of the frames that are sealed.</summary>
+    public int Version { get; set; } = EventsVersion;
 
     public static uint NameOf(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt32LittleEndian(record);
 
@@ -45,7 +53,7 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
     public ReadOnlySpan<byte> Seal(in FrameHeader header, ReadOnlySpan<byte> body)
     {
         _record.Length = TagBytes;
-        _record.Varint(Version);
+        _record.Varint((ulong)Version);
         _record.Varint((ulong)header.Kind);
         _record.Varint((ulong)header.Offset);
         _record.Fixed32(header.Link);
@@ -66,7 +74,7 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
             || !CryptographicOperations.FixedTimeEquals(TagOf(record.Span, hash), record.Span[..TagBytes]))
             return null;
         var input = new PayloadReader(record[TagBytes..]);
-        if (input.Varint() is not Version and var version)
+        if (input.Varint() is not (EventsVersion or RowsVersion) and var version)
             throw new NotSupportedException($"the journal {topic} has format {version}, which needs a later release");
         var kind = (FrameKind)input.Varint();
         var offset = (long)input.Varint();

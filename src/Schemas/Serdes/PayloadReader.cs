@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 
 namespace Millrace.Schemas.Serdes;
 
@@ -53,6 +54,9 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
     }
 
     public long Zigzag() => Unzigzag(Varint());
+
+    /// <summary>Reads what <see cref="WireOutput.Text"/> has written.</summary>
+    public string? Text() => Zigzag() is >= 0 and var length ? Encoding.UTF8.GetString(Take((ulong)length).Span) : null;
 
     public static long Unzigzag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Text;
 
 namespace Millrace.Schemas.Serdes;
 
@@ -49,6 +50,14 @@ internal sealed class WireOutput
     }
 
     public void Zigzag(long value) => Varint((ulong)((value << 1) ^ (value >> 63)));
+
+    /// <summary>Writes a text that may be null, for <see cref="PayloadReader.Text"/>.</summary>
+    public void Text(string? text)
+    {
+        Zigzag(text is null ? -1 : Encoding.UTF8.GetByteCount(text));
+        if (text is not null)
+            Length += Encoding.UTF8.GetBytes(text, Reserve(Encoding.UTF8.GetMaxByteCount(text.Length)));
+    }
 
     public void Fixed32(uint value)
     {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Millrace.Client.Consuming;
 using Millrace.Schemas.Changes;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
@@ -25,8 +24,6 @@ internal sealed class ChangeDecoder
     private const string OtherRows = "";
     private const int MaxMisfits = 100;
 
-    private readonly JsonConverter _values = new(withSchemas: true, replaceNull: false);
-    private readonly JsonConverter _keys = new(withSchemas: true, replaceNull: false);
     private readonly CapturedTable _table;
     private readonly Relation _layout;
     private readonly RowFields _fields;
@@ -36,6 +33,9 @@ internal sealed class ChangeDecoder
     /// <summary>The columns that do not fit in the present event.</summary>
     private readonly HashSet<string> _misfits = [];
     private Schema? _checked;
+
+    /// <summary>The key of the present event.</summary>
+    private Struct? _key;
 
     /// <summary>The first half of a change of key. The second may need the row's unchanged values.</summary>
     private (Datum[]? Key, string[] Misfits) _moved = (null, []);
@@ -62,9 +62,11 @@ internal sealed class ChangeDecoder
 
     /// <summary>Returns null if the event changes no stored row.</summary>
     /// <exception cref="MissingRowException">Only a copy can bring the change.</exception>
-    public TableChange? Decode(ReadRecord record)
+    /// <param name="record">Supplies the headers.</param>
+    public TableChange? Decode(ReadRecord record, Value key, Value envelope)
     {
-        var change = ChangeReader.Read(_values.ReadSplit(record.ValueBytes.Prefix, record.ValueBytes.Own));
+        var change = ChangeReader.Read(envelope);
+        _key = key.Struct;
         _misfits.Clear();
         var wouldRepeatRow = change.Operation == ChangeOperation.Read && !IsOfCopy && _layout.Key is null;
         if (change.Operation == ChangeOperation.Control || wouldRepeatRow)
@@ -74,7 +76,7 @@ internal sealed class ChangeDecoder
             Misfits = Misfits.Clear();
             return new TableTruncated(_table.FullName);
         }
-        if (!change.IsEnvelope || record.KeyBytes.IsNull != (_table.Key.Count == 0))
+        if (!change.IsEnvelope || key.IsNull != (_table.Key.Count == 0))
             throw new MissingRowException(_table.FullName);
         return _layout.Key is null ? DecodeWithoutKey(record, change)
             : change.Operation == ChangeOperation.Delete ? DecodeDelete(record) : DecodePut(record, change);
@@ -98,7 +100,7 @@ internal sealed class ChangeDecoder
     {
         var key = NewRow();
         ReadKey(record, key);
-        _moved = (HasKey(key) ? key : null, TakeMisfits(record));
+        _moved = (HasKey(key) ? key : null, TakeMisfits());
         return _moved.Key is null || HeaderOf(record, NewKeyHeader) is not null ? null
             : new RowChanged(_table.FullName, key, After: null);
     }
@@ -111,7 +113,7 @@ internal sealed class ChangeDecoder
         var row = _documents is null ? ReadRow(record, change) : ReadDocument(_documents, change.Document.Text!);
         if (!HasKey(row))
             ReadKey(record, row);
-        var (before, earlier) = HeaderOf(record, OldKeyHeader) is null ? (null, TakeMisfits(record)) : _moved;
+        var (before, earlier) = HeaderOf(record, OldKeyHeader) is null ? (null, TakeMisfits()) : _moved;
         for (var i = 0; earlier.Length > 0 && i < row.Length; i++)
         {
             if (Source.IsUnchanged(row[i]) && earlier.Contains(_table.Layout[i].Name))
@@ -120,7 +122,7 @@ internal sealed class ChangeDecoder
         if (!HasKey(row) && !_misfits.Overlaps(_table.Key))
             _misfits.UnionWith(_table.Key);
         if (_misfits.Count > 0)
-            NoteMisfits(Misfits.Count < MaxMisfits ? TextOfKey(record) : OtherRows);
+            NoteMisfits(Misfits.Count < MaxMisfits ? TextOfKey() : OtherRows);
         return new RowChanged(_table.FullName, before, HasKey(row) ? row : null);
     }
 
@@ -131,11 +133,11 @@ internal sealed class ChangeDecoder
             Misfits = Misfits.SetItem(key, [.. _misfits.Union(known)]);
     }
 
-    private string[] TakeMisfits(ReadRecord record)
+    private string[] TakeMisfits()
     {
-        if (Misfits.IsEmpty || !Misfits.TryGetValue(TextOfKey(record), out var columns))
+        if (Misfits.IsEmpty || !Misfits.TryGetValue(TextOfKey(), out var columns))
             return [];
-        Misfits = Misfits.Remove(TextOfKey(record));
+        Misfits = Misfits.Remove(TextOfKey());
         return columns;
     }
 
@@ -151,15 +153,13 @@ internal sealed class ChangeDecoder
         return true;
     }
 
-    private Struct KeyOf(ReadRecord record) => _keys.ReadSplit(record.KeyBytes.Prefix, record.KeyBytes.Own).Struct
-        ?? throw new MissingRowException(_table.FullName);
+    private Struct RequireKey() => _key ?? throw new MissingRowException(_table.FullName);
 
-    private string TextOfKey(ReadRecord record) =>
-        System.Text.Encoding.UTF8.GetString(Value.Of(KeyOf(record)).ToJson());
+    private string TextOfKey() => System.Text.Encoding.UTF8.GetString(Value.Of(RequireKey()).ToJson());
 
     private void ReadKey(ReadRecord record, Datum[] row)
     {
-        var key = KeyOf(record);
+        var key = RequireKey();
         if (_documents is not null)
             row[0] = ReadDocument(_documents, $"{{\"{MongoDocuments.IdField}\":{key["id"].Text}}}")[0];
         else if (key.Values.Count == _table.Key.Count && _keyFields.Match(key.Schema).Missing.Count == 0)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sources;
@@ -37,13 +38,14 @@ internal sealed class TablesCopy(CopyOrder order, Dictionary<ViewTable, Captured
     {
         var table = tables[viewed];
         var decoder = new ChangeDecoder(table, hasDocuments) { IsOfCopy = true };
+        var values = new ChangeValues { NeedsOnlyNames = true };
         var copy = _staged[viewed] = new StagedRows(table, session.Stage(table, TableLayouts.RelationOf(table)), 0);
         var count = 0L;
         await foreach (var events in order.View.ReadAsync(viewed, condition: null, cancellation))
         {
             foreach (var read in events)
             {
-                if (decoder.Decode(read.Record) is RowChanged { After: { } row })
+                if (decoder.Decode(read, values) is RowChanged { After: { } row })
                     copy.Rows.Add(row);
             }
             count += events.Count;

@@ -26,6 +26,7 @@ internal sealed class TablesTarget : ITarget
     /// <summary>With the changes that are decoded, but not yet written.</summary>
     private readonly Dictionary<string, CapturedTable> _tables;
     private readonly Dictionary<string, ChangeDecoder> _decoders = [];
+    private readonly ChangeValues _values = new() { NeedsOnlyNames = true };
     private (string Text, bool NeedsCopy, long RepairId) _state = ("", true, 0);
     private Dictionary<string, string>? _setAside;
     private HashSet<string> _outdated = [];
@@ -142,7 +143,7 @@ internal sealed class TablesTarget : ITarget
             }
             var decoder = _decoders.GetValueOrDefault(name) ?? await NewDecoderAsync(name, cancellation);
             var misfits = decoder.Misfits;
-            if (decoder.Decode(entry.Record) is { } change)
+            if (decoder.Decode(entry, _values) is { } change)
                 changes.Add(change);
             if (misfits == decoder.Misfits)
                 continue;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Millrace.Schemas.Journal;
+using Millrace.Schemas.Json;
 
 namespace Millrace.Fuzz.Parsers;
 
@@ -42,6 +43,14 @@ public sealed class JournalParserTests : IEntryVisitor
 
     void IEntryVisitor.Change(in DecodedChange change) => Assert.NotNull(change.Headers);
 
+    void IEntryVisitor.Row(in DecodedRow row)
+    {
+        for (var cells = row.Key; !cells.IsEmpty;)
+            Assert.InRange(Cell.Take(ref cells).Text.Length, 0, row.Key.Length);
+    }
+
+    void IEntryVisitor.Boundary(long number, string topic, bool isEnd, byte[] stored) => Assert.NotNull(stored);
+
     void IEntryVisitor.Note(byte[] note) => Assert.NotNull(note);
 
     void IEntryVisitor.Checkpoint(byte[] facts, byte[] state) => Assert.NotNull(state);
@@ -58,6 +67,11 @@ public sealed class JournalParserTests : IEntryVisitor
         {
             var json = Encoding.UTF8.GetBytes("{\"schema\":{},\"payload\":{\"after\":{\"v\":" + value + "},\"op\":1}}");
             encoder.Change(new("a.b", "a", "b"), default, json, [new("h", [(byte)index])], isMigration: false);
+            encoder.Boundary("a.transaction", isEnd: index % 2 == 1, [1, 2, (byte)index]);
+            var key = new JsonOutput();
+            Cell.Write(CellKind.Digits, Encoding.UTF8.GetBytes($"{index}"), key);
+            encoder.Row(new(new("a.b", "a", "b"), [.. "{}"u8], [.. "{}"u8], ["int4(-1)"], [""]), key.Written,
+                origin: [1, 2, (byte)index], value: key.Written, headers: []);
             encoder.Commit(Encoding.UTF8.GetBytes($"{{\"lsn\":{index}}}"), index);
         }
         return [.. bodies];

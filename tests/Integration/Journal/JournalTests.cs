@@ -93,6 +93,48 @@ public sealed class JournalTests(Servers servers)
         Assert.Equal(later, (await journal.ReadAsync(end)).Select(RandomRecords.Describe));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AnEarlyReaderGetsOnlyTheRowsOfALargeTransactionBeforeItsCommit(bool commits)
+    {
+        var records = new RandomRecords(new Random(1));
+        using var journal = new TestJournal(servers);
+        var writer = await journal.OpenAsync();
+        journal.Commit(writer);
+        var start = await journal.EndAsync();
+        using var reader = journal.Stored.ReadEarlyAfter(start, JournalContent.Events);
+        var (written, read) = (new List<string>(), new List<JournalEntry>());
+        while (read.Count == 0)
+        {
+            Assert.True(written.Count < 20, "no row is returned before the commit");
+            written.Add(records.Write(writer, LargeBytes / 4));
+            writer.Flush();
+            read.AddRange(await reader.ReadAsync(Cancellation));
+        }
+
+        // The record after the note pushes that into a frame, which no reader may get yet.
+        writer.Note(new CopyEntry(null, "note"));
+        written.AddRange("note", records.Write(writer, LargeBytes));
+        writer.Flush();
+        while (await reader.ReadAsync(Cancellation) is [_, ..] entries)
+            read.AddRange(entries);
+        Assert.All(read, entry => Assert.IsType<ChangeEntry>(entry));
+
+        if (commits)
+        {
+            written.Add(journal.Commit(writer));
+            read.AddRange(await TestJournal.ReadAsync(reader, await journal.EndAsync()));
+            Assert.Equal(written, read.Select(RandomRecords.Describe));
+            return;
+        }
+        var position = journal.Commit(await journal.OpenAsync());
+        var end = await journal.EndAsync();
+        await Assert.ThrowsAsync<IOException>(() => TestJournal.ReadAsync(reader, end));
+        using var next = journal.Stored.ReadEarlyAfter(start, JournalContent.Events);
+        Assert.Equal([position], (await TestJournal.ReadAsync(next, end)).Select(RandomRecords.Describe));
+    }
+
     private static IEnumerable<long> OffsetsOf(IEnumerable<JournalEntry> entries) =>
         entries.OfType<ChangeEntry>().Select(change => change.Record.Offset);
 

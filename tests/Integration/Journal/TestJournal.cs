@@ -32,7 +32,7 @@ internal sealed class TestJournal : IDisposable
         Properties["journal.secret"] = "secret";
         _config = PostgresConfig.Of(Properties);
         _router = new RequestRouter(_config.ClientSettings(servers.Bootstrap));
-        Stored = new CaptureJournal(_config, servers.Bootstrap);
+        Stored = new PostgresKind().OpenJournal(_config, servers.Bootstrap);
     }
 
     public string Name { get; } = "j" + Guid.NewGuid().ToString("N")[..8];

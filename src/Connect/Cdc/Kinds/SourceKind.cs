@@ -6,6 +6,7 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 
@@ -69,6 +70,13 @@ internal abstract class SourceKind : SourceProduct
     /// <summary>How to read the connector's topics and its positions.</summary>
     public TopicAccess Access(ConnectorConfig config, string bootstrapServers) => new(
         bootstrapServers, config, Keys(config).Position, json => CaptureOffset.Of(ParsePosition, json, null).Log);
+
+    /// <summary>Opens a capture's journal for readers of its rows or events.</summary>
+    public CaptureJournal OpenJournal(ConnectorConfig config, string bootstrapServers) => new(config, bootstrapServers)
+    {
+        Events = start =>
+            new RowEvents(NewSourceBlock(config, ParsePosition(JsonNode.Parse(start.Source)!.AsObject()))),
+    };
 
     /// <summary>Creates the writer of the connector's topics, for a reader of its journal.</summary>
     public SourceWriter NewTopicsWriter(

@@ -60,11 +60,12 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
 
     public byte[] ToJson()
     {
-        var json = Log.ToJson();
         var isBlank = Queue is { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null }
             && Queue is { HasMigrated: false, FinishedReads: 0 };
-        if (!isBlank)
-            json[QueueMember] = Queue.ToJson();
+        if (isBlank)
+            return Log.ToUtf8();
+        var json = Log.ToJson();
+        json[QueueMember] = Queue.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(json);
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Millrace.Connect.Cdc.Model;
@@ -7,6 +8,9 @@ internal abstract record LogPosition
 {
     /// <summary>Debezium's offset fields, and any others that the source needs. Returns a new object.</summary>
     public abstract JsonObject ToJson();
+
+    /// <summary>The text of <see cref="ToJson"/>. A journal stores one for each transaction.</summary>
+    public virtual byte[] ToUtf8() => JsonSerializer.SerializeToUtf8Bytes(ToJson());
 
     /// <summary>Whether every transaction before <paramref name="other"/> is also before this position.</summary>
     public abstract bool Covers(LogPosition other);

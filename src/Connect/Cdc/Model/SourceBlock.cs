@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Serdes;
 
 namespace Millrace.Connect.Cdc.Model;
 
@@ -59,14 +60,11 @@ internal abstract class SourceBlock : ISourceBlock
     /// <summary>The current change's place in the log, for messages.</summary>
     public abstract string Describe();
 
-    public void Write(string schema, string table, in SourcePosition position, JsonOutput output)
-    {
-        WriteSource(schema, table, position, output);
-        WriteTransaction(position, output);
-    }
+    public abstract void Save(WireOutput output);
 
-    /// <summary>Writes only the transaction member, with a leading comma.</summary>
-    public static void WriteTransaction(in SourcePosition position, JsonOutput output)
+    public abstract void Restore(PayloadReader input);
+
+    public void WriteTransaction(in SourcePosition position, JsonOutput output)
     {
         if (position.TotalOrder == 0)
         {
@@ -83,7 +81,6 @@ internal abstract class SourceBlock : ISourceBlock
         output.Raw((byte)'}');
     }
 
-    /// <summary>Writes only the source member, with a leading comma.</summary>
     public void WriteSource(string schema, string table, in SourcePosition position, JsonOutput output)
     {
         if (_common.Length == 0 || _cached != (schema, position.CommitMicros, position.Snapshot))

@@ -102,7 +102,7 @@ internal sealed class TableRules
             return null;
         var value = new JsonOutput();
         value.String(topics.IdentifierOf(schema, table));
-        var type = new ColumnType(Schema.String, (text, output) => output.String(text), "\"\"", []);
+        var type = new ColumnType(Schema.String, ValueWriters.String, "\"\"", []);
         return new TableColumn(field, field, -1, type, notNull: true).Hidden(Encoding.UTF8.GetString(value.Written));
     }
 

@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Cdc.Plugins;
@@ -27,6 +28,9 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
 
     ICopySource ICapturePlugin.CopySourceOf(ConnectorConfig config, Action<Notice> log) =>
         _kind.NewCopySource(config, log);
+
+    CaptureJournal ICapturePlugin.JournalOf(ConnectorConfig config, string bootstrapServers) =>
+        _kind.OpenJournal(config, bootstrapServers);
 
     public override Task<long> VerifyAsync(
         ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation) =>

@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Cdc.Plugins;
@@ -15,4 +16,7 @@ public interface ICapturePlugin : IConnectorPlugin
 
     /// <summary>The capture's database, for those who copy its tables.</summary>
     internal ICopySource CopySourceOf(ConnectorConfig config, Action<Notice> log);
+
+    /// <summary>The capture's journal, for those who read its rows.</summary>
+    internal CaptureJournal JournalOf(ConnectorConfig config, string bootstrapServers);
 }

@@ -90,7 +90,7 @@ internal sealed partial class ColumnRules
 
     private static TableColumn Truncated(TableColumn column, int count)
     {
-        var write = column.Type.IsUtf8 ? column.Type.Write : (text, output) => output.String(text);
+        var write = column.Type.IsUtf8 ? column.Type.Write : ValueWriters.String;
         return column.With(IsText(column.Type)
             ? OnText(column.Type, (text, output) => write(ColumnHash.First(text, count), output))
             : column.Type).With([("truncateLength", count.ToString(CultureInfo.InvariantCulture))]);

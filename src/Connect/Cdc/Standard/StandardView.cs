@@ -88,7 +88,7 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
             Reading(table), View.ReadAsync(turn.Number, QueryOf(table) with { Filter = condition }, cancellation));
         var config = source.Context.Config;
         var events = new SnapshotEvents(
-            config, table.Names, reader.Schema, source.Kind.NewSourceBlock(config, Position), source.Context.Log);
+            config, table.Names, reader.Schema, () => source.Kind.NewSourceBlock(config, Position), source.Context.Log);
         while (await Activity.DuringAsync(Reading(table), FillAsync(reader, events, cancellation)))
             yield return events.Take();
         if (!events.IsEmpty)

@@ -67,6 +67,8 @@ internal sealed class ChangeOutput : IChangeOutput
         _position = new SourcePosition { CommitMicros = commitMicros, Transaction = _withMetadata ? id : null };
         (_isOpen, _mustStore, _total) = (true, false, 0);
         _counts.Clear();
+        if (!_publisher.WritesRows && _context.Journal is not null)
+            _publisher.WritesRows = _context.Lease?.AllNodesReadRows != false;
     }
 
     public ValueTask PublishAsync(TableSchema table, RowChange change, CancellationToken cancellation)
@@ -207,7 +209,7 @@ internal sealed class ChangeOutput : IChangeOutput
     private async ValueTask PublishWithMetadataAsync(
         TableSchema table, RowChange change, int events, CancellationToken cancellation)
     {
-        await CountAsync($"{table.Schema}.{table.Table}", events, cancellation);
+        await CountAsync(table.InJournal.FullName, events, cancellation);
         await _publisher.PublishUncountedAsync(table, change, _position, cancellation);
     }
 

@@ -36,6 +36,8 @@ internal sealed class SourceRun(
     /// <summary>A new owner of release 0.2.0 runs the source itself.</summary>
     public bool IsLost => !IsHeld || _isMoving || HasNewOwner;
 
+    public bool AllNodesReadRows => channel.AllReadRows;
+
     /// <summary>Whether a move costs no more than connecting again. It would restart a snapshot.</summary>
     public bool IsMovable => Connector.Status is { State: ConnectorState.Streaming, Snapshot: "", SnapshotTables: 0 };
 

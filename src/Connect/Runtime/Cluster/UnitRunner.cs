@@ -32,7 +32,7 @@ internal sealed class UnitRunner(
             try
             {
                 var held = await channel.Claims.AcquireAsync(unit, cancellation);
-                await OwnAsync(new Lease(unit, held, channel.Claims), cancellation);
+                await OwnAsync(new Lease(unit, held, channel), cancellation);
             }
             catch (IOException)
             {
@@ -110,14 +110,17 @@ internal sealed class UnitRunner(
         }
     }
 
-    private sealed class Lease(string unit, Ownership held, UnitClaims claims) : IConnectorLease
+    private sealed class Lease(string unit, Ownership held, WorkerChannel channel) : IConnectorLease
     {
         public int NodeId => held.Owner.NodeId;
 
         public long Tenure => held.Tenure;
 
-        public bool IsLost => claims.IsLost(unit, held);
+        public bool IsLost => channel.Claims.IsLost(unit, held);
 
-        public Task ConfirmAsync(CancellationToken cancellation) => claims.ConfirmAsync(unit, held, cancellation);
+        public bool AllNodesReadRows => channel.AllReadRows;
+
+        public Task ConfirmAsync(CancellationToken cancellation) =>
+            channel.Claims.ConfirmAsync(unit, held, cancellation);
     }
 }

@@ -9,6 +9,7 @@ using Millrace.Client.Placing;
 using Millrace.Client.Producing;
 using Millrace.Client.Tables;
 using Millrace.Connect.Config;
+using Millrace.Schemas.Journal;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
@@ -62,6 +63,11 @@ internal sealed class WorkerChannel
     /// <summary>The last announcement of each live worker.</summary>
     public IEnumerable<WorkerMessage> Alive => Placement.Live.Select(member => _announcements[member.Worker.NodeId]);
 
+    /// <summary>Whether this node has listened long enough to know the live workers, and each reads stored rows.
+    /// </summary>
+    public bool AllReadRows => Placement.Beats >= Placement.MaxSilentBeats
+        && Alive.All(worker => worker.JournalVersion >= FrameSeal.RowsVersion);
+
     public Ownership? OwnershipOf(string unit) => Placement.Holds.GetValueOrDefault(unit)?.Ownership;
 
     /// <summary>Whether the states of a unit are those of its current owner.</summary>
@@ -73,7 +79,12 @@ internal sealed class WorkerChannel
         && IsReported(unit) && Service.Now - hold.HeardAt < UnitClaims.Silence ? hold.Ownership.Owner : null;
 
     public WorkerMessage Message(WorkerMessageKind kind, string unit) =>
-        new(kind, unit, Self) { WrittenAt = _time.GetUtcNow(), Address = Address };
+        new(kind, unit, Self)
+        {
+            WrittenAt = _time.GetUtcNow(),
+            Address = Address,
+            JournalVersion = FrameSeal.RowsVersion,
+        };
 
     /// <summary>Reads what the others have written so far. Only later announcements show that a node is alive.
     /// </summary>

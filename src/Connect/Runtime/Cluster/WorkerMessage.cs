@@ -40,6 +40,9 @@ internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker
     /// <summary>The HTTP address of a writer that is a stand-alone worker.</summary>
     public string? Address { get; init; }
 
+    /// <summary>The latest version of a journal's frames that the writer reads. Release 0.5.0 does not say.</summary>
+    public int? JournalVersion { get; init; }
+
     public Dictionary<string, List<TaskReport>>? Tasks { get; init; }
 
     /// <summary>The stored sources that the writer runs. Release 0.2.0 has no such list, and takes none.</summary>

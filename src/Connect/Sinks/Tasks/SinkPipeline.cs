@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
@@ -83,9 +84,11 @@ internal sealed class SinkPipeline(
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly bool _keepsFlaggedRows = config[SinkProperties.FlattenedDeletes] is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
+    private readonly bool _toleratesErrors = config.ToleratesErrors;
     private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config.All) : [];
     private readonly long _epoch = (long)config[SinkProperties.VersionEpoch] << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
+    private ChangeValues? _changes;
     private RecordCopier? _copier;
     private RecordCopier? _copierOfEnds;
 
@@ -97,6 +100,18 @@ internal sealed class SinkPipeline(
 
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
     public SinkItem Convert(TopicPartition partition, ReadRecord raw) => Convert(partition, raw, out _);
+
+    /// <summary>Converts a journal's change. A stored row's event is made only to report or keep its failure.</summary>
+    /// <param name="offset">Replaces the change's own.</param>
+    public SinkItem Convert(TopicPartition partition, ChangeEntry change, long? offset = null)
+    {
+        if (change.Row is not null && !_toleratesErrors && (_changes ??= NewChangeValues()) is not null
+            && ItemOf(partition, At(change.Outline()), change, out _) is { Failure: null } item)
+            return item;
+        return Convert(partition, At(change.Record));
+
+        ReadRecord At(ReadRecord record) => offset is { } other ? record with { Offset = other } : record;
+    }
 
     /// <summary>
     /// Decodes batch after batch. The records share the schemas that the converters have seen. Each is to be converted
@@ -129,20 +144,29 @@ internal sealed class SinkPipeline(
     /// <param name="read">The value before the transforms.</param>
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
     public SinkItem Convert(TopicPartition partition, ReadRecord raw, out Struct? read) =>
-        ItemOf(partition, raw, out read) with
+        ItemOf(partition, raw, stored: null, out read) with
         {
             Buffer = BatchBuffer.Of(raw.ValueBytes.Own) ?? BatchBuffer.Of(raw.KeyBytes.Own),
         };
 
-    private SinkItem ItemOf(TopicPartition partition, ReadRecord raw, out Struct? read)
+    /// <summary>Returns null for converters that must read events.</summary>
+    private ChangeValues? NewChangeValues() =>
+        _values is JsonConverter values && (_keys ?? values) is JsonConverter keys
+            ? new(keys.Reader, values.Reader) { NeedsOnlyNames = Sources?.HasOnlyNames == true && OnlyRoutes(config) }
+            : null;
+
+    /// <param name="stored">The change whose stored row has the key and value; null to read them from the record.
+    /// </param>
+    private SinkItem ItemOf(TopicPartition partition, ReadRecord raw, ChangeEntry? stored, out Struct? read)
     {
         read = null;
         var (stage, topic, timestamp) = ("KEY_CONVERTER", partition.Topic, raw.Timestamp.ToUnixTimeMilliseconds());
         try
         {
-            var key = _keys is null ? default : Read(_keys, topic, raw.KeyBytes, raw);
+            var key = _keys is null ? default
+                : stored is null ? Read(_keys, topic, raw.KeyBytes, raw) : _changes!.KeyOf(stored);
             stage = "VALUE_CONVERTER";
-            var value = Read(_values, topic, raw.ValueBytes, raw);
+            var value = stored is null ? Read(_values, topic, raw.ValueBytes, raw) : _changes!.ValueOf(stored);
             read = value.Value.Struct;
             if (_dropsMigrations && raw.Header(Migration.Header) is not null)
                 return new(partition, raw.Offset + 1);

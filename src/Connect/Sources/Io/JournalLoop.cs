@@ -56,6 +56,23 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
         _frames.Dispose();
     }
 
+    private static void Write(in SourceRecord record, JournalWriter writer)
+    {
+        if (record.Definition is { } definition)
+        {
+            writer.Row(definition, record.Key, record.Value, record.Headers ?? []);
+        }
+        else if (record.Boundary is { } boundary)
+        {
+            writer.Boundary(record.Topic, boundary == TransactionBoundary.End, record.Value);
+        }
+        else
+        {
+            var channel = new ChannelName(record.Topic, record.Table?.Schema ?? "", record.Table?.Name ?? "");
+            writer.Change(channel, record.Key, record.Value, record.Headers ?? []);
+        }
+    }
+
     private void Run(Action<Exception> failed)
     {
         var writer = new JournalWriter(_frames, Recovery.Last, config[JournalProperties.MaxBytes], _stop.Token)
@@ -92,10 +109,7 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
         _hasRecords |= part.Count > 0;
         part.Notes?.ForEach(writer.Note);
         foreach (var record in part)
-        {
-            var channel = new ChannelName(record.Topic, record.Table?.Schema ?? "", record.Table?.Name ?? "");
-            writer.Change(channel, record.Key, record.Value, record.Headers ?? []);
-        }
+            Write(record, writer);
         if (part.End is { } end)
             Commit(end, writer);
         if (part.Committed is { } waits)

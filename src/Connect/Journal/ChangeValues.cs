@@ -1,0 +1,84 @@
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Journal;
+
+namespace Millrace.Connect.Journal;
+
+/// <summary>
+/// Gives a change's key and envelope as typed values. A stored row gets those that reading its event would give, and
+/// the event is never made. Owned by one thread at a time.
+/// </summary>
+/// <param name="keys">Reads keys. Its schemas and its treatment of null apply.</param>
+/// <param name="values">Likewise reads envelopes.</param>
+internal sealed class ChangeValues(JsonRecords keys, JsonRecords values)
+{
+    private const int MaxTables = 10_000;
+
+    private static readonly byte[] Operations = [.. "crud"u8];
+
+    private readonly Dictionary<ChannelName, Blocks> _blocks = [];
+
+    /// <summary>Reads null as null, whatever the fields' defaults.</summary>
+    public ChangeValues() : this(new(withSchemas: true, replaceNull: false), new(withSchemas: true, replaceNull: false))
+    {
+    }
+
+    /// <summary>
+    /// Whether the reader uses the source block only for the names of the table. All stored rows of a table then get
+    /// the source and transaction blocks of its first.
+    /// </summary>
+    public bool NeedsOnlyNames { get; init; }
+
+    /// <exception cref="FormatException">The key does not match its schema.</exception>
+    public (Schema? Schema, Value Value) KeyOf(ChangeEntry change)
+    {
+        if (change.Row is { Key.IsEmpty: true })
+            return default;
+        if (change.Row is { } row && keys.SchemaOf(row.Definition.KeyPrefix) is { } schema)
+            return (schema, CellValues.ReadRow(row.Key, schema, keys));
+        return change.Record.KeyBytes is { IsNull: false } json ? keys.Read(json.Prefix, json.Own) : default;
+    }
+
+    /// <exception cref="FormatException">The value does not match its schema.</exception>
+    public (Schema? Schema, Value Value) ValueOf(ChangeEntry change)
+    {
+        if (change.Row is not { Value.IsEmpty: false } row
+            || values.SchemaOf(row.Definition.ValuePrefix) is not { Fields: { } fields } schema)
+            return change.Record.ValueBytes is { IsNull: false } json ? values.Read(json.Prefix, json.Own) : default;
+
+        var (readTicks, place) = row.SplitOrigin();
+        var blocks = BlocksOf(row, place, schema);
+        var parts = row.Parts;
+        var envelope = new Value[fields.Count];
+        for (var i = 0; i < envelope.Length; i++)
+        {
+            envelope[i] = fields[i].Name switch
+            {
+                "source" => blocks.Source,
+                "transaction" => blocks.Transaction,
+                "op" => Value.OfUtf8(Operations.AsMemory(Array.IndexOf(Operations, (byte)row.Operation), 1)),
+                "ts_ms" => Value.Of(readTicks / TimeSpan.TicksPerMillisecond),
+                "ts_us" => Value.Of(readTicks / TimeSpan.TicksPerMicrosecond),
+                "ts_ns" => Value.Of(readTicks * TimeSpan.NanosecondsPerTick),
+                _ => CellValues.Read(Cell.Take(ref parts), fields[i], values),
+            };
+        }
+        return (schema, Value.Of(new Struct(schema, envelope)));
+    }
+
+    /// <summary>The rows of a copy have one place, so they always share their blocks.</summary>
+    private Blocks BlocksOf(StoredRow row, ReadOnlyMemory<byte> place, Schema envelope)
+    {
+        var name = row.Definition.Name;
+        if (_blocks.TryGetValue(name, out var last) && (NeedsOnlyNames || place.Span.SequenceEqual(last.Place)))
+            return last;
+        if (_blocks.Count >= MaxTables)
+            _blocks.Clear();
+        var (source, transaction) = row.Events.BlocksOf(row);
+        return _blocks[name] = new Blocks(place.ToArray(), Read("source", source), Read("transaction", transaction));
+
+        Value Read(string field, byte[] json) => values.ReadLiteral(envelope.Fields![envelope.IndexOf(field)], json);
+    }
+
+    private sealed record Blocks(byte[] Place, Value Source, Value Transaction);
+}
