@@ -6,9 +6,15 @@ namespace Millrace.Connect.Jdbc.Postgres;
 /// Statements that go to the server together, in one round trip. After an error the server skips the rest of them, so a
 /// check that must stop a later COMMIT has to be an error. Owned by one call.
 /// </summary>
-internal sealed class PendingStatements(NpgsqlConnection connection)
+/// <param name="prepared">The session's prepared statements, which these join; null to prepare none.</param>
+internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<string>? prepared = null)
 {
     private readonly List<NpgsqlBatchCommand> _commands = [];
+    private bool _plansEachTime;
+
+    public NpgsqlConnection Connection => connection;
+
+    public bool IsPrepared => prepared is not null;
 
     /// <summary>A query that fails with a division by zero unless a condition holds.</summary>
     public static string Requiring(string condition) => $"SELECT 1 / ({condition})::int";
@@ -16,12 +22,24 @@ internal sealed class PendingStatements(NpgsqlConnection connection)
     /// <param name="sql">One statement.</param>
     public NpgsqlBatchCommand Add(string sql)
     {
+        prepared?.Add(sql);
         _commands.Add(new NpgsqlBatchCommand(sql));
         return _commands[^1];
     }
 
-    public void AddRange(IEnumerable<string> statements) =>
-        _commands.AddRange(statements.Select(sql => new NpgsqlBatchCommand(sql)));
+    public void AddRange(IEnumerable<string> statements)
+    {
+        foreach (var sql in statements)
+            Add(sql);
+    }
+
+    /// <summary>Says whether the next prepared statements get a new plan, or keep theirs as they do at first.</summary>
+    public void PlanEachTime(bool plansEachTime)
+    {
+        if (IsPrepared && plansEachTime != _plansEachTime)
+            Add($"SET LOCAL plan_cache_mode = {(plansEachTime ? "force_custom_plan" : "force_generic_plan")}");
+        _plansEachTime = plansEachTime;
+    }
 
     public async Task SendAsync(CancellationToken cancellation)
     {
@@ -30,6 +48,8 @@ internal sealed class PendingStatements(NpgsqlConnection connection)
         await using var batch = new NpgsqlBatch(connection);
         _commands.ForEach(batch.BatchCommands.Add);
         _commands.Clear();
+        if (IsPrepared)
+            await batch.PrepareAsync(cancellation); // It takes a round trip only for a statement that is new.
         await batch.ExecuteNonQueryAsync(cancellation);
     }
 }

@@ -3,30 +3,25 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Sinks;
-using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 using Npgsql;
-using NpgsqlTypes;
 
 namespace Millrace.Connect.Jdbc.Postgres;
 
 /// <summary>
-/// Writes to PostgreSQL: COPY where most of a batch is new rows of one table, and otherwise a statement over arrays for
-/// each step, all in one round trip. Behind a pooler it keeps no state in the session, so that transaction mode works.
+/// A session with PostgreSQL. Behind a pooler it keeps no state in the session, so that transaction mode works.
 /// </summary>
-internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
+internal sealed partial class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(settings)
 {
     /// <summary>Leaves out the trigger with which a cutover notices the writes of others.</summary>
     public const string IsUsersTrigger = "NOT starts_with(tgname, 'millrace_watch')";
 
     private const string AsReplica = "SET LOCAL session_replication_role = replica";
 
-    private const string VersionCheck = "millrace_version";
 
-    private readonly NewRows _newRows = new();
+    /// <summary>Whether <see cref="KeepSettingsAsync"/> has spared each transaction its settings.</summary>
+    private bool _hasOwnSettings;
 
-    /// <summary>Whether the session has <see cref="VersionCheck"/>, which takes longer to plan than to run.</summary>
-    private bool _hasVersionCheck;
     private PostgresDialect _dialect = new(new Dictionary<string, string>());
 
     /// <summary>Whether this is a pipeline's session, and its user may set session_replication_role.</summary>
@@ -46,6 +41,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         get
         {
             yield return "BEGIN ISOLATION LEVEL READ COMMITTED";
+            if (_hasOwnSettings)
+                yield break;
             if (WritesAsReplica)
                 yield return AsReplica;
             foreach (var (name, value) in Settings.IsPipeline ? OwnSettings : [])
@@ -54,7 +51,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     }
 
     /// <summary>A pipeline's copies and indexes may take longer than the application's statements may.</summary>
-    private (string Name, string Value)[] OwnSettings => [("application_name", Owner), ("statement_timeout", "0")];
+    private (string Name, string? Value)[] OwnSettings => [("application_name", Owner), ("statement_timeout", "0")];
 
     /// <summary>The session_replication_role that this session's writes have or imitate, as an expression.</summary>
     private string Role => Settings.IsPipeline ? "'replica'" : "current_setting('session_replication_role')";
@@ -62,6 +59,21 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     /// <summary>Whether a domain, an enum or a composite type has refused a value.</summary>
     public static bool IsAboutType(Exception refusal) => refusal.GetBaseException()
         is PostgresException and ({ DataTypeName: not null } or { Routine: "enum_in" or "record_in" });
+
+    /// <summary>
+    /// Gives a pipeline's session its settings once, unless it is a pooler's. Each change of the role would discard
+    /// all prepared plans.
+    /// </summary>
+    public async Task KeepSettingsAsync(CancellationToken cancellation)
+    {
+        if (!_keepsState)
+            return;
+        var settings = OwnSettings.Select(setting => $"SET {setting.Name} = '{setting.Value}'");
+        await QueryAsync(
+            string.Join("; ", WritesAsReplica ? settings.Append("SET session_replication_role = replica") : settings),
+            cancellation);
+        _hasOwnSettings = true;
+    }
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
@@ -78,7 +90,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
               (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
                 WHERE oid = attcollation AND oid <> typcollation),
               typname = 'citext'
-                OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)
+                OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
+              typname || '(' || mod || ')'
             FROM c JOIN pg_type t ON t.oid = c.type WHERE typtype <> 'd' ORDER BY attnum
             """, cancellation);
         if (columns.Count == 0)
@@ -94,7 +107,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
               concat_ws(',', VARIADIC ARRAY(SELECT p FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) p
                 WHERE NOT CASE p WHEN 'DELETE' THEN has_table_privilege(oid, p)
                   ELSE has_any_column_privilege(oid, p) END)),
-              relkind = 'r' AND relhassubclass
+              relkind = 'r' AND relhassubclass, relkind = 'p'
             FROM pg_class WHERE oid = {table}
             """, cancellation);
         return facts is not [var fact] ? null : new Table(name, [.. columns.Select(ColumnOf)])
@@ -104,6 +117,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             PrimaryKey = [.. keys.Where(key => key[2] == "t").Select(key => key[1]!)],
             TakesCopy = fact[0] == "t" && !columns.Exists(column => column[2] == "money"),
             HasChildren = Settings.IsPipeline && fact[2] == "t",
+            IsPartitioned = fact[3] == "t",
             Denied = fact[1]?.Split(',') ?? [],
         };
     }
@@ -202,7 +216,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     /// <summary>The settings last for the request, so they do not stay in a pooler's session.</summary>
     protected override string Labeled(string sql) =>
-        !Settings.IsPipeline || IsInTransaction || sql.Split([' ', ';'], 2)[0] is "BEGIN" or "COMMIT" or "ROLLBACK"
+        !Settings.IsPipeline || IsInTransaction || _hasOwnSettings
+        || sql.Split([' ', ';'], 2)[0] is "BEGIN" or "COMMIT" or "ROLLBACK"
             ? sql : $"{TextSettings.Local(OwnSettings)}; {sql}";
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
@@ -223,61 +238,6 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         await PrepareUnlessPooledAsync(cancellation);
     }
 
-    protected override async Task<bool> TransactAsync(
-        IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
-    {
-        var pending = new PendingStatements(Connection);
-        pending.AddRange(IsInTransaction ? [] : BeginStatements);
-        pending.AddRange([$"SET LOCAL application_name = '{Owner}'", TextSettings.ForWriting,
-            "SET LOCAL lock_timeout = '60s'", "SET CONSTRAINTS ALL DEFERRED"]);
-
-        // A lost fence fails the statements behind it. In an open transaction it must leave that usable.
-        var fence = offsets is null ? null : pending.Add(IsInTransaction ? offsets.Sql
-            : $"WITH passed AS ({offsets.Sql} RETURNING 1) "
-                + $"{PendingStatements.Requiring($"count(*) = {offsets.Rows}")} FROM passed");
-        try
-        {
-            if (IsInTransaction && fence is not null)
-            {
-                await pending.SendAsync(cancellation);
-                if (fence.RecordsAffected != offsets?.Rows)
-                    return false;
-            }
-            var rows = steps.Sum(step => step.Rows.Count);
-            foreach (var step in steps)
-            {
-                var repaysRoundTrips = step.Rows.Count >= NewRows.MinRows && 2 * step.Rows.Count > rows;
-                if (!repaysRoundTrips || !await TryCopyAsync(step, pending, cancellation))
-                    await AddAsync(step, pending, cancellation);
-            }
-
-            // The writes have locked the tables, so their columns stay as they are found here.
-            pending.AddRange(TablesOf(steps).Select(VersionCheckOf));
-            pending.AddRange(IsInTransaction ? [] : ["COMMIT"]);
-            await pending.SendAsync(cancellation);
-            return true;
-        }
-        catch (PostgresException e)
-            when (e.SqlState == PostgresErrorCodes.DivisionByZero && fence is not null && e.BatchCommand == fence)
-        {
-            await RollBackAsync();
-            return false;
-        }
-        catch (Exception e) when (e is not OperationCanceledException && !IsInTransaction)
-        {
-            await RollBackAsync();
-            var refusal = e is PostgresException error && KindOf(error) == FailureKind.Poison ? error : null;
-            if (refusal is not null)
-                await ReopenIfClosedAsync(cancellation);
-            if (refusal is { ColumnName: null }
-                && steps is [{ Rows: [var row] }, ..]
-                && steps.All(step => step.Rows is [var only] && ReferenceEquals(only.Record, row.Record))
-                && await RefusalOfCastAsync(steps[^1].Rows[0], cancellation) is { } ofField)
-                throw ofField;
-            throw;
-        }
-    }
-
     /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
     /// <param name="table">An expression for its OID.</param>
     private static string VersionQueryOf(string table) => $"""
@@ -287,12 +247,6 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
           ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {table} AND indisunique ORDER BY 1)))
         FROM pg_attribute WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped
         """;
-
-    /// <summary>Text is sent from the record's own bytes, without a copy.</summary>
-    private static NpgsqlParameter ParameterOf(Row row, int column) =>
-        row.PlainAt(column) is { Kind: DataKind.String } text && !text.Utf8.Span.Contains((byte)0)
-            ? new NpgsqlParameter<ReadOnlyMemory<byte>> { TypedValue = text.Utf8, NpgsqlDbType = NpgsqlDbType.Text }
-            : new NpgsqlParameter<string?> { TypedValue = row.TextAt(column), NpgsqlDbType = NpgsqlDbType.Text };
 
     private string OidOf(TableName name) => $"to_regclass({Dialect.Literal(Dialect.Quote(name))})";
 
@@ -312,6 +266,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             IsComputed = row[7] == "t",
             IsIdentity = row[8] == "t",
             ComparesLoosely = row[10] == "t",
+            OwnType = row[11],
         };
     }
 
@@ -328,92 +283,5 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             await RollBackAsync();
             return false;
         }
-    }
-
-    private string VersionCheckOf(Table table) => _hasVersionCheck
-        ? $"EXECUTE {VersionCheck} ({OidOf(table.Name)}, '{table.Version}')"
-        : PendingStatements.Requiring($"({VersionQuery(table.Name)}) = '{table.Version}'");
-
-    /// <summary>A pooler gives its clients process ids of its own.</summary>
-    private async Task PrepareUnlessPooledAsync(CancellationToken cancellation)
-    {
-        _hasVersionCheck = await RunAsync("SELECT pg_backend_pid()", cancellation) is [[var id]]
-            && id == $"{Connection.ProcessID}";
-        if (_hasVersionCheck)
-            await RunAsync($"PREPARE {VersionCheck} (regclass, text) AS "
-                + PendingStatements.Requiring($"({VersionQueryOf("$1")}) = $2"), cancellation);
-    }
-
-    private async Task AddAsync(Step step, PendingStatements pending, CancellationToken cancellation)
-    {
-        var countsRows = step.Operation == Operation.DeleteOnce;
-        pending.AddRange(countsRows ? [TextSettings.ForPrinting, "SET LOCAL jit = off"] : []);
-        var isLarge = step.Rows is [{ Record.Raw.OwnLength: > Row.LargeBytes }];
-        var command = pending.Add(_dialect.Statement(step, takesArrays: !isLarge));
-        for (var column = 0; column < step.Columns.Count; column++)
-        {
-            if (isLarge)
-            {
-                command.Parameters.Add(ParameterOf(step.Rows[0], column));
-                continue;
-            }
-            var texts = new string?[step.Rows.Count];
-            for (var i = 0; i < texts.Length; i++)
-                texts[i] = step.Rows[i].TextAt(column);
-            command.Parameters.Add(new NpgsqlParameter<string?[]> { TypedValue = texts });
-        }
-        if (!countsRows)
-            return;
-        await pending.SendAsync(cancellation);
-        step.RequireFound(command.RecordsAffected);
-    }
-
-    /// <summary>Upserts of new rows, as a snapshot's, are tried as COPY too, which is three times as fast.</summary>
-    private async Task<bool> TryCopyAsync(Step step, PendingStatements pending, CancellationToken cancellation)
-    {
-        var isAttempt = step.Operation != Operation.Insert;
-        if (!step.Table.TakesCopy || (isAttempt && !_newRows.ShouldTry(step)))
-            return false;
-        pending.AddRange(isAttempt ? ["SAVEPOINT copy"] : []);
-        await pending.SendAsync(cancellation);
-        try
-        {
-            await CopyRows.SendAsync(Connection, Dialect, step, cancellation);
-            return true;
-        }
-        catch (PostgresException e) when (isAttempt && e.SqlState == PostgresErrorCodes.UniqueViolation)
-        {
-            await RunAsync("ROLLBACK TO copy", cancellation);
-            _newRows.MetExistingKey();
-            return false;
-        }
-    }
-
-    /// <summary>Npgsql closes the connection at an internal error, with which some types refuse their input.</summary>
-    private async Task ReopenIfClosedAsync(CancellationToken cancellation)
-    {
-        if (Connection.State == System.Data.ConnectionState.Open)
-            return;
-        _hasVersionCheck = false;
-        await Connection.OpenAsync(cancellation);
-    }
-
-    /// <summary>The error of a cast does not name its column, so each value of the row is cast alone.</summary>
-    private async Task<SinkRecordException?> RefusalOfCastAsync(Row row, CancellationToken cancellation)
-    {
-        foreach (var (index, column) in row.Layout.Columns.Index())
-        {
-            try
-            {
-                await RunAsync($"SELECT {row.ConstantAt(index, Dialect)}::{column.Declared}", cancellation);
-            }
-            catch (PostgresException e) when (KindOf(e) == FailureKind.Poison)
-            {
-                await ReopenIfClosedAsync(cancellation);
-                return row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})",
-                    Settings.IsPipeline && IsAboutType(e) ? e : null);
-            }
-        }
-        return null;
     }
 }

@@ -78,7 +78,8 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
     public override string SameKey(Column column, string stored, string given) => $"{stored} = {given}"
         + (column.ComparesLoosely ? $" AND {stored}::text COLLATE \"C\" = {given}::text" : "");
 
-    /// <summary>The statement for a step whose columns are the parameters, each an array of text.</summary>
+    /// <summary>The statement for a step whose columns are the parameters, each an array of text or its literal.
+    /// </summary>
     /// <param name="takesArrays">False if each parameter is the text of the only row.</param>
     public string Statement(Step step, bool takesArrays)
     {
@@ -89,8 +90,8 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         // A cast to a type with a length would cut the value, whereas the assignment refuses it.
         string Given(int i) => $"s.c{i}::{columns[i].Type}";
         string Name(int i) => Quote(columns[i].Name);
-        var rows = (takesArrays ? "unnest(" : "(SELECT ") + $"{string.Join(", ", indexes.Select(i => $"${i + 1}"))}) "
-            + $"AS s({string.Join(", ", indexes.Select(i => $"c{i}"))})";
+        var parameters = indexes.Select(i => takesArrays ? $"unnest(${i + 1}::text[])" : $"${i + 1}");
+        var rows = $"(SELECT {string.Join(", ", parameters)}) AS s({string.Join(", ", indexes.Select(i => $"c{i}"))})";
         var matches = string.Join(" AND ", step.Keys.Select(i => SameKey(columns[i], $"t.{Name(i)}", Given(i))));
         var insert = $"INSERT INTO {table} ({Quote(columns)}) OVERRIDING SYSTEM VALUE "
             + $"SELECT {string.Join(", ", indexes.Select(Given))} FROM {rows}";

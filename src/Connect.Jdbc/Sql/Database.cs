@@ -18,7 +18,13 @@ namespace Millrace.Connect.Jdbc.Sql;
 internal sealed record OffsetUpdate(string Table, string Assignment, string Condition, int Rows)
 {
     public string Sql => $"UPDATE {Table} SET {Assignment} WHERE {Condition}";
+
+    /// <summary>The same in a form that PostgreSQL can prepare; null if there is none.</summary>
+    public ParameterizedSql? Parameterized { get; init; }
 }
+
+/// <param name="Values">The texts of $1 and the following parameters.</param>
+internal sealed record ParameterizedSql(string Sql, string?[] Values);
 
 /// <summary>The statements for one savepoint.</summary>
 internal sealed record Savepoint(string Set, string Undo, string Release);
@@ -251,11 +257,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <exception cref="SinkRecordException">A row is refused, or a table is no longer as the steps know it.
     /// </exception>
     public Task CommitAsync(IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation) =>
-        GuardAsync(async () => await InSavepointAsync(() => TransactAsync(steps, offsets, cancellation), cancellation)
-            ? 0
-            : throw new SinkUnavailableException(settings.IsPipeline
-                ? $"the pipeline's position in {Place} has changed: another session writes, or commits were lost"
-                : $"another task has taken over the partitions in {Place}"), steps);
+        CommitAsync(() => TransactAsync(steps, offsets, cancellation), steps, cancellation);
 
     /// <summary>
     /// Ends the sessions of earlier owners, whose locks would block this one for as long as their process is frozen.
@@ -293,6 +295,14 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         Task.FromResult<List<string>>([]);
 
     public abstract ValueTask DisposeAsync();
+
+    /// <param name="transact">As <see cref="TransactAsync"/>.</param>
+    /// <param name="steps">Name the table and the field of a refusal.</param>
+    protected Task CommitAsync(Func<Task<bool>> transact, IReadOnlyList<Step> steps, CancellationToken cancellation) =>
+        GuardAsync(async () => await InSavepointAsync(transact, cancellation) ? 0
+            : throw new SinkUnavailableException(settings.IsPipeline
+                ? $"the pipeline's position in {Place} has changed: another session writes, or commits were lost"
+                : $"another task has taken over the partitions in {Place}"), steps);
 
     /// <summary>Makes a statement recognizable as the <see cref="Owner"/>'s while it runs.</summary>
     protected virtual string Labeled(string sql) => sql;

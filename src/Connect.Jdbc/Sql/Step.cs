@@ -79,9 +79,14 @@ internal sealed class Layout(Table table, RecordField[] fields, Column[] columns
             if (fields[i].Read(record).IsUnchanged)
                 (missing ??= []).Add(i);
         }
-        return missing is null ? this : new Layout(table, Without(fields, missing), Without(columns, missing), text);
+        return missing is null ? this : Without(missing);
+    }
 
-        static T[] Without<T>(T[] items, List<int> indexes) => [.. items.Where((_, i) => !indexes.Contains(i))];
+    public Layout Without(List<int> indexes)
+    {
+        return new Layout(table, Others(fields), Others(columns), text);
+
+        T[] Others<T>(T[] items) => [.. items.Where((_, i) => !indexes.Contains(i))];
     }
 }
 

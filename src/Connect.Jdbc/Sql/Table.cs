@@ -41,5 +41,7 @@ internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
     /// <summary>Whether a pipeline's statements must leave out the tables that inherit from it.</summary>
     public bool HasChildren { get; init; }
 
+    public bool IsPartitioned { get; init; }
+
     public bool IsUniqueKey(IEnumerable<string> columns) => UniqueKeys.Any(key => key.ToHashSet().SetEquals(columns));
 }

@@ -20,6 +20,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public bool ComparesRows => true;
 
+    public bool RollsBack => true;
+
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
         Func<Database> create, ISink sink, TargetContext context, CancellationToken cancellation)
@@ -62,8 +64,6 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
         sessions.GetAsync(_rehearsal.TryBeginAsync, cancellation);
-
-    public void Prepare(IReadOnlyList<JournalEntry> entries) => target.Prepare(entries);
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
@@ -110,6 +110,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     {
         try
         {
+            target.Folding.MayRepeatChanges = _objects.IsCopying;
             await sessions.RunAsync(write, cancellation);
         }
         catch (TableRefusedException refused) when (PostgresDatabase.IsAboutType(refused))

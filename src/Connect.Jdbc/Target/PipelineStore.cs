@@ -57,11 +57,16 @@ internal sealed class PipelineStore(Database database)
     /// <summary>The statement with which a transaction of this session passes its fence.</summary>
     /// <param name="commits">How many have passed it before.</param>
     /// <param name="text">The fence's new text; null keeps it.</param>
-    public OffsetUpdate Advance(string item, int part, long commits, string? text = null) => new(
-        Name,
-        $"commits = {commits + 1}" + (text is null ? "" : $", content = {Dialect.Literal(text)}"),
-        $"{Is(item)} AND part = {part} AND task_session = {Dialect.Literal(database.Owner)} AND commits = {commits}",
-        Rows: 1);
+    public OffsetUpdate Advance(string item, int part, long commits, string? text = null)
+    {
+        var (name, own) = (Name, $"{Is(item)} AND part = {part} AND task_session = {Dialect.Literal(database.Owner)}");
+        var assignment = $"commits = {commits + 1}" + (text is null ? "" : $", content = {Dialect.Literal(text)}");
+        return new OffsetUpdate(name, assignment, $"{own} AND commits = {commits}", Rows: 1)
+        {
+            Parameterized = new($"UPDATE {name} SET commits = commits + 1, content = coalesce($2, content) "
+                + $"WHERE {own} AND commits = $1::bigint", [$"{commits}", text]),
+        };
+    }
 
     /// <summary>How many transactions have passed the fences of the copy.</summary>
     public async Task<long> CopiedCommitsAsync(CancellationToken cancellation) =>

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
-using Millrace.Client;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Writing;
@@ -31,8 +31,9 @@ internal sealed class TargetWriter
     private readonly StreamedTables _streamed;
     private readonly Migrator? _migrator;
 
-    /// <summary>Null for a source without definitions, whose conversion depends on the earlier records.</summary>
-    private readonly SinkPipeline? _ahead;
+    /// <summary>The changes of rows that are not written yet.</summary>
+    private readonly List<ChangeEntry> _changes = [];
+
     private StoredPosition _stored = new(Position: null);
     private long _commits;
 
@@ -52,7 +53,7 @@ internal sealed class TargetWriter
         };
         _writer = new BatchWriter(database, _tables, [], context.Log);
         _rows = new RowWriter(database, NewPipeline(), _writer, new Refusals(database, isCopying: false));
-        _ahead = database.Settings.FollowsMigrations ? NewPipeline() : null;
+        Folding = new FoldingWriter(database, _tables, _rows, context);
         _streamed = NewSchema().ForStream();
         _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
             database, new StoredTexts(database, StoredTexts.Marks), context.Log, context.Found, _streamed);
@@ -65,6 +66,8 @@ internal sealed class TargetWriter
     public PipelineStore Store { get; }
 
     public TableClaims Claims { get; }
+
+    public FoldingWriter Folding { get; }
 
     public JournalPosition? Durable => _stored.Position;
 
@@ -103,6 +106,8 @@ internal sealed class TargetWriter
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
+        if (Database is PostgresDatabase postgres)
+            await postgres.KeepSettingsAsync(cancellation);
         await Store.ClaimAsync(cancellation);
         await Stage.DropAllAsync(Database, cancellation);
         await _watched.LoadAsync(cancellation);
@@ -112,20 +117,10 @@ internal sealed class TargetWriter
         return Durable is { } position ? new(position, await Store.ReadAsync(State, cancellation)) : null;
     }
 
-    /// <summary>Converts rows for <see cref="RowWriter.Convert"/>. A large one would double the memory.</summary>
-    public void Prepare(IReadOnlyList<JournalEntry> entries)
-    {
-        for (var i = 0; _ahead is not null && i < entries.Count; i++)
-        {
-            if (entries[i] is ChangeEntry { Table: not null, Migration: null, Record.OwnLength: <= Row.LargeBytes } row)
-                row.Prepared = _ahead.Convert(new TopicPartition(row.Topic, 0), row.Record).Record;
-        }
-    }
-
     public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
         await AddAsync(changes, cancellation);
-        await _rows.FlushAsync(cancellation);
+        await FlushAsync(cancellation);
     }
 
     public async Task CommitAsync(
@@ -134,7 +129,7 @@ internal sealed class TargetWriter
         await AddAsync(changes, cancellation);
         if (state is not null || _watched.HasRenewed)
         {
-            await _rows.FlushAsync(cancellation); // The rows may need DDL, which MySQL runs only between transactions.
+            await FlushAsync(cancellation); // The rows may need DDL, which MySQL runs only between transactions.
             await _watched.SaveAsync(cancellation);
         }
         if (state is not null)
@@ -174,7 +169,11 @@ internal sealed class TargetWriter
     }
 
     /// <summary>Called after DDL of a copy.</summary>
-    public void ForgetCatalog() => _writer.Forget();
+    public void ForgetCatalog()
+    {
+        _writer.Forget();
+        Folding.Forget();
+    }
 
     /// <summary>
     /// Called in the transaction of a copy's switch. That ends after every change that an earlier session has begun,
@@ -191,23 +190,41 @@ internal sealed class TargetWriter
 
     private async Task CommitAsync(StoredPosition next, CancellationToken cancellation)
     {
-        await _rows.CommitAsync(Store.Advance(PipelineStore.Position, 0, _commits, next.ToJson()), cancellation);
+        await WriteRowsAsync(Store.Advance(PipelineStore.Position, 0, _commits, next.ToJson()), cancellation);
         _stored = next;
         _commits++;
+        Folding.Missing.Report();
     }
 
-    private async Task AddAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    private Task FlushAsync(CancellationToken cancellation) => WriteRowsAsync(fence: null, cancellation);
+
+    /// <param name="fence">Null leaves the transaction open.</param>
+    private async Task WriteRowsAsync(OffsetUpdate? fence, CancellationToken cancellation)
+    {
+        var folded = await Folding.FoldAsync(_changes, cancellation);
+        var names = folded.Select(table => table.Source.FullName).ToHashSet();
+        var others = _changes.FindAll(change => !names.Contains(change.Table!.FullName));
+        var isWholeTransaction = fence is not null && others.Count == 0 && !Database.IsInTransaction;
+        if (folded.Count > 0 && !isWholeTransaction && !Database.IsInTransaction)
+            await Database.BeginAsync(cancellation);
+
+        var isFolded = (folded.Count > 0 || isWholeTransaction)
+            && await Folding.TryWriteAsync(folded, isWholeTransaction ? fence : null, cancellation);
+        List<ChangeEntry> rest = isFolded ? others : [.. _changes];
+        _changes.Clear();
+        if (isFolded && isWholeTransaction)
+            return;
+        foreach (var table in isFolded ? folded : [])
+            _writer.NoteWritten(table.Table.Whole.Table.Name);
+        await AddRecordsAsync(rest, cancellation);
+        await (fence is null ? _rows.FlushAsync(cancellation) : _rows.CommitAsync(fence, cancellation));
+    }
+
+    private async Task AddRecordsAsync(List<ChangeEntry> changes, CancellationToken cancellation)
     {
         foreach (var change in changes)
         {
-            if (change.Table is not { } table || change.Record.Offset <= _stored.AppliedThrough)
-                continue;
-            await Claims.AdmitAsync(table, cancellation);
-            if (change.Migration is { } migration)
-            {
-                await MigrateAsync(table, change, Database.Settings.Casts.Apply(migration), cancellation);
-                continue;
-            }
+            var table = change.Table!;
             if (_rows.Convert(table, change) is not { } record)
                 continue;
             if (record.Kind == ChangeKind.Truncate
@@ -216,7 +233,23 @@ internal sealed class TargetWriter
             if (!_rows.HasRoomFor(record))
                 await _rows.FlushAsync(cancellation);
             _rows.Add(table, record);
-            _lastOffset = change.Record.Offset;
+        }
+    }
+
+    private async Task AddAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        foreach (var change in changes)
+        {
+            if (change.Table is not { } table || change.Offset <= _stored.AppliedThrough)
+                continue;
+            await Claims.AdmitAsync(table, cancellation);
+            if (change.Migration is { } migration)
+            {
+                await MigrateAsync(table, change, Database.Settings.Casts.Apply(migration), cancellation);
+                continue;
+            }
+            _changes.Add(change);
+            _lastOffset = change.Offset;
         }
     }
 
@@ -229,7 +262,7 @@ internal sealed class TargetWriter
             return;
         if (Database.Settings.TakesKeyless && !Database.Settings.SkippedMigrations.Contains(record.Id))
             migration = CopiedMigrations.Streamed(migration, Database.Dialect.Product);
-        await _rows.FlushAsync(cancellation);
+        await FlushAsync(cancellation);
         var name = NameOf(table);
         if (!Database.HasTransactionalDdl)
             await PrepareImplicitCommitAsync(name, migration, cancellation);

@@ -42,6 +42,9 @@ internal sealed record Column(ColumnDefinition Definition, string Type, DataType
     /// <summary>Texts that differ, as in case or in trailing spaces, can be equal in this column.</summary>
     public bool ComparesLoosely { get; init; }
 
+    /// <summary>PostgreSQL: the base type with its modifier, as a journal names the type of a source's text.</summary>
+    public string? OwnType { get; init; }
+
     public string? Collation => Definition.Collation;
 
     /// <summary>Set for a writer in a pipeline between two products.</summary>

@@ -31,6 +31,9 @@ internal sealed class BatchWriter(
     /// <summary>Whether the open transaction has written a table.</summary>
     public bool HasWritten(TableName table) => _written.Contains(table);
 
+    /// <summary>Notes that another writer has written a table in the open transaction.</summary>
+    public void NoteWritten(TableName table) => _written.Add(table);
+
     /// <summary>Applies all records and the offsets, or nothing. A truncate must be alone.</summary>
     /// <param name="isPartial">Whether the transaction stays open.</param>
     /// <exception cref="SinkRecordException">A record is refused.</exception>

@@ -1,0 +1,196 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using Millrace.Connect.Jdbc.Folding;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Schemas.Serdes;
+using Npgsql;
+using NpgsqlTypes;
+
+namespace Millrace.Connect.Jdbc.Postgres;
+
+/// <summary>
+/// Writes net changes as deletes, updates, inserts and COPY. Values stay the UTF-8 that the journal has. A few rows get
+/// a statement each, and more get one statement over arrays. Owned by one session.
+/// </summary>
+internal sealed class NetStatements(PostgresDialect dialect)
+{
+    /// <summary>So many rows repay the planning of a join.</summary>
+    private const int MinJoinedRows = 8;
+
+    private const int MaxCachedStatements = 5000;
+    private const int MaxKeptBytes = 16 << 20;
+
+    private static readonly SearchValues<byte> EscapedInArray = SearchValues.Create("\"\\"u8);
+
+    private readonly Dictionary<(Layout, Operation, bool TakesArrays), string> _statements = [];
+    private readonly List<ReadOnlyMemory<byte>> _texts = [];
+    private readonly List<(FoldedChanges Table, NpgsqlBatchCommand Command, int Rows)> _deletes = [];
+    private readonly HashSet<NpgsqlBatchCommand> _updates = [];
+
+    /// <summary>The arrays of the statements that are not sent yet.</summary>
+    private WireOutput _arrays = new();
+
+    /// <summary>Whether a statement has failed because its table lacks a row.</summary>
+    public bool HasMissed(PostgresException error) => error is
+    { SqlState: PostgresErrorCodes.DivisionByZero, BatchCommand: { } command } && _updates.Contains(command);
+
+    /// <summary>Adds the statements of all tables, and sends them only before a COPY.</summary>
+    /// <exception cref="SinkRecordException">A row needs the general writer.</exception>
+    public async Task AddAsync(
+        IReadOnlyList<FoldedChanges> tables, PendingStatements pending, CancellationToken cancellation)
+    {
+        _deletes.Clear();
+        _updates.Clear();
+        _arrays = _arrays.Length > MaxKeptBytes ? new() : _arrays;
+        _arrays.Length = 0;
+        foreach (var table in tables)
+        {
+            AddDeletes(table, table.Net.PassingDeletes, pending);
+            AddDeletes(table, table.Net.Deletes, pending);
+            AddUpdates(table, pending);
+            if (table.Net.Inserts.Count < NewRows.MinRows)
+                Add(Operation.Insert, table.Table.Whole, TextsOfInserts(table), pending);
+        }
+        foreach (var table in tables.Where(table => table.Net.Inserts.Count >= NewRows.MinRows))
+        {
+            await pending.SendAsync(cancellation);
+            var texts = TextsOfInserts(table);
+            await CopyRows.SendAsync(pending.Connection, dialect, table.Table.Whole, texts, cancellation);
+        }
+        _texts.Clear();
+    }
+
+    /// <summary>Called when the statements have run.</summary>
+    public void CountMissedDeletes()
+    {
+        foreach (var (table, command, rows) in _deletes)
+            table.Missing += rows - command.RecordsAffected;
+        _deletes.Clear();
+        _updates.Clear();
+    }
+
+    private static NpgsqlParameter ParameterOf(ReadOnlyMemory<byte> text) => text.Equals(default(ReadOnlyMemory<byte>))
+        ? new NpgsqlParameter<string?> { NpgsqlDbType = NpgsqlDbType.Text }
+        : new NpgsqlParameter<ReadOnlyMemory<byte>> { TypedValue = text, NpgsqlDbType = NpgsqlDbType.Text };
+
+    private List<ReadOnlyMemory<byte>> TextsOfInserts(FoldedChanges table)
+    {
+        _texts.Clear();
+        foreach (var row in table.Net.Inserts)
+        {
+            if (table.Table.AddTexts(row, _texts) != table.Table.Whole)
+                throw new SinkRecordException("a new row lacks a value");
+        }
+        return _texts;
+    }
+
+    private void AddDeletes(FoldedChanges table, List<ChangeEntry> deletes, PendingStatements pending)
+    {
+        _texts.Clear();
+        foreach (var change in deletes)
+            table.Table.AddKeyTexts(change, _texts);
+        var isCounted = deletes == table.Net.Deletes;
+        Add(Operation.Delete, table.Table.Key, _texts, pending,
+            isCounted ? (command, rows) => _deletes.Add((table, command, rows)) : null);
+    }
+
+    private void AddUpdates(FoldedChanges table, PendingStatements pending)
+    {
+        var whole = table.Table.Whole;
+        Dictionary<Layout, List<ReadOnlyMemory<byte>>>? partial = null;
+        _texts.Clear();
+        foreach (var row in table.Net.Updates)
+        {
+            var start = _texts.Count;
+            if (table.Table.AddTexts(row, _texts) is var layout && layout == whole)
+                continue;
+            ref var alike = ref CollectionsMarshal.GetValueRefOrAddDefault(partial ??= [], layout, out _);
+            (alike ??= []).AddRange(CollectionsMarshal.AsSpan(_texts)[start..]);
+            _texts.RemoveRange(start, _texts.Count - start);
+        }
+
+        // An update locks and opens every partition, and an upsert only those of its rows.
+        Add(whole.Table.IsPartitioned ? Operation.Upsert : Operation.Update, whole, _texts, pending, Watch);
+        foreach (var (layout, texts) in partial ?? [])
+            Add(Operation.Update, layout, texts, pending, Watch);
+
+        void Watch(NpgsqlBatchCommand command, int rows) => _updates.Add(command);
+    }
+
+    /// <param name="texts">Row after row.</param>
+    /// <param name="added">Receives each statement with its number of rows.</param>
+    private void Add(Operation operation, Layout layout, List<ReadOnlyMemory<byte>> texts, PendingStatements pending,
+        Action<NpgsqlBatchCommand, int>? added = null)
+    {
+        if (texts.Count == 0)
+            return;
+        var columns = layout.Columns.Length;
+        var rows = texts.Count / columns;
+        var isJoin = operation is Operation.Update or Operation.Delete;
+        var takesArrays = rows >= (isJoin && pending.IsPrepared ? MinJoinedRows : 2);
+
+        // A plan that was made for a small table would join all of its rows, however large it has become.
+        pending.PlanEachTime(isJoin && takesArrays);
+        var sql = StatementOf(operation, layout, takesArrays);
+        for (var first = 0; first < (takesArrays ? 1 : rows); first++)
+        {
+            var command = pending.Add(sql);
+            for (var column = 0; column < columns; column++)
+            {
+                command.Parameters.Add(
+                    ParameterOf(takesArrays ? ArrayOf(texts, column, columns) : texts[(first * columns) + column]));
+            }
+            if (operation == Operation.Update && takesArrays)
+                command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = rows });
+            added?.Invoke(command, takesArrays ? rows : 1);
+        }
+    }
+
+    /// <summary>The COMMIT is already on its way, so an update that misses a row must be an error.</summary>
+    private string StatementOf(Operation operation, Layout layout, bool takesArrays)
+    {
+        if (_statements.TryGetValue((layout, operation, takesArrays), out var known))
+            return known;
+        if (_statements.Count >= MaxCachedStatements)
+            _statements.Clear();
+
+        var step = new Step(operation, layout, []);
+        if (operation == Operation.Update && !step.Assigned.Any())
+            throw new SinkRecordException("an update has no value to write");
+        var sql = dialect.Statement(step, takesArrays);
+        var rows = takesArrays ? $"${layout.Columns.Length + 1}" : "1";
+        return _statements[(layout, operation, takesArrays)] = operation != Operation.Update ? sql
+            : $"WITH done AS ({sql} RETURNING 1) {PendingStatements.Requiring($"count(*) = {rows}")} FROM done";
+    }
+
+    /// <summary>The literal of a text[] with one column's values.</summary>
+    private ReadOnlyMemory<byte> ArrayOf(List<ReadOnlyMemory<byte>> texts, int column, int columns)
+    {
+        var start = _arrays.Length;
+        for (var at = column; at < texts.Count; at += columns)
+        {
+            _arrays.Byte(at == column ? (byte)'{' : (byte)',');
+            if (texts[at].Equals(default(ReadOnlyMemory<byte>)))
+                _arrays.Raw("NULL"u8);
+            else
+                Quote(texts[at].Span);
+        }
+        _arrays.Byte((byte)'}');
+        return _arrays.Written[start..];
+    }
+
+    private void Quote(ReadOnlySpan<byte> text)
+    {
+        _arrays.Byte((byte)'"');
+        while (text.IndexOfAny(EscapedInArray) is >= 0 and var at)
+        {
+            _arrays.Raw(text[..at]);
+            _arrays.Raw([(byte)'\\', text[at]]);
+            text = text[(at + 1)..];
+        }
+        _arrays.Raw(text);
+        _arrays.Byte((byte)'"');
+    }
+}

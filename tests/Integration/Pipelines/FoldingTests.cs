@@ -1,0 +1,117 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Millrace.Integration.Migrations;
+using Millrace.Integration.MySql.Binlog;
+using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>A target gets each key's net change. The source has applied the same changes row by row.</summary>
+[Collection(nameof(BinlogServers))]
+public sealed partial class FoldingTests(PipelineServers servers, BinlogServers binlogs)
+    : IClassFixture<PipelineServers>
+{
+    private const string Postgres = "postgresql";
+    private const string Missing = "found no row in the target";
+
+    private static readonly int Seed =
+        int.Parse(Environment.GetEnvironmentVariable("MILLRACE_SEED") ?? "1", CultureInfo.InvariantCulture);
+
+    private static readonly int Rounds = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full" ? 1000 : 50;
+
+    private readonly string _name = "t" + Guid.NewGuid().ToString("N")[..8];
+
+    [Fact]
+    public async Task FoldedBatchesLeaveTheSourcesRows()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres);
+        await FollowRandomChangesAsync(pipeline);
+    }
+
+    [Fact]
+    public async Task TheyDoSoBehindAPooler()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres);
+        var port = FreePort.Next();
+        await using var pooler = await PgBouncer.StartAsync(new Uri(pipeline.TargetUrl), port, resets: true);
+        pipeline.TargetUrl = $"postgresql://postgres@127.0.0.1:{port}/pooled";
+        await FollowRandomChangesAsync(pipeline);
+    }
+
+    [Theory]
+    [InlineData("mysql", "mysql")]
+    [InlineData("mariadb", Postgres)]
+    [InlineData(Postgres, "mariadb")]
+    public async Task TheyDoSoBetweenOtherProducts(string from, string to)
+    {
+        await using var pipeline = await NewAsync(from, to);
+        await FollowRandomChangesAsync(pipeline);
+    }
+
+    [Theory]
+    [InlineData(Postgres)]
+    [InlineData("mysql")]
+    public async Task ChangesThatFindNoRowAreCountedAndThePrintedCommandRepairsTheTable(string product)
+    {
+        await using var pipeline = await NewAsync(Postgres, product);
+        await pipeline.Source.RunAsync(
+            "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT id, 0 FROM generate_series(1, 40) id");
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.Target.RunAsync("DELETE FROM t WHERE id IN (1, 2, 21, 22, 23, 40)");
+
+        await pipeline.Source.RunAsync(
+            "DELETE FROM t WHERE id <= 10; INSERT INTO t VALUES (0); DELETE FROM t WHERE id = 0");
+        await pipeline.UntilStatusAsync("2 of the updates and deletes of public.t");
+        await pipeline.Source.RunAsync("UPDATE t SET n = 1 WHERE id <= 30");
+        await pipeline.UntilStatusAsync("5 of the updates and deletes of public.t");
+
+        Assert.Equal(["20"], await pipeline.Target.LinesAsync("SELECT count(*) FROM t WHERE n = 1"));
+        var status = await pipeline.CommandAsync(0, "status");
+        Assert.Single(Regex.Matches(status, Missing));
+        var server = await servers.MillraceAsync();
+        await server.RunAsync(0, Command().Match(status).Groups[1].Value.Split(' '));
+        await pipeline.UntilEqualAsync(withDdl: false);
+        await pipeline.UntilAsync(
+            now => Task.FromResult(!now.Contains(Missing, StringComparison.Ordinal)), () => Missing);
+    }
+
+    private static async Task FollowRandomChangesAsync(TestPipeline pipeline)
+    {
+        var random = new Random(Seed);
+        var changes = new RandomChanges(random, pipeline.Source.IsPostgres);
+        await pipeline.Source.RunAsync(changes.Tables);
+        await pipeline.ReplicateAsync("--no-topics");
+        for (var round = 0; round < Rounds; round++)
+        {
+            List<string> transactions = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => changes.Transaction())];
+            await pipeline.Source.RunAsync(transactions);
+
+            var (expected, found) = (await ContentsAsync(pipeline.Source), new List<string>());
+            var status = await pipeline.UntilAsync(
+                async _ => expected.SequenceEqual(found = await ContentsAsync(pipeline.Target)),
+                () => $"seed {Seed}, round {round}: the target lacks {string.Join('\n', expected.Except(found))}\n"
+                    + $"and has {string.Join('\n', found.Except(expected))}");
+
+            // A copy would repair what a wrong batch has left.
+            Assert.DoesNotContain(Missing, status);
+            Assert.DoesNotContain("copied again", status);
+        }
+    }
+
+    private static async Task<List<string>> ContentsAsync(TestDatabase database) =>
+        await database.LinesAsync(string.Join("; ", RandomChanges.Contents));
+
+    [GeneratedRegex("run 'millrace (pipeline resync [^']+)'")]
+    private static partial Regex Command();
+
+    private async Task<TestPipeline> NewAsync(string from, string to)
+    {
+        var (source, target) = (await CreateAsync(from, _name), await CreateAsync(to, $"{_name}_copy"));
+        return new TestPipeline(await servers.MillraceAsync(), _name, source, target);
+
+        async Task<TestDatabase> CreateAsync(string product, string name) => await (product == Postgres
+            ? TestDatabase.CreateAsync(await servers.PostgresAsync(), name)
+            : TestDatabase.CreateAsync(await binlogs.GetAsync(product), name));
+    }
+}
