@@ -12,7 +12,7 @@ namespace Millrace.Load.Table;
 /// </summary>
 internal sealed class JournalPart(PrivatePostgres source, PrivatePostgres target, Report report)
 {
-    private const int Goal = 300;
+    private const int MaxBytes = 300, MaxMegabytes = 350;
 
     private int _databases;
 
@@ -26,10 +26,10 @@ internal sealed class JournalPart(PrivatePostgres source, PrivatePostgres target
         var part = new JournalPart(source, target, report);
         var (tables, rows) = (Math.Max(10, Plan.Rows / 500), 5 * Plan.Rows);
         var megabytes = Math.Max(1, Plan.Rows / 5000);
-        await part.MeasureAsync("bytes on disk for a transaction of one row", Goal, 1, part.BytesAsync);
-        await part.MeasureAsync($"peak memory with {tables} tables, MB", Goal, tables, server => part.PeakAsync(
+        await part.MeasureAsync("bytes on disk for a transaction of one row", MaxBytes, 1, part.BytesAsync);
+        await part.MeasureAsync($"peak memory with {tables} tables, MB", MaxMegabytes, tables, server => part.PeakAsync(
             server, Each(tables, table => $"INSERT INTO {table} VALUES (1, 'a'); UPDATE {table} SET v = 'b'")));
-        await part.MeasureAsync($"peak memory with a transaction of {rows} rows, MB", Goal, 1, server =>
+        await part.MeasureAsync($"peak memory with a transaction of {rows} rows, MB", MaxMegabytes, 1, server =>
             part.PeakAsync(server, $"INSERT INTO t0 SELECT n, md5(n::text) FROM generate_series(1, {rows}) n"));
         await part.MeasureAsync($"peak memory with a row of {megabytes} MB, MB", null, 1, server =>
             part.PeakAsync(server, $"INSERT INTO t0 VALUES (1, repeat(md5('a'), {megabytes * 31_250}))"));

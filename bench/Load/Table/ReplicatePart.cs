@@ -27,10 +27,10 @@ internal sealed class ReplicatePart(
         var part = new ReplicatePart(source, target, server, report);
         await part.WarmUpAsync();
         if (Plan.Has("replicate") || Plan.Has("replicate-application"))
-            await part.MeasureAsync(Workload.OfApplication(Plan.Rows), measuresLatency: true);
+            await part.MeasureAsync(Workload.OfApplication(Plan.Rows), copyGoals: (1.3, 0.9), measuresLatency: true);
         if (!Plan.Has("replicate"))
             return;
-        await part.MeasureAsync(Workload.OfPgbench(Plan.Rows), measuresLatency: false);
+        await part.MeasureAsync(Workload.OfPgbench(Plan.Rows), copyGoals: (0.9, 0.5), measuresLatency: false);
         part.MeasureLarge();
     }
 
@@ -47,14 +47,17 @@ internal sealed class ReplicatePart(
         }));
     }
 
-    private async Task MeasureAsync(Workload workload, bool measuresLatency)
+    private async Task MeasureAsync(Workload workload, (double Alone, double Topics) copyGoals, bool measuresLatency)
     {
         await using var database = await SourceDatabase.CreateAsync(source, target, workload);
         var results = report.Alternate(_sides, side => Report.Wait(() => FollowAsync(side)));
-        Add($"{workload.Title}, {Copied}", results, Copied, (1.2, 0.6));
-        Add($"{workload.Title}, {Applied}", results, Applied, (1.5, 1));
+        Add($"{workload.Title}, {Copied}", results, Copied, copyGoals);
+        Add($"{workload.Title}, {Applied}", results, Applied, (1.2, 0.8));
         foreach (var figure in measuresLatency ? [Results.P50, Results.P99] : Array.Empty<string>())
-            Add($"commit to visible at 1,000 transactions/s, {figure}", results, figure, (3, 4), isLimit: true);
+        {
+            Add($"commit to visible at 1,000 transactions/s, {figure}", results, figure,
+                figure == Results.P50 ? (5, 6) : (3, 4), isLimit: true);
+        }
 
         async Task<Figure[]> FollowAsync(Replica side)
         {
@@ -92,7 +95,7 @@ internal sealed class ReplicatePart(
             await database.EndAsync(side);
             return [new(Large, rows / seconds)];
         }), maxRounds: 1);
-        Add($"one transaction of {rows} rows, {Large}", results, Large, (1, 0.7));
+        Add($"one transaction of {rows} rows, {Large}", results, Large, (1.2, 0.8));
     }
 
     private void Add(

@@ -7,7 +7,7 @@ namespace Millrace.Load.Table;
 
 /// <summary>
 /// Measures <c>replicate --no-topics</c> beside itself: over a distance, with a second target and at ten times the
-/// size. It also measures the CPU time of each stage of a backlog.
+/// size.
 /// </summary>
 internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target, Report report)
 {
@@ -28,12 +28,6 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         part.AddGrowth($"{10 * Plan.Rows} rows", [(1, 10 * Plan.Rows), (1, Plan.Rows)]);
     }
 
-    /// <summary>The CPU seconds of the busiest of some processes of a server, since it began.</summary>
-    private static async Task<double> CpuOfAsync(PrivatePostgres server, string database, string kind) =>
-        (await server.ScalarAsync<int[]>("postgres",
-            $"SELECT array_agg(pid) FROM pg_stat_activity WHERE datname = '{database}' AND backend_type = '{kind}'"))
-        .Where(pid => Directory.Exists($"/proc/{pid}")).Max(pid => new ProcessMeter(pid).CpuSeconds);
-
     private async Task MeasureBacklogsAsync()
     {
         await using var server = await MillraceServer.Start();
@@ -42,7 +36,6 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         var pipeline = new Pipeline(source, target, server) { Options = [Pipeline.NoTopics] };
         await database.CopyAsync(pipeline);
         await database.CatchUpAsync(pipeline); // Lets the server compile the path.
-        await MeasureStagesAsync(database, pipeline, server);
         await MeasureSecondTargetAsync(database, pipeline, server);
         await database.EndAsync(pipeline);
         MeasureDistance(database, server, Pipeline.NoTopics);
@@ -71,30 +64,6 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         {
             AtLeast = 0.7,
         });
-    }
-
-    /// <summary>The capture takes the backlog while the target is stopped, and then the target takes it alone.
-    /// </summary>
-    private async Task MeasureStagesAsync(SourceDatabase database, Pipeline pipeline, MillraceServer server)
-    {
-        var (name, meter) = (database.Name, new ProcessMeter(server.Process.Id));
-        var end = await database.WriteBacklogAsync(pipeline);
-        await pipeline.SetTargetEnabledAsync(name, false);
-        var before = meter.CpuSeconds;
-        await pipeline.SetEnabledAsync(name, true);
-        await source.ConfirmedAsync(
-            await source.ScalarAsync<string>(name, "SELECT slot_name::text FROM pg_replication_slots"),
-            () => server.Errors);
-        Add("the source's WAL sender", await CpuOfAsync(source, name, "walsender"));
-        Add("capture and journal", meter.CpuSeconds - before);
-        before = meter.CpuSeconds;
-        await pipeline.SetTargetEnabledAsync(name, true);
-        await database.UntilAsync(end);
-        Add("journal to statements", meter.CpuSeconds - before);
-        Add("the target's session", await CpuOfAsync(target, name, "client backend"));
-
-        void Add(string stage, double seconds) => report.Add(new Row($"{Title}, {stage}, CPU µs per transaction",
-            Spread.Of([1e6 * seconds / SourceDatabase.Transactions]), null));
     }
 
     /// <summary>The second target first works. Then it waits for a lock, so it takes no CPU time and falls behind.

@@ -17,6 +17,9 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
 
     public static int Transactions => Math.Max(1000, Plan.Rows / 10);
 
+    /// <summary>The transactions of each backlog.</summary>
+    public int Backlog { get; set; } = Transactions;
+
     public static async Task<SourceDatabase> CreateAsync(
         PrivatePostgres source, PrivatePostgres target, Workload workload)
     {
@@ -32,6 +35,12 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
         await run();
         return Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
+
+    public static Task WriteTicksAsync(PrivatePostgres source, string name, int perSecond, int count) =>
+        ChildProcess.Run("INSERT INTO ticks DEFAULT VALUES", Path.Combine(PrivatePostgres.Binaries()!, "pgbench"),
+        [
+            "-n", "-M", "prepared", "-f", "-", "-R", $"{perSecond}", "-t", $"{count}", Replica.UrlOf(source.Port, name),
+        ]);
 
     /// <summary>Copies to a new database, and returns the seconds until that has its indexes.</summary>
     public async Task<double> CopyAsync(Replica side)
@@ -63,7 +72,7 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
         await UntilAsync(await TickAsync());
         await side.SetEnabledAsync(Name, false);
         await Replica.UntilAsync(source, Name, "NOT bool_or(active) FROM pg_replication_slots");
-        await Replica.RunAsync(source, Name, workload.Backlog(Transactions));
+        await Replica.RunAsync(source, Name, workload.Backlog(Backlog));
         await CheckpointAsync();
         return await TickAsync();
     }
@@ -85,9 +94,7 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
         var last = new NpgsqlParameter<long>();
         command.Parameters.Add(last);
         await command.PrepareAsync();
-        var writing = ChildProcess.Run(
-            "INSERT INTO ticks DEFAULT VALUES", Path.Combine(PrivatePostgres.Binaries()!, "pgbench"),
-            ["-n", "-M", "prepared", "-f", "-", "-R", "1000", "-t", $"{count}", Replica.UrlOf(source.Port, Name)]);
+        var writing = WriteTicksAsync(source, Name, perSecond: 1000, count);
         var delays = new List<double>();
         for (var began = Stopwatch.GetTimestamp(); delays.Count < count && !writing.IsFaulted; Thread.Sleep(1))
         {
