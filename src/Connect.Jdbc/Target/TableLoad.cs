@@ -12,12 +12,6 @@ namespace Millrace.Connect.Jdbc.Target;
 /// </summary>
 internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder order, Loaders loaders)
 {
-    /// <summary>Fewer rows do not repay a session of their own.</summary>
-    private const int MinRangeRows = 20_000;
-
-    /// <summary>Bounds what an interruption loses of a range that is one transaction.</summary>
-    private const int MaxRangeRows = 250_000;
-
     /// <summary>The conditions for the target's rows that the staged rows replace.</summary>
     private readonly ConcurrentQueue<string> _replaced = [];
     private Stage _stage = new();
@@ -69,12 +63,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
 
     private async Task LoadAllAsync(Destination destination, CancellationToken cancellation)
     {
-        var rows = table.Table.EstimatedRows;
-        var ranges = (int)Math.Max(rows / MaxRangeRows, Math.Min(rows / MinRangeRows, loaders.Count));
-
-        // Documents change their table's columns, which only one session at a time can decide.
-        var conditions = ranges < 2 || table.Row is null ? [null]
-            : await order.View.SplitAsync(table.Table, ranges, cancellation);
+        var conditions = await CopyRanges.OfAsync(order.View, table, loaders.Count, cancellation);
         await loaders.ForEachAsync(conditions, (condition, token) =>
             loaders.UseAsync(loader => loader.LoadAsync(order, destination, condition, token), token), cancellation);
     }

@@ -33,6 +33,8 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
 
     public ISourceOffset State => SchemaHistory.Of(_catalog, _definitions.Scope);
 
+    public bool HasAllReaders => _usable.Count == _sessions.Count;
+
     public void RequireMasks(JsonNode? known)
     {
         if (SchemaHistory.Parse(known) is { } history)

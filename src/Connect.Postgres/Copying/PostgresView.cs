@@ -15,7 +15,7 @@ using Millrace.Connect.Postgres.Tables;
 namespace Millrace.Connect.Postgres.Copying;
 
 /// <summary>The captured tables in one exported snapshot. Thread-safe once it is open.</summary>
-internal sealed class PostgresView : IRawCopyView
+internal sealed class PostgresView : IRawCopyView, IBlockView
 {
     private readonly SnapshotContext _context;
     private readonly string _id;
@@ -73,14 +73,26 @@ internal sealed class PostgresView : IRawCopyView
             : [.. PageRange.Cover(pages, (pages + ranges - 1) / ranges).Select(range => range.Condition)];
     }
 
-    public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+    public IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, CancellationToken cancellation) =>
+        ToEventsAsync(table, ReadBlocksAsync(table, condition, cancellation), cancellation);
+
+    /// <summary>A block has lines of COPY's text format, with a field for each column of the schema's rows.</summary>
+    public async IAsyncEnumerable<RowBlock> ReadBlocksAsync(
         ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var read = await ReadOfAsync(table, cancellation);
-        var events = EventsOf(table, read);
-        await foreach (var block in BlocksAsync(read, read.Columns, condition, cancellation))
+        await foreach (var lines in BlocksAsync(read, read.Columns, condition, cancellation))
+            yield return new RowBlock(read.Schema, lines, lines.Span.Count((byte)'\n'));
+    }
+
+    public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ToEventsAsync(
+        ViewTable table, IAsyncEnumerable<RowBlock> blocks, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var events = EventsOf(table, await ReadOfAsync(table, cancellation));
+        await foreach (var block in blocks.WithCancellation(cancellation))
         {
-            for (var lines = block; !lines.IsEmpty;)
+            for (var lines = block.Bytes; !lines.IsEmpty;)
             {
                 var end = lines.Span.IndexOf((byte)'\n');
                 CopyText.Parse(lines[..end], events.Row);
@@ -129,6 +141,16 @@ internal sealed class PostgresView : IRawCopyView
         var selected = string.Join(", ", columns.Select(TableRead.Column));
         await foreach (var block in BlocksAsync(read, selected, condition, cancellation))
             yield return block;
+    }
+
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ToLinesAsync(ViewTable table, IReadOnlyList<string> columns,
+        IAsyncEnumerable<RowBlock> blocks, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var read = await ReadOfAsync(table, cancellation);
+        Invariant.That(CanCopy(table) && columns.All(read.Requested.Contains));
+        var projection = new LineProjection([.. read.Schema.Row.Select(column => column.Name)], columns);
+        await foreach (var block in blocks.WithCancellation(cancellation))
+            yield return projection.Apply(block.Bytes);
     }
 
     public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)

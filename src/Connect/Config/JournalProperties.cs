@@ -36,6 +36,10 @@ internal static class JournalProperties
     public static readonly LongSetting CopyRate = new(All, "journal.copy.rows.per.second", 0,
         "How many rows each target's copy may read from the source in a second; 0 for no limit", ConfigRule.AtLeast(0));
 
+    public static readonly LongSetting CopySpoolBytes = new(All, "journal.copy.spool.max.bytes", 1L << 30,
+        "Disk space for the rows that the first copy of a target or of the topics has read ahead of the other. Beyond "
+        + "it, and with 0, each reads the source itself", ConfigRule.AtLeast(0));
+
     public static readonly StringSetting Repairs = new(All, "journal.repairs", "",
         "Set by a pipeline: the latest requests to copy tables again");
 

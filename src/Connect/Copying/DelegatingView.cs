@@ -8,7 +8,7 @@ internal abstract class DelegatingView(ICopyView inner) : IRawCopyView
 {
     public LogPosition Position => inner.Position;
 
-    public IReadOnlyList<ViewTable> Tables => inner.Tables;
+    public virtual IReadOnlyList<ViewTable> Tables => inner.Tables;
 
     public IReadOnlyList<string> Unfollowed => inner.Unfollowed;
 
@@ -28,19 +28,20 @@ internal abstract class DelegatingView(ICopyView inner) : IRawCopyView
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>
         ((IRawCopyView)inner).CopyAsync(table, columns, condition, cancellation);
 
-    public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
+    public virtual Task<bool> AgreesAsync(
+        string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
         inner.AgreesAsync(state, tables, cancellation);
 
-    public Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+    public virtual Task<IReadOnlyList<DescribedTable>> DescribeAsync(
         IReadOnlyList<ViewTable> tables, CancellationToken cancellation) => inner.DescribeAsync(tables, cancellation);
 
-    public Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation) =>
-        inner.SplitAsync(table, ranges, cancellation);
+    public virtual Task<IReadOnlyList<string?>> SplitAsync(
+        ViewTable table, int ranges, CancellationToken cancellation) => inner.SplitAsync(table, ranges, cancellation);
 
     public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
         inner.QueryAsync(settings, sql, cancellation);
 
-    public Task<LogPosition> EndAsync(CancellationToken cancellation) => inner.EndAsync(cancellation);
+    public virtual Task<LogPosition> EndAsync(CancellationToken cancellation) => inner.EndAsync(cancellation);
 
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    public virtual ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

@@ -61,8 +61,11 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             await confirm(token);
             return await OpenAsync(token);
         }, policy, Progress);
+        if (name == capture)
+            host.FirstCopies.AddTopics(capture, Progress);
         await Task.WhenAll(run.RunAsync(cancellation), KeepStoredAsync(cancellation))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        host.FirstCopies.RemoveTopics(capture, Progress);
         using var timeout = new CancellationTokenSource(LastStoreTimeout);
         await StoreAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _state?.Dispose();
@@ -125,6 +128,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         {
             Cutover = mark,
             Kept = kept,
+            Sharing = isPipeline ? host.FirstCopies.OfTarget(source, database)
+                : Sql is null ? host.FirstCopies.OfTopics(source, database, host.Connectors) : null,
             Mark = (found, token) => _state.MarkAsync(name, found, token),
             IsStillSafe = async token =>
                 isPipeline && await CutoverMark.IsStillSafeAsync(context.Notes, Progress.Summary.WrittenAtMs(), token),

@@ -21,6 +21,8 @@ public sealed class PipelineHost : IPipelineHost
     /// <summary>Receives each statement and repair with which a pipeline has changed its target.</summary>
     public Action<PipelineAction> Audit { get; init; } = _ => { };
 
+    internal FirstCopies FirstCopies { get; } = new();
+
     public bool IsPipeline(ConnectorConfig config) => new PipelineSettings(config.Given).Capture is not null;
 
     public IReadOnlyList<ConnectorOffset> OffsetsOf(ConnectorConfig config)

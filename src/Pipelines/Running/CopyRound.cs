@@ -31,9 +31,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     /// <summary>Returns why a later view is needed; null if the tables are copied.</summary>
     public async Task<string?> RunAsync(CancellationToken cancellation)
     {
-        var before = await _search.AwaitCaptureAsync(cancellation);
-        _progress.Await("the source to open a snapshot");
-        var view = _view = await _parts.Source.OpenViewAsync(cursor.Policy.Jobs, before.Source, cancellation);
+        var (view, before) = await OpenViewAsync(cancellation);
         if (await _search.FindAsync(view.Position, before, cancellation) is not { } at)
             return "the capture has not reached the source's present log";
         cursor.RequireSameEra(at);
@@ -81,6 +79,19 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         return CloseViewAsync();
     }
 
+    /// <summary>Also returns the journal's end before the view. Only copies of all tables can share a view.</summary>
+    private async Task<(ICopyView View, JournalPosition Before)> OpenViewAsync(CancellationToken cancellation)
+    {
+        var (before, jobs) = (await _search.AwaitCaptureAsync(cancellation), cursor.Policy.Jobs);
+        _progress.Await("the source to open a snapshot");
+        var shared = _parts.Sharing is { } sharing && cursor.State is { HasCopied: false, CopiesAll: not null }
+            ? await sharing.TryOpenAsync(before, jobs, NewPace(), _progress, cancellation) : null;
+        _view = shared ?? await _parts.Source.OpenViewAsync(jobs, before.Source, cancellation);
+        return (_view, shared?.Before ?? before);
+    }
+
+    private CopyPace NewPace() => new(cursor.Policy.CopyRate, _progress.Time, _progress);
+
     /// <summary>An open view holds back the source's vacuum and its migrations.</summary>
     private ValueTask CloseViewAsync() => Interlocked.Exchange(ref _view, null)?.DisposeAsync() ?? default;
 
@@ -121,7 +132,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             _progress.Forget(_ => true);
         _parts.Kept?.Report();
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
-        var pace = new CopyPace(cursor.Policy.CopyRate, _progress.Time, _progress);
+        var pace = NewPace();
         var described = await view.DescribeAsync(plan.Tables, cancellation);
         await kept.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));

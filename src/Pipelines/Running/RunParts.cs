@@ -3,6 +3,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Sharing;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Running;
@@ -60,6 +61,13 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
 
     /// <inheritdoc cref="TargetState.Lists"/>
     public TableLists? Lists { get; init; }
+
+    /// <summary>Null if the first copy always reads the source itself.</summary>
+    public ViewSharing? Sharing { get; init; }
+
+    /// <inheritdoc cref="ICopySource.ActivityAsync"/>
+    public Task<string?> SourceActivityAsync(CancellationToken cancellation) =>
+        Sharing?.ActivityAsync(cancellation) ?? Source.ActivityAsync(cancellation);
 
     public ValueTask DisposeAsync()
     {

@@ -48,7 +48,7 @@ internal sealed class Watchdog(RunProgress progress)
             var activity = progress.Step.Silence < ReportAfter || Watched is not { } parts ? null
                 : progress.Step.What == JournalSearch.Capture && parts.IsCaptureBusy() ? "it reads a large transaction"
                 : await AskAsync(parts.Target.ActivityAsync, cancellation)
-                    ?? Limited(await AskAsync(parts.Source.ActivityAsync, cancellation));
+                    ?? Limited(await AskAsync(parts.SourceActivityAsync, cancellation));
             var (what, silence) = progress.Step;
             var waiting = silence < ReportAfter ? null
                 : $"waiting for {what}" + (activity is null ? "" : $": {activity}");

@@ -34,7 +34,7 @@ public sealed class PauseTests(PipelineServers servers) : IClassFixture<Pipeline
     public async Task NoCopyRunsUntilTheResumeAndTheTopicsStillGetChanges()
     {
         await BeginSlowCopyAsync(_pipeline, _name);
-        await UntilCopiesAsync(2);
+        await UntilCopiesAsync(1); // The target and the topics share it, and it ends only when both have left.
         Assert.DoesNotContain("warning", await _pipeline.CommandAsync(0, "pause"));
         await UntilCopiesAsync(0);
 
@@ -70,6 +70,8 @@ public sealed class PauseTests(PipelineServers servers) : IClassFixture<Pipeline
     {
         await using var other = await NewAsync($"{_name}b", _pipeline.Source);
         await BeginSlowCopyAsync(_pipeline, _name);
+        await _pipeline.SendAsync(HttpMethod.Patch, $"connectors/{_name}-source/config",
+            new Dictionary<string, string> { ["journal.copy.spool.max.bytes"] = "0" }); // Each reads for itself.
         await BeginSlowCopyAsync(other, $"{_name}b");
         await UntilCopiesAsync(3);
 

@@ -91,6 +91,9 @@ internal interface ISnapshotView : IAsyncDisposable
     /// <summary>The source's state at that position, such as its tables' columns.</summary>
     ISourceOffset? State => null;
 
+    /// <summary>False if some readers share a session, and so wait for each other.</summary>
+    bool HasAllReaders => true;
+
     /// <summary>Throws if DDL that the stream has not seen may show a masked column under another name.</summary>
     /// <param name="known">The source's state as the stream has left it.</param>
     void RequireMasks(JsonNode? known)

@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
@@ -8,8 +10,10 @@ using Millrace.Connect.Journal;
 namespace Millrace.Connect.Cdc.Standard;
 
 /// <summary>A driver's <see cref="ISnapshotView"/>, for copies. Thread-safe once it is open.</summary>
-internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
+internal sealed class StandardView(SourceAccess source, int readers) : IBlockView
 {
+    private const int BlockBytes = 64 * 1024;
+
     private readonly ReaderNumbers _readers = new(readers);
     private Dictionary<string, SourceTable> _tables = [];
     private ISourceDatabase? _database;
@@ -23,6 +27,8 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
     public LogPosition Position => View.Position;
 
     public IReadOnlyList<ViewTable> Tables { get; private set; } = [];
+
+    public bool HasAllReaders => View.HasAllReaders;
 
     private ISnapshotView View => _view ?? throw new InvalidOperationException("the view is not open");
 
@@ -84,14 +90,53 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
         if (!SnapshotSelect.Included(source.Context.Config)(Find(table)))
             yield break;
         using var turn = await _readers.AcquireAsync(cancellation);
-        await using var reader = await Activity.DuringAsync(
-            Reading(table), View.ReadAsync(turn.Number, QueryOf(table) with { Filter = condition }, cancellation));
-        var config = source.Context.Config;
-        var events = new SnapshotEvents(
-            config, table.Names, reader.Schema, source.Kind.NewSourceBlock(config, Position), source.Context.Log);
+        await using var reader = await OpenReaderAsync(turn, table, condition, cancellation);
+        var events = EventsOf(table, reader.Schema);
         while (await Activity.DuringAsync(Reading(table), FillAsync(reader, events, cancellation)))
             yield return events.Take();
         if (!events.IsEmpty)
+            yield return events.Take();
+    }
+
+    public async IAsyncEnumerable<RowBlock> ReadBlocksAsync(
+        ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (!SnapshotSelect.Included(source.Context.Config)(Find(table)))
+            yield break;
+        using var turn = await _readers.AcquireAsync(cancellation);
+        await using var reader = await OpenReaderAsync(turn, table, condition, cancellation);
+        var (row, block) = (new Row(), new ArrayBufferWriter<byte>());
+        do
+        {
+            var rows = await Activity.DuringAsync(Reading(table), PackAsync(reader, row, block, cancellation));
+            if (rows > 0)
+                yield return new RowBlock(reader.Schema, MemoryMarshal.AsMemory(block.WrittenMemory), rows);
+        }
+        while (block.WrittenCount >= BlockBytes);
+    }
+
+    public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ToEventsAsync(
+        ViewTable table, IAsyncEnumerable<RowBlock> blocks, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        TableSchema? schema = null;
+        SnapshotEvents? events = null;
+        await foreach (var block in blocks.WithCancellation(cancellation))
+        {
+            if (events is null || block.Schema != schema)
+            {
+                if (events is { IsEmpty: false })
+                    yield return events.Take();
+                (schema, events) = (block.Schema, EventsOf(table, block.Schema));
+            }
+            for (ReadOnlyMemory<byte> rows = block.Bytes; !rows.IsEmpty;)
+            {
+                rows = PackedRows.Read(rows, events.Row);
+                await events.AddAsync(cancellation);
+                if (events.IsFull)
+                    yield return events.Take();
+            }
+        }
+        if (events is { IsEmpty: false })
             yield return events.Take();
     }
 
@@ -126,6 +171,28 @@ internal sealed class StandardView(SourceAccess source, int readers) : ICopyView
         while (!events.IsFull && await reader.ReadAsync(events.Row, cancellation))
             await events.AddAsync(cancellation);
         return events.IsFull;
+    }
+
+    /// <summary>Returns the number of rows. The block is full unless it has the last row.</summary>
+    private static async Task<int> PackAsync(
+        ITableReader reader, Row row, ArrayBufferWriter<byte> block, CancellationToken cancellation)
+    {
+        block.ResetWrittenCount();
+        var rows = 0;
+        for (; block.WrittenCount < BlockBytes && await reader.ReadAsync(row, cancellation); rows++)
+            PackedRows.Write(row, block);
+        return rows;
+    }
+
+    private Task<ITableReader> OpenReaderAsync(
+        ReaderNumbers.Turn turn, ViewTable table, string? condition, CancellationToken cancellation) =>
+        Activity.DuringAsync(
+            Reading(table), View.ReadAsync(turn.Number, QueryOf(table) with { Filter = condition }, cancellation));
+
+    private SnapshotEvents EventsOf(ViewTable table, TableSchema schema)
+    {
+        var config = source.Context.Config;
+        return new(config, table.Names, schema, source.Kind.NewSourceBlock(config, Position), source.Context.Log);
     }
 
     /// <summary>The list of tables is no part of a snapshot, so it must be the same before and after its start.
