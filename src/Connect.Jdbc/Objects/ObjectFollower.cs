@@ -77,6 +77,8 @@ internal sealed class ObjectFollower(
         try
         {
             await using var session = await reader.OpenSourceAsync(cancellation);
+            if (ledger.Objects.Count == 0 && await HasOnlyTablesAsync(reader, session, cancellation))
+                return false; // The polling reads the catalogs later, beside the rows.
             var known = phase == ObjectPhase.BeforeTables ? _prepared : null;
             reading = await ReadAsync(reader, session, ledger, known, cancellation);
         }
@@ -103,6 +105,14 @@ internal sealed class ObjectFollower(
         if (_stop is { } stop)
             _ = stop.CancelAsync().ContinueWith(_ => stop.Dispose(), TaskScheduler.Default);
         (_stop, _watching) = (null, null);
+    }
+
+    private static async Task<bool> HasOnlyTablesAsync(
+        ObjectReader reader, ICatalogSession session, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(PollTimeout);
+        return await reader.HasOnlyTablesAsync(session, timeout.Token);
     }
 
     private static async Task<Reading?> ReadAsync(ObjectReader reader, ICatalogSession session, ObjectLedger ledger,

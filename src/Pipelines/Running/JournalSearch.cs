@@ -13,14 +13,19 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
     public const string Capture = "the capture to read the source's log";
 
     private const long RecentMs = 3000;
+    private const int AttemptsPerPause = 16;
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 20, MaxMs: 250);
+
+    /// <summary>Stays short for the second in which a capture usually starts, because a first copy waits for it.
+    /// </summary>
+    public static TimeSpan PauseAfter(int attempt) => Pauses.Delay(attempt / AttemptsPerPause);
 
     /// <summary>Waits until the capture is seen to work, and returns the journal's end.</summary>
     public async Task<JournalPosition> AwaitCaptureAsync(CancellationToken cancellation)
     {
         progress.Await(Capture);
         JournalPosition? first = null;
-        for (var attempt = 0; ; await Task.Delay(Pauses.Delay(attempt++), progress.Time, cancellation))
+        for (var attempt = 0; ; await Task.Delay(PauseAfter(attempt++), progress.Time, cancellation))
         {
             var end = await parts.Journal.EndAsync(cancellation);
             first = attempt == 0 ? end : first;

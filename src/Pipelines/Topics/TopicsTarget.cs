@@ -9,6 +9,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -27,7 +28,6 @@ internal sealed class TopicsTarget : ITarget
 
     /// <summary>How often any other progress mark is stored, so that the journal can be trimmed.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
-    private static readonly ExponentialBackoff Pauses = new(FirstMs: 20, MaxMs: 250);
     private readonly TargetContext _context;
     private readonly TopicAccess _access;
     private readonly RequestRouter _router;
@@ -171,7 +171,7 @@ internal sealed class TopicsTarget : ITarget
         _output.Activity = "the capture has not begun its journal";
         using var journal = new CaptureJournal(_context.Capture, _context.BootstrapServers);
         for (var attempt = 0; await journal.EndAsync(cancellation) is null; attempt++)
-            await Task.Delay(Pauses.Delay(attempt), cancellation);
+            await Task.Delay(JournalSearch.PauseAfter(attempt), cancellation);
     }
 
     private async Task AppendAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)

@@ -7,21 +7,35 @@ internal static class ObjectQueries
         + "AND relpersistence <> 't' AND relname !~ '^millrace_'";
 
     /// <summary>The versions of the rows that describe objects. It takes no lock on any of those.</summary>
-    public static readonly string Fingerprint = $"""
-        SELECT coalesce(sum(hashtextextended(version, 0))::text, '') FROM (
-          SELECT concat(c.oid, n.oid, relname, relacl, relrowsecurity, relowner, reloptions) FROM {Relations}
-            WHERE relkind IN ('v', 'm', 'f', 'c') OR relacl IS NOT NULL OR relrowsecurity OR (relkind = 'S'
-              AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype <> 'n'))
-          UNION ALL SELECT indexrelid::text FROM pg_index JOIN pg_class c ON c.oid = indrelid AND relkind = 'm'
-          UNION ALL SELECT concat(attrelid, attnum, attacl) FROM pg_attribute
-            WHERE attrelid >= 16384 AND attacl IS NOT NULL
-          UNION ALL SELECT concat(objoid, xmin) FROM pg_description WHERE objoid >= 16384
-          {Versions("pg_namespace", "nspname !~ '^pg_'")} {Versions("pg_trigger", "NOT tgisinternal")}
-          {Versions("pg_type", "typtype IN ('e', 'd', 'r')")} {Versions("pg_constraint", "contypid <> 0")}
-          {Versions("pg_proc")} {Versions("pg_rewrite")} {Versions("pg_policy")} {Versions("pg_extension")}
-          {Versions("pg_enum")} {Versions("pg_cast")} {Versions("pg_operator")} {Versions("pg_opclass")}
-          {Versions("pg_collation")} {Versions("pg_ts_config")} {Versions("pg_ts_dict")} {Versions("pg_statistic_ext")}
-        ) versions (version)
+    private static readonly string AllVersions = $"""
+        SELECT concat(c.oid, n.oid, relname, relacl, relrowsecurity, relowner, reloptions) FROM {Relations}
+          WHERE relkind IN ('v', 'm', 'f', 'c') OR relacl IS NOT NULL OR relrowsecurity OR (relkind = 'S'
+            AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype <> 'n'))
+        UNION ALL SELECT indexrelid::text FROM pg_index JOIN pg_class c ON c.oid = indrelid AND relkind = 'm'
+        UNION ALL SELECT concat(attrelid, attnum, attacl) FROM pg_attribute
+          WHERE attrelid >= 16384 AND attacl IS NOT NULL
+        UNION ALL SELECT concat(objoid, xmin) FROM pg_description WHERE objoid >= 16384
+        {Versions("pg_namespace", "nspname !~ '^pg_'")} {Versions("pg_trigger", "NOT tgisinternal")}
+        {Versions("pg_type", "typtype IN ('e', 'd', 'r')")} {Versions("pg_constraint", "contypid <> 0")}
+        {Versions("pg_proc")} {Versions("pg_rewrite")} {Versions("pg_policy")} {Versions("pg_extension")}
+        {Versions("pg_enum")} {Versions("pg_cast")} {Versions("pg_operator")} {Versions("pg_opclass")}
+        {Versions("pg_collation")} {Versions("pg_ts_config")} {Versions("pg_ts_dict")} {Versions("pg_statistic_ext")}
+        """;
+
+    public static readonly string Fingerprint =
+        $"SELECT coalesce(sum(hashtextextended(version, 0))::text, '') FROM ({AllVersions}) versions (version)";
+
+    /// <summary>
+    /// Whether only publications' comments, such as a capture's mark, have versions, and the database has no grant or
+    /// comment, and its public schema no grant.
+    /// </summary>
+    public static readonly string HasOnlyTables = $"""
+        SELECT NOT EXISTS (({AllVersions})
+            EXCEPT ALL SELECT concat(objoid, xmin) FROM pg_description WHERE classoid = 'pg_publication'::regclass)
+          AND NOT EXISTS (SELECT FROM pg_namespace, aclexplode(nspacl)
+            WHERE nspname = 'public' AND grantee NOT IN (0, nspowner))
+          AND datacl IS NULL AND shobj_description(oid, 'pg_database') IS NULL
+        FROM pg_database WHERE datname = current_database()
         """;
 
     public const string Facts = "SELECT current_setting('server_version'), "

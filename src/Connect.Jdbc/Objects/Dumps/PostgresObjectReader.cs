@@ -24,6 +24,10 @@ internal sealed partial class PostgresObjectReader(Database target, SourceScheme
         (await session.QueryAsync($"{PostgresDefinitions.Session}; {ObjectQueries.Fingerprint}", cancellation))
         .Rows[0][0] ?? "";
 
+    public override async Task<bool> HasOnlyTablesAsync(ICatalogSession session, CancellationToken cancellation) =>
+        (await session.QueryAsync($"{PostgresDefinitions.Session}; {ObjectQueries.HasOnlyTables}", cancellation))
+        .Rows is [["t"]];
+
     protected override async Task<ObjectCatalogs> ReadBothAsync(CancellationToken cancellation)
     {
         await using var session = await OpenSourceAsync(cancellation);

@@ -46,6 +46,11 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
     /// <summary>Changes with the objects that a pipeline follows. Empty if the source has only tables.</summary>
     public abstract Task<string> FingerprintAsync(ICatalogSession session, CancellationToken cancellation);
 
+    /// <summary>Whether a copy needs no reading, although a capture's publication gives the source a fingerprint.
+    /// </summary>
+    public virtual Task<bool> HasOnlyTablesAsync(ICatalogSession session, CancellationToken cancellation) =>
+        Task.FromResult(false);
+
     /// <inheritdoc cref="ObjectCatalogs.Unseen"/>
     public virtual Task<Difference?> UnseenAsync(ICatalogSession session, CancellationToken cancellation) =>
         Task.FromResult<Difference?>(null);
