@@ -51,6 +51,10 @@ internal sealed class TableDifference
     /// <inheritdoc cref="FollowedTable.IsUsers"/>
     public bool IsUsers { get; }
 
+    /// <summary>Whether <see cref="Creation"/> leaves the primary key to the additions. <see cref="Shape"/> never does,
+    /// because an interrupted copy compares the rows by their keys.</summary>
+    public bool GetsKeyLast { get; init; }
+
     private bool FollowsOptions => !Table.IsTranslated && Wanted.Options is not null;
 
     /// <summary>What to store once the table has its shape.</summary>
@@ -100,8 +104,10 @@ internal sealed class TableDifference
 
     public Migration Creation() => new(_dialect.Product, null, Wanted with
     {
+        Key = GetsKeyLast ? [] : Wanted.Key,
         Parts = [.. Wanted.AllParts.Where(part => Parts.IsEarly(part) || part.Role == PartRole.Identity
                 || (part.Kind == PartDefinition.Inherit && Wanted.Columns.Any(column => column.IsInherited)))
+            .Where(part => !GetsKeyLast || part.Role != PartRole.PrimaryKey)
             .Select(PartDifference.AsNew)],
         Partitions = [.. (Wanted.Partitions ?? []).Select(PartDifference.AsNew)],
     });

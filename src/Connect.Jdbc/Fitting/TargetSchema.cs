@@ -69,7 +69,10 @@ internal sealed class TargetSchema(
         var found = defined.Count == 0 ? [] : await _catalog.ReadAsync(defined.Select(it => it.Name), cancellation);
         foreach (var table in defined)
             _tables[table.FullName] = new TableDifference(table, table.WithOwner(FormerOf(table),
-                known.GetValueOrDefault(table.Name), found.GetValueOrDefault(table.Name)), database.Dialect);
+                known.GetValueOrDefault(table.Name), found.GetValueOrDefault(table.Name)), database.Dialect)
+            {
+                GetsKeyLast = LateKeys.Suits(table, order, database.Settings),
+            };
         await RequireFreeColumnsAsync(order, wanted, known, cancellation);
         RequireFittingTypes(found);
         var fitting = new DefinedTables(database, _editor, Followed, _tables.Values, found);
@@ -104,7 +107,8 @@ internal sealed class TargetSchema(
     {
         var name = table.Table.Names.FullName;
         if (!_tables.TryGetValue(name, out var difference)
-            || !difference.Wanted.AllParts.Any(part => IsIndex(part) && !difference.Parts.IsEarly(part))
+            || !(difference.GetsKeyLast
+                || difference.Wanted.AllParts.Any(part => IsIndex(part) && !difference.Parts.IsEarly(part)))
             || await new TargetDefinitions(connection).FindAsync(difference.Name, cancellation) is not { } present)
             return;
         await new SchemaEditor(connection, context)

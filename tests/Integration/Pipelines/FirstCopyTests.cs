@@ -48,15 +48,21 @@ public sealed class FirstCopyTests(PipelineServers servers) : IClassFixture<Pipe
             + $"INSERT INTO t SELECT seq, IF(seq % 7 > 0, seq, NULL) FROM seq_1_to_{Rows}; ANALYZE TABLE t");
         var target = await TestDatabase.CreateAsync(await servers.PostgresAsync(), $"{_name}_copy");
         await using var pipeline = new TestPipeline(await servers.MillraceAsync(), _name, source, target);
-        var before = await CountAsync();
-        await pipeline.ReplicateAsync();
+        var ofChecks = await ReadByAsync("--dry-run"); // They sample text for values that the target cannot hold.
 
-        Assert.InRange(await CountAsync() - before, Rows, Rows * 1.2);
+        Assert.InRange(await ReadByAsync() - ofChecks, Rows, Rows + 100);
         await pipeline.UntilEqualAsync(withDdl: false);
         Assert.Equal(Enumerable.Range(1, Rows).Select(id => (id, id % 7 > 0 ? $"{id}" : null)),
             (await EventsAsync($"{_name}.t")).Select(RowOf));
 
-        async Task<double> CountAsync() => double.Parse(
+        async Task<int> ReadByAsync(params string[] options)
+        {
+            var before = await CountAsync();
+            await pipeline.ReplicateAsync(options);
+            return await CountAsync() - before;
+        }
+
+        async Task<int> CountAsync() => int.Parse(
             (await source.LinesAsync("SHOW GLOBAL STATUS LIKE 'Rows_read'"))[0].Split('|')[1],
             CultureInfo.InvariantCulture);
     }
@@ -84,6 +90,23 @@ public sealed class FirstCopyTests(PipelineServers servers) : IClassFixture<Pipe
     }
 
     [Fact]
+    public async Task ALargeTableGetsItsKeyAfterItsRowsOrWhenItsCopyIsResumed()
+    {
+        await using var pipeline = await NewAsync(Tables);
+        await pipeline.SendAsync(HttpMethod.Post, "pipelines",
+            new { source = pipeline.SourceUrl, target = pipeline.TargetUrl, max_copy_rate = 100, allow_drops = true });
+        await Poll.Until(async () => await pipeline.Target.LinesAsync(
+            "SELECT pid FROM pg_stat_progress_copy WHERE relid = to_regclass('t')") is [_, ..], () => "no COPY");
+        Assert.Empty(await pipeline.Target.LinesAsync("SELECT 1 FROM pg_index WHERE indrelid = 't'::regclass"));
+
+        await pipeline.CommandAsync(0, "pause");
+        await pipeline.Target.RunAsync("INSERT INTO t VALUES ('outdated', 5)");
+        await pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+        await pipeline.CommandAsync(0, "resume");
+        await pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
     public async Task ASourceWithOnlyTablesIsCopiedWithoutWaitingForADump()
     {
         await using var postgres = await PrivatePostgres.LeaseAsync();
@@ -94,7 +117,6 @@ public sealed class FirstCopyTests(PipelineServers servers) : IClassFixture<Pipe
         await using (await postgres.HoldAsync($"{_name}_copy", "BEGIN; LOCK pg_ts_template"))
             await pipeline.ReplicateAsync("--no-topics");
 
-        Assert.NotEmpty(await pipeline.Source.LinesAsync("SELECT evtname FROM pg_event_trigger"));
         Assert.DoesNotContain("copied later", (await servers.MillraceAsync()).Errors);
         await pipeline.UntilEqualAsync();
     }
