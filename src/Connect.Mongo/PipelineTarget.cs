@@ -123,8 +123,10 @@ internal sealed class PipelineTarget(
             await Rules.TakeAsync(order, cancellation);
         var uuids = await CollectionCopier.UuidsAsync(mongo.Database, cancellation);
         var retained = new Dictionary<JournalTable, Retention>();
-        foreach (var table in order.Tables.Select(described => described.Table.Names))
+        using var usersRows = new UsersRows(sink, context, CountAsync);
+        foreach (var described in order.Tables)
         {
+            var table = described.Table.Names;
             var name = _documents.CollectionOf(table);
             var isNew = Rules.IsForeign(Owned(table), order);
             if (isNew && await HasDocumentsAsync(name, cancellation))
@@ -136,6 +138,9 @@ internal sealed class PipelineTarget(
                 retained[table] = retained[table] with { KeepsRows = true };
                 context.Found(SharedPlaces.FindingOf(other, $"collection {name}", table.FullName));
             }
+            if (!retained[table].KeepsRows && order.MayHaveUsersRows(table.FullName)
+                && await usersRows.AreKeptAsync(described, Owned(table), obstacles: [], order, cancellation))
+                retained[table] = retained[table] with { KeepsRows = true };
             _owners.Claim(Owned(table), order);
             order.Progress.Advance(table.FullName, 0);
         }

@@ -141,6 +141,7 @@ internal sealed record CopyPlan(TargetState Start)
             Reason = null,
             KeepsUsersRows = false,
             AddedColumns = null,
+            ChangedColumns = null,
         });
 
     private static TableProgress Owned(TableProgress progress, ViewTable table) =>

@@ -12,6 +12,11 @@ internal static class MigratedRows
     public static bool KeepColumns(Migration migration) =>
         HasSameKeys(migration) && !migration.Dropped.Any() && migration.Kept.All(it => IsSame(it.Old, it.New));
 
+    /// <summary>The former names of the stored columns that are dropped, renamed, retyped or made nullable.</summary>
+    public static IEnumerable<string> ChangedColumns(Migration migration) => migration.Kept
+        .Where(it => (it.Old.Name, it.Old.Type) != (it.New.Name, it.New.Type) || (it.Old.NotNull && !it.New.NotNull))
+        .Select(it => it.Old).Concat(migration.Dropped).Where(it => it.Generated is null).Select(it => it.Name);
+
     private static bool HasSameKeys(Migration migration) =>
         migration is { Before: { } before, After: { } after, RenamesTable: false, Problem: null, RemovedRows: null }
         && before.Id == after.Id && after.Key.Count > 0 && before.Key.SequenceEqual(after.Key)

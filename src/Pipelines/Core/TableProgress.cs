@@ -57,6 +57,9 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>The new columns whose values its copy brings.</summary>
     public IReadOnlyList<string>? AddedColumns { get; init; }
 
+    /// <summary>The former names of the columns that its copy drops, renames or retypes.</summary>
+    public IReadOnlyList<string>? ChangedColumns { get; init; }
+
     [JsonIgnore]
     public bool IsDue => Phase is TablePhase.Stale or TablePhase.Waiting;
 

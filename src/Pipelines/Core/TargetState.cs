@@ -114,6 +114,7 @@ internal sealed record TargetState
         {
             DroppedPartition = it.DroppedPartition ?? migration.RemovedRows,
             AddedColumns = [.. (it.AddedColumns ?? []).Union(migration.Added.Select(column => column.Name))],
+            ChangedColumns = [.. (it.ChangedColumns ?? []).Union(MigratedRows.ChangedColumns(migration))],
         });
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Filters;
@@ -16,6 +17,13 @@ internal abstract class FilterDialect
         Negation negation => $"NOT {SqlOf(negation.Part, table)}",
         _ => SqlOfTest((ColumnTest)condition, table),
     } + ")";
+
+    /// <summary>Returns the query for the number of rows that a copy of a table reads.</summary>
+    /// <param name="hasChildren">Whether other tables inherit from it.</param>
+    /// <param name="filter">A result of <see cref="SqlOf"/>; null for all rows.</param>
+    public string CountOf(JournalTable table, bool hasChildren, string? filter) =>
+        $"SELECT count(*) FROM {(hasChildren ? "ONLY " : "")}{Quote(table.Schema)}.{Quote(table.Name)}"
+        + (filter is null ? "" : $" WHERE {filter}");
 
     /// <summary>Whether the database compares a type's values as a filter compares those of its events.</summary>
     /// <param name="type">As the catalog prints it, up to its first parenthesis.</param>

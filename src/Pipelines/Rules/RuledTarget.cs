@@ -41,9 +41,13 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         var filters = await _guard.CheckAsync(order, cancellation);
-        return await target.BeginCopyAsync(
-            filters.Count == 0 ? order : order with { View = new FilteredView(order.View, filters), Filters = filters },
-            cancellation);
+        var filtered = filters.Count == 0 ? order : order with
+        {
+            View = new FilteredView(order.View, filters),
+            Filters = filters,
+            ChangesOf = (table, token) => order.ChangesOf(table, token).Select(changes => Apply(changes)),
+        };
+        return await target.BeginCopyAsync(filtered, cancellation);
     }
 
     public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => target.ClaimAsync(cancellation);

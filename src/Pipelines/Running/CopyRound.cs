@@ -125,6 +125,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         var described = await view.DescribeAsync(plan.Tables, cancellation);
         await kept.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
+        var from = cursor.Position;
         var order = new CopyOrder(new PacedView(view, pace), described, _progress)
         {
             Pace = pace,
@@ -142,10 +143,13 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             IsAbsent = plan.Selects,
             KeepsExtraRows = table => kept.Includes(table) || _parts.Kept?.Of(table)?.HasRows == true,
             Archives = kept.Archives,
+            MayHaveUsersRows = kept.WithUsersRows.Contains,
+            ChangesOf = (table, token) => RowsAsync(from, at, name => name == table, token),
             MayHaveLostRows =
                 table => state.Tables[table] is { KeepsUsersRows: false, Reason: not TargetState.RequestedReason },
             DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
             AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
+            ChangedColumnsOf = table => state.Tables[table].ChangedColumns ?? [],
         };
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.

@@ -21,6 +21,9 @@ internal sealed class KeptTables
     /// <summary>The copied tables that get their changes from the journal too.</summary>
     public HashSet<string> Replayed { get; private set; } = [];
 
+    /// <summary>The copied tables in which the journal tells the source's deletes from the user's rows.</summary>
+    public HashSet<string> WithUsersRows { get; private set; } = [];
+
     public bool Includes(string table) => Archives.Contains(table) || Replayed.Contains(table);
 
     /// <param name="between">The entries from the target's position to the view's; read only after a migration.</param>
@@ -32,8 +35,9 @@ internal sealed class KeptTables
         Archives = [.. plan.Names.Where(
             name => keepsAll || parts.SnapshotLimitOf(name) is not null || parts.Kept?.Of(name)?.HasRows == true)];
         Replayed = [.. Archives.Intersect(plan.NamesWhere(it => it is { Phase: TablePhase.Stale, WasComplete: true }))];
+        WithUsersRows = [.. tables.Where(TellsUsersRows).Select(table => table.Table.Names.FullName)];
         if (parts.Target.ComparesRows || !rule.Defaults.CopyDeletesExtraRows)
-            Replayed.UnionWith(tables.Where(TellsUsersRows).Select(table => table.Table.Names.FullName));
+            Replayed.UnionWith(WithUsersRows);
 
         var mayBeOutdated = Replayed.Overlaps(plan.Migrated) && !parts.Target.OverwritesKeptTables;
         var skipped = mayBeOutdated ? await FindOutdatedAsync(between) : [];

@@ -37,6 +37,9 @@ internal interface ISinkTables
     /// </summary>
     bool MergesColumns => false;
 
+    /// <summary>Whether a table has columns or mappings, which stay when its rows are overwritten.</summary>
+    bool HasDefinitions => true;
+
     /// <summary>The stored columns that the user has added; null if the target's rows are documents.</summary>
     Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation) =>
         Task.FromResult<List<string>?>(null);

@@ -27,6 +27,9 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         limits is null ? context.Deletions with { AllowsDrops = null, PredatesDrops = true } : context.Deletions;
     private readonly Alterations _alters = limits?.Alters ?? Alterations.AddColumn | Alterations.WidenColumn;
     private readonly HashSet<string> _outdated = [];
+
+    /// <summary>The outdated tables whose rows may have other keys, or may be gone without events.</summary>
+    private readonly HashSet<string> _rekeyed = [];
     private bool _hasRetired;
 
     public KnownTables Known { get; } = new(context.Notes, owners);
@@ -47,6 +50,9 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         _rule.Decide(Removal.ExtraRows) != Verdict.Delete || !_rule.Defaults.CopyDeletesExtraRows
         || context.Kept.Of(table.FullName)?.HasRows == true
         || SnapshotLimits.Find(context.Capture, table.FullName, $"{table.Schema}.{table.Name}") is not null;
+
+    /// <summary>Whether an outdated table's copy deletes nothing if it finds rows of the user.</summary>
+    public bool MayKeepUsersRows(string table) => !_rekeyed.Contains(table);
 
     /// <summary>Whether rows in a table's place would be the user's, as under a name that a migration gives.</summary>
     public bool IsForeign(OwnedTable table, CopyOrder order) => !owners.IsKnown(table.Place)
@@ -86,6 +92,8 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         await Known.NoteAsync([migration], copied: [], cancellation);
         if (NeedsRows(migration))
             _outdated.Add(name);
+        if (NeedsRows(migration) && !MigratedRows.KeepKeys(migration))
+            _rekeyed.Add(name);
         return !IsOutdated(name) && AlterationsOf(Drops.Followed(migration)) != Alterations.None;
     }
 
@@ -154,6 +162,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public void Switched()
     {
         _outdated.Clear();
+        _rekeyed.Clear();
         Overwritten.Clear();
         _hasRetired = true;
     }

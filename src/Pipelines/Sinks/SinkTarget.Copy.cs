@@ -179,6 +179,7 @@ internal sealed partial class SinkTarget
             if (_loaders.Count > 0)
                 await target.SwapAsync(_loaders, order, cancellation);
             target.Rules.Switched();
+            target._usersRows.Switched();
         }
 
         public async Task FinishAsync(CancellationToken cancellation)

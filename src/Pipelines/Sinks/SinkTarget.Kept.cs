@@ -29,7 +29,19 @@ internal sealed partial class SinkTarget
         if (columns is [_, ..] && retention != Retention.None && Tables?.MergesColumns != true)
             Warn("own_values_reset", $"copies keep your own columns of {PlaceOf(table)} ({NameList.Of(columns)}), "
                 + "but an update in the source resets them in its row", "keep such values in a table of your own");
-        return retention;
+        var keepsRows = retention.KeepsRows || await KeepsUsersRowsAsync(described, retention, order, cancellation);
+        return keepsRows ? retention with { KeepsRows = true } : retention;
+    }
+
+    private async Task<bool> KeepsUsersRowsAsync(
+        DescribedTable described, Retention retention, CopyOrder order, CancellationToken cancellation)
+    {
+        var table = described.Table.Names;
+        if (!order.MayHaveUsersRows(table.FullName) || await TablesForAsync(table, cancellation) is not { } tables)
+            return false;
+        List<string> obstacles =
+            tables.HasDefinitions ? [.. order.ChangedColumnsOf(table.FullName).Except(retention.Columns)] : [];
+        return await _usersRows.AreKeptAsync(described, Owned(table), obstacles, order, cancellation);
     }
 
     private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>

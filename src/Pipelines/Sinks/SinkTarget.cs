@@ -20,6 +20,7 @@ internal sealed partial class SinkTarget : ITarget
     private readonly TableRecords _records;
     private readonly TableOwners _owners;
     private readonly SharedPlaces _places;
+    private readonly UsersRows _usersRows;
     private readonly HashSet<string> _claimed = [];
 
     private SinkTarget(ISink sink, TargetContext context)
@@ -31,6 +32,7 @@ internal sealed partial class SinkTarget : ITarget
         _records = NewRecords();
         _owners = new TableOwners(context);
         _places = new SharedPlaces(context);
+        _usersRows = new UsersRows(sink, context, CountAsync);
         KeepsHistory = !sink.IsKeyed(context.Config);
     }
 
@@ -101,7 +103,11 @@ internal sealed partial class SinkTarget : ITarget
     public Task<string?> ActivityAsync(CancellationToken cancellation) =>
         Task.FromResult(_writer.IsInSlowCall ? "the target commits or deletes many rows" : null);
 
-    public ValueTask DisposeAsync() => _writer.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        _usersRows.Dispose();
+        return _writer.DisposeAsync();
+    }
 
     private TableRecords NewRecords() => new(_sink, _context.Config, _context);
 
@@ -126,20 +132,25 @@ internal sealed partial class SinkTarget : ITarget
     {
         foreach (var rows in changes.GroupBy(change => change.Table))
         {
-            if (rows.Key is not { } table || !TakesRowsOf(table))
+            if (rows.Key is not { } table || !TakesRowsOf(table, rows))
                 continue;
             await ClaimAsync(table, cancellation);
             await WriteAsync(table, [.. rows], kept: null, cancellation);
         }
     }
 
-    private bool TakesRowsOf(JournalTable table)
+    private bool TakesRowsOf(JournalTable table, IEnumerable<ChangeEntry> rows)
     {
         var isOutdated = Rules.IsOutdated(table.FullName);
-        if (isOutdated && _owners.IsKnown(PlaceOf(table)) && Rules.MayKeepRows(table))
+        if (isOutdated && _owners.IsKnown(PlaceOf(table)) && (Rules.MayKeepRows(table) || !TrySkip(table, rows)))
             throw MigrationRules.CopyFirst(table.FullName);
         return !isOutdated;
     }
+
+    /// <summary>Returns whether the copy of an outdated table can stand for these changes.</summary>
+    private bool TrySkip(JournalTable table, IEnumerable<ChangeEntry> rows) => !Rules.MayKeepUsersRows(table.FullName)
+        || rows.Select(row => _records.Convert(table, row.Record).Record).OfType<SinkRecord>()
+            .All(change => _usersRows.TrySkip(table.FullName, change));
 
     private async ValueTask ClaimAsync(JournalTable table, CancellationToken cancellation)
     {

@@ -1,4 +1,5 @@
 using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Targets;
@@ -61,7 +62,7 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     public IReadOnlyList<Migration> Missed { get; init; } = [];
 
     /// <summary>The followed tables that the source has dropped meanwhile.</summary>
-    public IReadOnlyList<Connect.Journal.JournalTable> Dropped { get; init; } = [];
+    public IReadOnlyList<JournalTable> Dropped { get; init; } = [];
 
     /// <summary>Whether the capture selects a full name that the source does not have.</summary>
     public Func<string, bool> IsAbsent { get; init; } = _ => false;
@@ -73,6 +74,16 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// </summary>
     public IReadOnlySet<string> Archives { get; init; } = new HashSet<string>();
 
+    /// <summary>
+    /// Whether each row that only the target has is the user's, unless <see cref="ChangesOf"/> deletes it. A target
+    /// that replaces its tables must look for such rows, and keep them as one of <see cref="ITableCopy.Overwritten"/>.
+    /// </summary>
+    public Func<string, bool> MayHaveUsersRows { get; init; } = _ => false;
+
+    /// <summary>Reads the changes of a table's rows from the target's position to the view's.</summary>
+    public Func<string, CancellationToken, IAsyncEnumerable<List<ChangeEntry>>> ChangesOf { get; init; } =
+        (_, _) => AsyncEnumerable.Empty<List<ChangeEntry>>();
+
     /// <summary>Whether a copied table may have lost rows without events, as in a gap.</summary>
     public Func<string, bool> MayHaveLostRows { get; init; } = _ => false;
 
@@ -81,6 +92,10 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
 
     /// <summary>The columns that a copied table has gained, for which its old rows lack the source's values.</summary>
     public Func<string, IReadOnlyList<string>> AddedColumnsOf { get; init; } = _ => [];
+
+    /// <summary>The former names of a copied table's columns that migrations have dropped, renamed or retyped.
+    /// </summary>
+    public Func<string, IReadOnlyList<string>> ChangedColumnsOf { get; init; } = _ => [];
 
     /// <summary>The row filters in the source's SQL. The view applies them to its reads, but not to queries.</summary>
     public Dictionary<string, string> Filters { get; init; } = [];

@@ -100,6 +100,48 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "delete");
     }
 
+    [Theory]
+    [InlineData("redis")]
+    [InlineData("mongodb", Explicit = true)]
+    [InlineData("clickhouse", Explicit = true)]
+    [InlineData("opensearch", Explicit = true)]
+    [InlineData("iceberg", Explicit = true)]
+    public async Task AUsersRowOutlivesMigrations(string product)
+    {
+        await using var shared = new SharedServers();
+        await using var store = TargetStores.Of(product, shared);
+        await store.StartAsync();
+        await ReplicateAsync(
+            store.Url, "CREATE TABLE t (n int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)");
+
+        // Waiting changes are no rows of the user, also if the target has got some of them.
+        await SqlAsync("INSERT INTO t VALUES (4, 4); ALTER TABLE t ALTER a TYPE text USING 'a' || a; "
+            + "DELETE FROM t WHERE n < 3");
+        await CommandAsync(0, "verify");
+        await store.CommitAsync(new Insert(new Table(0, "t", KeyKind.Number), 9, new() { ["n"] = 9, ["a"] = "mine" }));
+
+        // The new row does not hide the user's, and no delete is lost in or after a migration's transaction.
+        await SqlAsync("ALTER TABLE t ADD b int DEFAULT 5; INSERT INTO t VALUES (5)");
+        await RequireAsync(store, "t(a=a3 b=5 n=3) t(a=a4 b=5 n=4) t(a=mine n=9) t(b=5 n=5)");
+        await CommandAsync(0, "pause");
+        await SqlAsync("ALTER TABLE t ADD c int DEFAULT 6; DELETE FROM t WHERE n = 3; UPDATE t SET b = NULL");
+        await SqlAsync("DELETE FROM t WHERE n = 5");
+        await CommandAsync(0, "resume");
+        await RequireAsync(store, "t(a=a4 c=6 n=4) t(a=mine n=9)");
+        await CommandAsync(1, "verify");
+        Assert.Contains("public.t has kept 1 row", await CommandAsync(0, "status"));
+
+        await SqlAsync("ALTER TABLE t RENAME c TO d; ALTER TABLE t ALTER d TYPE text USING 'd' || d");
+        if (product is "redis" or "mongodb")
+            await RequireAsync(store, "t(a=a4 d=d6 n=4) t(a=mine n=9)");
+        else
+            Assert.Matches($"(?s)would delete 1 row.*resync {_name} --tables", await CommandAsync(1, "verify"));
+        Assert.Contains("t(a=mine n=9)", await ContentsAsync(store));
+        await CommandAsync(0, "resync", "--tables", "public.t");
+        await RequireAsync(store, "t(a=a4 d=d6 n=4)");
+        await CommandAsync(0, "delete");
+    }
+
     [Fact]
     public async Task ATruncateArrivesBeforeACopyThatDeletesNothing()
     {
@@ -193,6 +235,8 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await target.QueryAsync("INSERT INTO t (id) VALUES (9)");
 
         await SqlAsync("ALTER TABLE t ALTER n TYPE text USING 'n' || n");
+        Assert.Contains("would delete 1 row", await CommandAsync(1, "verify"));
+        await CommandAsync(0, "resync");
         await CommandAsync(0, "verify");
         await SqlAsync("ALTER TABLE t RENAME TO u");
         await CommandAsync(0, "verify");
