@@ -30,9 +30,11 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
     /// <summary>Counts the rows, and saves them unless they are kept. Returns the sets that are to be deleted.
     /// </summary>
     /// <param name="sets">For each set of rows, what follows FROM, up to the end of a condition.</param>
+    /// <param name="countAdded">Counts the rows that the copy adds. It is called only if some rows are not saved.
+    /// </param>
     /// <exception cref="TableRefusedException">Deleting them needs the user's consent.</exception>
     public async Task<List<string>> ReleaseAsync(
-        TableName name, IEnumerable<string> sets, CancellationToken cancellation)
+        TableName name, IEnumerable<string> sets, Func<Task<long>> countAdded, CancellationToken cancellation)
     {
         var filled = new List<string>();
         foreach (var rows in sets)
@@ -50,6 +52,8 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
         var columns = (await database.DescribeAsync(name, cancellation))?.Columns.Where(IsShown).ToList() ?? [];
         foreach (var rows in filled.TakeWhile(_ => columns.Count > 0 && _log.FreeBytes > 0))
             await SaveAsync(columns, rows, cancellation);
+        if (_log.Saved < Count && !order.HasConsent(FullName))
+            await _log.RequireOwnAsync(order, Count, await countAdded(), cancellation);
         return filled;
     }
 

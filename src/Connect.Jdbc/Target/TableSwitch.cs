@@ -37,14 +37,16 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
             if (Product == Product.Postgres)
                 await RunAsync($"{TextSettings.ForReading}; SET LOCAL jit = off", cancellation);
             if (stage.Created is not { } staged)
-                return await DeleteAsync(ranges, cancellation);
+                return await DeleteAsync(ranges, () => Task.FromResult(0L), cancellation);
             var sql = new SwitchSql(database.Dialect, Product, staged);
             if (staged.Key.Count == 0)
                 return await ReplaceKeylessAsync(stage, staged, sql, cancellation);
             if (Product == Product.Postgres)
                 await RunAsync($"ANALYZE {sql.Staged} ({database.Dialect.Quote(staged.Key)})", cancellation);
             var extra = ranges.Select(range => $"{range} AND {sql.IsOnlyIn(sql.Table)}");
-            return await DeleteAsync(extra, cancellation) + await ReplaceAsync(stage, staged, sql, cancellation);
+            var deleted = await DeleteAsync(
+                extra, () => CountAsync($"{sql.Staged} WHERE {sql.IsOnlyIn(sql.Staged)}", cancellation), cancellation);
+            return deleted + await ReplaceAsync(stage, staged, sql, cancellation);
         }
         catch (ConnectorException e) when (database.IsAboutValues(e))
         {
@@ -52,10 +54,12 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
         }
     }
 
-    private async Task<long> DeleteAsync(IEnumerable<string> conditions, CancellationToken cancellation)
+    private async Task<long> DeleteAsync(
+        IEnumerable<string> conditions, Func<Task<long>> countAdded, CancellationToken cancellation)
     {
         var own = (HasChildren ? "ONLY " : "") + database.Dialect.Quote(name);
-        foreach (var rows in await Extra.ReleaseAsync(name, conditions.Select(it => $"{own} WHERE {it}"), cancellation))
+        var sets = conditions.Select(it => $"{own} WHERE {it}");
+        foreach (var rows in await Extra.ReleaseAsync(name, sets, countAdded, cancellation))
             await RunAsync($"DELETE FROM {rows}", cancellation);
         return Deleted;
     }
@@ -67,7 +71,7 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
         var written = staged.Original.Columns.Where(stage.IsWritten).ToList();
         var older = written.FindAll(column => !AddedColumns.Contains(column.Name, StringComparer.OrdinalIgnoreCase));
         var extra = new KeylessSql(database.Dialect, Product, staged, older).Extra;
-        await Extra.ReleaseAsync(name, [extra], cancellation);
+        await Extra.ReleaseAsync(name, [extra], async () => Extra.Count + await CountMissingAsync(), cancellation);
         var names = database.Dialect.Quote(written);
         if (Extra is { AreKept: true, Count: > 0 })
             await RunAsync($"INSERT INTO {sql.Staged} ({names}) SELECT {names} FROM {extra}", cancellation);
@@ -75,11 +79,13 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
         var whole = new KeylessSql(database.Dialect, Product, staged, written);
         if (Deleted > 0 || older.Count < written.Count)
             await RunAsync(whole.DeleteExtra, cancellation);
-        var missing = await CountAsync(sql.Staged, cancellation)
-            - await CountAsync(database.Dialect.RowsOf(staged.Original), cancellation);
+        var missing = await CountMissingAsync();
         if (missing > 0)
             await RunAsync(sql.InsertFrom(written, whole.Missing), cancellation);
         return Math.Max(Deleted, missing);
+
+        async Task<long> CountMissingAsync() => await CountAsync(sql.Staged, cancellation)
+            - await CountAsync(database.Dialect.RowsOf(staged.Original), cancellation);
     }
 
     private async Task<long> ReplaceAsync(

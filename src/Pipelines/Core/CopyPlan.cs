@@ -54,7 +54,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// </summary>
     public TargetState Ordered => Names.Union(Migrated).Union(Retired)
         .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
-        .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true))
+        .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true, isConsent: false))
         .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false });
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
@@ -86,7 +86,11 @@ internal sealed record CopyPlan(TargetState Start)
         var state = AtView.CopiesAll is { } reason ? AtView.Order(names.Except(AtView.Due), reason) : AtView;
         var due = state.Due.Union(Migrated).ToHashSet();
         foreach (var group in linked.Where(due.Overlaps))
-            state = state.Order(group.Where(names.Contains), "cascades link it to a table that is copied");
+        {
+            state = state.Order(group.Where(names.Contains), "cascades link it to a table that is copied",
+                isConsent: group.Any(name => state.Tables.GetValueOrDefault(name)?.HasConsent == true));
+        }
+
         return this with
         {
             AtView = state,
@@ -140,6 +144,7 @@ internal sealed record CopyPlan(TargetState Start)
             Phase = TablePhase.Following,
             Reason = null,
             KeepsUsersRows = false,
+            HasConsent = false,
             AddedColumns = null,
             ChangedColumns = null,
         });

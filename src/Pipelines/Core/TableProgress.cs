@@ -51,6 +51,12 @@ internal sealed record TableProgress(TablePhase Phase)
     /// </summary>
     public bool KeepsUsersRows { get; init; }
 
+    /// <summary>
+    /// Whether its copy follows a user's request or policy, or a removal of rows in the source. Any other copy must
+    /// save the rows that it deletes, unless it can show that they are the pipeline's.
+    /// </summary>
+    public bool HasConsent { get; init; }
+
     /// <summary>The partitions whose rows its copy would remove, unless a user has requested that copy.</summary>
     public string? DroppedPartition { get; init; }
 

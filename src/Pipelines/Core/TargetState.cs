@@ -96,22 +96,29 @@ internal sealed record TargetState
     /// <summary>Orders a copy of tables, apart from those that are set aside.</summary>
     /// <param name="tables">Null for all.</param>
     /// <param name="keepsRows">Whether this order allows <see cref="TableProgress.KeepsUsersRows"/>.</param>
-    public TargetState Order(IEnumerable<string>? tables, string reason, bool keepsRows = false)
+    /// <param name="isConsent">Whether this order gives <see cref="TableProgress.HasConsent"/>.</param>
+    public TargetState Order(IEnumerable<string>? tables, string reason, bool keepsRows = false, bool isConsent = true)
     {
         var state = this with { Revision = Revision + 1, CopiesAll = CopiesAll ?? (tables is null ? reason : null) };
-        return state.Change(tables ?? Selected, table => table.Phase switch
+        return state.Change(tables ?? Selected, table => Ordered(table) with
+        {
+            HasConsent = table.HasConsent || isConsent,
+        });
+
+        TableProgress Ordered(TableProgress table) => table.Phase switch
         {
             TablePhase.Following =>
                 table with { Phase = TablePhase.Stale, Reason = reason, KeepsUsersRows = keepsRows },
             TablePhase.Deselected => table with { Phase = TablePhase.Waiting, Reason = reason },
             _ => table with { KeepsUsersRows = table.KeepsUsersRows && keepsRows },
-        });
+        };
     }
 
     /// <summary>Orders the copy that a migration needs.</summary>
     public TargetState OrderAfter(Migration migration, string table, string reason) =>
-        Order([table], reason, MigratedRows.KeepKeys(migration)).Change([table], it => it with
+        Order([table], reason, MigratedRows.KeepKeys(migration), isConsent: false).Change([table], it => it with
         {
+            HasConsent = it.HasConsent || migration.RemovedRows is not null || migration.MayTruncatePartition,
             DroppedPartition = it.DroppedPartition ?? migration.RemovedRows,
             AddedColumns = [.. (it.AddedColumns ?? []).Union(migration.Added.Select(column => column.Name))],
             ChangedColumns = [.. (it.ChangedColumns ?? []).Union(MigratedRows.ChangedColumns(migration))],
@@ -122,7 +129,8 @@ internal sealed record TargetState
     /// tried again, and its transaction appears whole.
     /// </summary>
     public TargetState OrderAtOnce(string table, string reason) =>
-        Order([table], reason, keepsRows: true).Change([table], it => it with { Phase = TablePhase.Stale });
+        Order([table], reason, keepsRows: true, isConsent: false)
+            .Change([table], it => it with { Phase = TablePhase.Stale });
 
     /// <param name="isOwn">Whether the request names this target's pipeline, and so speaks for its rows.</param>
     /// <param name="keepsRows">Whether the request leaves the rows that the user has added to the target.</param>

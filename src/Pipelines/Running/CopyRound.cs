@@ -147,6 +147,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             ChangesOf = (table, token) => RowsAsync(from, at, name => name == table, token),
             MayHaveLostRows =
                 table => state.Tables[table] is { KeepsUsersRows: false, Reason: not TargetState.RequestedReason },
+            HasConsent = table => state.Tables[table].HasConsent,
             DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
             AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
             ChangedColumnsOf = table => state.Tables[table].ChangedColumns ?? [],

@@ -108,7 +108,8 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             return;
         }
 
-        cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position");
+        cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position",
+            isConsent: parts.Deletions.HealsGaps);
         var place = cursor.MayRewind ? end : await FindAgainAsync(own, end, cancellation);
         if (place.Era != end.Era)
             throw cursor.Rewound("its capture has just continued with the consent of another pipeline");
@@ -134,7 +135,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         if (refused.IsOfMigration)
             return state.OrderAtOnce(table, progress.Redact(refused.CopyReason));
         if (refused.IsExpected)
-            return state.Order([table], refused.CopyReason);
+            return state.Order([table], refused.CopyReason, isConsent: false);
 
 
         // A table that is not due was refused outside a copy, so the copy is tried only once.

@@ -54,6 +54,9 @@ internal sealed record DeletionRule
     /// <summary>Whether a setting leaves out deletes or truncates, so that the target is an archive.</summary>
     public bool SkipsDeletes { get; init; }
 
+    /// <summary>The option --on-gap resync, which is consent to the copy that follows lost changes.</summary>
+    public bool HealsGaps { get; init; }
+
     public Compatibility Defaults { get; init; } = Compatibility.Current;
 
     public static DeletionRule Of(ConnectorConfig sink, ConnectorConfig capture) => new()
@@ -62,6 +65,8 @@ internal sealed record DeletionRule
         KeepsDropped = new PipelineSettings(sink.Given).KeepsDropped,
         PredatesDrops = new PipelineSettings(sink.Given).PredatesDrops,
         SkipsDeletes = SkippedRemovals.AreIn(sink.Given, capture.Given),
+        HealsGaps = capture.Given.GetValueOrDefault(SnapshotProperties.GapPolicy.Name)?.Trim()
+            .Equals("resync", StringComparison.OrdinalIgnoreCase) == true,
         Defaults = sink.Context.Compatibility,
     };
 

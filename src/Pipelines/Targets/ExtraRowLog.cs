@@ -5,6 +5,8 @@ using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
 
 namespace Millrace.Pipelines.Targets;
 
@@ -19,15 +21,19 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     private const int RetentionDays = 30;
     private const string KeptFinding = "rows_kept";
 
-    private long _saved;
     private string? _refusal;
 
     /// <summary>How much more may be saved.</summary>
     public long FreeBytes { get; private set; } = MaxMebibytes << 20;
 
+    /// <summary>How many rows the topic has got.</summary>
+    public long Saved { get; private set; }
+
     private string Pipeline => context.Config.Name;
 
     private string Topic => Pipeline + RemovedRows.Suffix;
+
+    private string Resync => $"'millrace pipeline resync {Pipeline} --tables {NameList.Argument(table.FullName)}'";
 
     private string KeptStart => $"the copy of {table.FullName} has kept ";
 
@@ -52,7 +58,7 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
             await removed.KeepAsync(fitting, cancellation);
             context.Log.Info($"saved {fitting.Count.As("rows")} rows of {table.FullName.As("table")} in topic "
                 + $"{Topic.As("kept_in")}, before a copy deletes them");
-            _saved += fitting.Count;
+            Saved += fitting.Count;
             FreeBytes -= fitting.Sum(row => row.LongLength);
         }
         catch (Exception e) when (e is ClusterException { IsRetriable: false } or ConnectorException)
@@ -76,23 +82,55 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     public TableRefusedException AskAbout(string partition, long count) => new(table.FullName,
         $"the source has removed {partition} of {table.FullName}, which would delete {Rows(count)} in the target")
     {
-        Remedy = "save what you need of them. To delete them this once, run "
-            + $"'millrace pipeline resync {Pipeline} --tables {NameList.Argument(table.FullName)}'. To follow all such "
+        Remedy = $"save what you need of them. To delete them this once, run {Resync}. To follow all such "
             + $"migrations, run 'millrace pipeline alter {Pipeline} --allow-drops'",
     };
+
+    /// <summary>
+    /// Lets a copy delete unsaved rows if the source's waiting changes account for the table's new number of rows. The
+    /// rows are then the source's deletes, or the pipeline's own under other keys or values.
+    /// </summary>
+    /// <param name="added">How many rows the copy adds in return.</param>
+    /// <exception cref="TableRefusedException">Deleting them needs the user's consent.</exception>
+    public async Task RequireOwnAsync(CopyOrder order, long deleted, long added, CancellationToken cancellation)
+    {
+        if (await GrowthAsync(order, cancellation) is not { } growth || growth == added - deleted)
+            return;
+        throw new TableRefusedException(table.FullName,
+            $"the copy of {table.FullName} would delete {Rows(deleted)} that only the target has. {SavedOf(deleted)}")
+        {
+            Remedy = $"save what you need of them. To delete them, run {Resync}",
+        };
+    }
+
+    /// <summary>How many rows the source has added since the target's position; null after a truncate.</summary>
+    private async Task<long?> GrowthAsync(CopyOrder order, CancellationToken cancellation)
+    {
+        var json = new JsonRecords(withSchemas: true, replaceNull: false);
+        var growth = 0L;
+        await foreach (var changes in order.ChangesOf(table.FullName, cancellation))
+        {
+            foreach (var bytes in changes.Select(change => change.Record.ValueBytes).Where(bytes => !bytes.IsNull))
+            {
+                var operation = ChangeReader.Read(json.Read(bytes.Prefix, bytes.Own).Value).Code;
+                if (operation == "t")
+                    return null;
+                growth += operation switch { "c" => 1, "d" => -1, _ => 0 };
+            }
+        }
+        return growth;
+    }
 
     private Finding Kept(CopyOrder order, long count) => new(KeptFinding,
         $"{KeptStart}{Rows(count)} that it did not find in the source, with the old values",
         order.Archives.Contains(table.FullName) ? "none is needed: the connectors' settings keep such rows"
             : $"none is needed. To delete such rows, run 'millrace pipeline verify {Pipeline} --repair'");
 
-    private Finding Deleted(long count)
-    {
-        var saved = _saved >= count ? $"Topic {Topic} has a copy"
-            : _refusal is not null ? $"Only {_saved} could be saved in topic {Topic}: {_refusal}"
-            : $"Topic {Topic} has {_saved} of them, because it takes {MaxMebibytes} MiB of a table and 1 MB of a row";
-        return new Finding("rows_deleted",
-            $"the copy of {table.FullName} has deleted {Rows(count)} that only the target had. {saved}",
-            $"none is needed. If you need such a row, read it from the topic within {RetentionDays} days");
-    }
+    private Finding Deleted(long count) => new("rows_deleted",
+        $"the copy of {table.FullName} has deleted {Rows(count)} that only the target had. {SavedOf(count)}",
+        $"none is needed. If you need such a row, read it from the topic within {RetentionDays} days");
+
+    private string SavedOf(long count) => Saved >= count ? $"Topic {Topic} has a copy"
+        : _refusal is not null ? $"Only {Saved} could be saved in topic {Topic}: {_refusal}"
+        : $"Topic {Topic} has {Saved} of them, because it takes {MaxMebibytes} MiB of a table and 1 MB of a row";
 }

@@ -87,6 +87,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>Whether a copied table may have lost rows without events, as in a gap.</summary>
     public Func<string, bool> MayHaveLostRows { get; init; } = _ => false;
 
+    /// <summary>Whether a table's copy may delete more rows than it can save, whoever has written them.</summary>
+    public Func<string, bool> HasConsent { get; init; } = _ => true;
+
     /// <summary>Names the partitions that a copied table has lost, unless a user has requested its copy.</summary>
     public Func<string, string?> DroppedPartitionOf { get; init; } = _ => null;
 

@@ -100,12 +100,15 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     public bool ReusesLabels => RenamedLabels.Any(
         label => Before!.Labels!.Any(old => (old.Type, old.Text) == (label.Old.Type, label.New.Text)));
 
-    /// <summary>Whether keys may be gone without events: USING can compute others, and a partition has a new file after
-    /// its truncate.</summary>
+    /// <summary>Whether keys may be gone without events. USING can compute other keys.</summary>
     [JsonIgnore]
     public bool MayRemoveKeys => ReplacesKeys || Kept.Any(it => it.New.IsRewritten && Table.Key.Contains(it.New.Name))
-        || (Before?.Partitions ?? []).Join(After?.Partitions ?? [], old => old.Id, now => now.Id,
-            (old, now) => old.File != now.File).Contains(true);
+        || MayTruncatePartition;
+
+    /// <summary>Whether a partition has a new file, as it has after its truncate.</summary>
+    [JsonIgnore]
+    public bool MayTruncatePartition => (Before?.Partitions ?? [])
+        .Join(After?.Partitions ?? [], old => old.Id, now => now.Id, (old, now) => old.File != now.File).Contains(true);
 
     /// <summary>
     /// Whether the log may lack deletes around it. In MySQL, the cascades of a new foreign key have no events, and a

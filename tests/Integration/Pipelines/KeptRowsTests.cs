@@ -52,6 +52,51 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         Assert.DoesNotContain("secret", saved);
     }
 
+    /// <summary>A row above 1 MB cannot be saved. The migration gives all rows other values or keys.</summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData("PRIMARY KEY")]
+    public async Task ACopyAsksBeforeItDeletesUnsavedRowsThatAreNotItsOwn(string key)
+    {
+        const string Large = "repeat('x', 1100000)";
+        const string Migration = "ALTER TABLE orders ALTER id TYPE int USING id + 10";
+        await using var pipeline = await NewAsync($"""
+            CREATE TABLE orders (id int {key}, note text); ALTER TABLE orders REPLICA IDENTITY FULL;
+            INSERT INTO orders VALUES (1, {Large}), (2, ''), (3, '')
+            """);
+        await pipeline.ReplicateAsync();
+        await pipeline.CommandAsync(0, "pause");
+        await pipeline.Source.RunAsync(Migration, "DELETE FROM orders WHERE id > 11; INSERT INTO orders VALUES (14)");
+        await pipeline.CommandAsync(0, "resume");
+        await UntilAsync(pipeline, Ids, "11", "14");
+
+        await pipeline.Target.RunAsync($"INSERT INTO orders VALUES (9, {Large})");
+        await pipeline.Source.RunAsync(Migration);
+
+        var status = await pipeline.UntilFailedAsync("would delete 3 rows");
+        Assert.Equal(["11", "14", "9"], await pipeline.Target.LinesAsync(Ids));
+        await RunFixAsync(status);
+        await UntilAsync(pipeline, Ids, "21", "24");
+    }
+
+    [Fact]
+    public async Task AGapsPolicyIsConsentToDeleteUnsavedRows()
+    {
+        await using var pipeline = await NewAsync($"{Orders}; UPDATE orders SET note = repeat('x', 1100000)");
+        await pipeline.ReplicateAsync("--on-gap", "resync");
+        var server = await servers.MillraceAsync();
+        var slots = $"FROM pg_replication_slots WHERE database = '{_name}'";
+        await server.RunAsync(0, "connector", "pause", $"{_name}-source");
+        await Poll.Until(
+            async () => !(await pipeline.Source.LinesAsync($"SELECT 1 {slots} AND active")).Any(), () => server.Errors);
+        await pipeline.Source.RunAsync(
+            $"SELECT pg_drop_replication_slot(slot_name) {slots}", "DELETE FROM orders WHERE id = 1");
+        await server.RunAsync(0, "connector", "resume", $"{_name}-source");
+
+        await UntilAsync(pipeline, Ids, "2", "3");
+        await pipeline.UntilStatusAsync("has 0 of them");
+    }
+
     [Fact]
     public async Task AMigrationsCopyDeletesWhatTheSourceHasRemovedWithoutEvents()
     {
