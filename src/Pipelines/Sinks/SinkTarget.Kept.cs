@@ -1,5 +1,4 @@
 using Millrace.Base;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
@@ -26,9 +25,7 @@ internal sealed partial class SinkTarget
             : await tables.UsersColumnsAsync(WithNotes(_records.Describe(described), table), cancellation);
         order.Progress.Advance(table.FullName, 0);
         var retention = await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
-        if (columns is [_, ..] && retention != Retention.None && Tables?.MergesColumns != true)
-            Warn("own_values_reset", $"copies keep your own columns of {PlaceOf(table)} ({NameList.Of(columns)}), "
-                + "but an update in the source resets them in its row", "keep such values in a table of your own");
+        ReportUsersColumns(table, columns);
         var keepsRows = retention.KeepsRows || await KeepsUsersRowsAsync(described, retention, order, cancellation);
         return keepsRows ? retention with { KeepsRows = true } : retention;
     }
@@ -42,6 +39,29 @@ internal sealed partial class SinkTarget
         List<string> obstacles =
             tables.HasDefinitions ? [.. order.ChangedColumnsOf(table.FullName).Except(retention.Columns)] : [];
         return await _usersRows.AreKeptAsync(described, Owned(table), obstacles, order, cancellation);
+    }
+
+    /// <summary>A user may add a column at any time, and must learn of the loss before an update causes it.</summary>
+    private async Task CheckUsersColumnsAsync(JournalTable table, CancellationToken cancellation)
+    {
+        if (Tables is not { MergesColumns: false } tables || NameOf(table) is not { IsRouted: false })
+            return;
+        var described = WithNotes(_records.Describe(table), table);
+        ReportUsersColumns(table, await tables.UsersColumnsAsync(described, cancellation));
+    }
+
+    /// <summary>Unless a target merges columns, a change replaces its whole row.</summary>
+    private void ReportUsersColumns(JournalTable table, List<string>? columns)
+    {
+        const string Name = "own_values_reset";
+        if (columns is null || Tables?.MergesColumns == true)
+            return;
+        var subject = $"copies keep your own columns of {PlaceOf(table)} (";
+        var problem = $"{subject}{string.Join(", ", columns)}), but an update in the source resets them in its row";
+        _context.Withdraw(it =>
+            it.Name == Name && it.Problem != problem && it.Problem.StartsWith(subject, StringComparison.Ordinal));
+        if (columns is not [])
+            Warn(Name, problem, "keep such values in a table of your own");
     }
 
     private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>

@@ -39,6 +39,8 @@ internal sealed partial class SinkTarget
             {
                 if (!await HasSameTableAsync(table, cancellation) || await IsFromPastAsync(table, cancellation))
                     lost.Add(table.FullName);
+                else
+                    await CheckUsersColumnsAsync(table, cancellation);
             }, cancellation);
         }
         if (isFirst || lost.Count > 0)

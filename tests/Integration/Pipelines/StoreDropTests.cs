@@ -249,6 +249,23 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task TheStatusNamesTheUsersColumnsThatAnUpdateResets()
+    {
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await ReplicateAsync(target.UrlOf(), "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)");
+
+        await target.QueryAsync("ALTER TABLE t ADD mine Int32, ADD other String, ADD twice Int64 ALIAS 2 * id");
+        await Poll.Until(() => WarnsAsync("(mine, other), but an update in the source resets"), () => Server.Errors);
+
+        await target.QueryAsync("ALTER TABLE t DROP COLUMN mine, DROP COLUMN other");
+        await Poll.Until(async () => !await WarnsAsync("your own columns"), () => Server.Errors);
+        await CommandAsync(0, "delete");
+
+        async Task<bool> WarnsAsync(string text) =>
+            (await CommandAsync(0, "status")).Contains(text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task MongoDbKeepsTheDocumentsOfAnotherPipeline()
     {
         await using var store = new MongoStore();
