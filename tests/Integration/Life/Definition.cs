@@ -21,7 +21,7 @@ internal sealed class Definition
     /// <summary>The same for the names in the target.</summary>
     public Dictionary<Table, string> Renamed { get; } = [];
 
-    /// <summary>The tables that a store keeps after <c>--rename</c>, or from an earlier pipeline.</summary>
+    /// <summary>The tables that a store keeps after a rename, or from an earlier pipeline.</summary>
     public HashSet<string> Abandoned { get; } = [];
 
     public Dictionary<string, string> Policies { get; } = [];

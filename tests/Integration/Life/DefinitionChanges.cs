@@ -17,9 +17,7 @@ internal sealed class DefinitionChanges(Scene scene, Judge judge, Random random)
 
     public Task ReplicateAsync(bool isReleased, bool needsTopics)
     {
-        // Without the flag, a renamed table stays in Iceberg for its snapshots.
-        var needsDrops = isReleased || scene.Target.Product == "iceberg";
-        Definition.AllowsDrops = (random.OneIn(2) || needsDrops) && scene.Source is SqlDatabase;
+        Definition.AllowsDrops = (random.OneIn(2) || isReleased) && scene.Source is SqlDatabase;
         if (random.OneIn(3))
             Definition.Excluded.Add(random.Pick(OptionalTables()));
         if (random.OneIn(4) && scene.Source is SqlDatabase)

@@ -151,6 +151,10 @@ internal sealed class Judge(Scene scene)
     {
         var status = await scene.User.ReadStatusAsync();
         scene.Reader.Excuse(scene.Copied.Append(Table.Ledger).Where(table => status.SetAside.Any(table.HasHad)));
+
+        // Without consent to drops, Iceberg keeps a renamed table. Only one that the status names may stay.
+        if (!scene.Definition.AllowsDrops)
+            scene.Definition.Abandoned.UnionWith(status.KeptForSnapshots);
         if (LostPast is { } past && !scene.User.HasConsented)
         {
             var isIntact = await scene.Target.LedgerAsync(past.Marker) is not null

@@ -1,12 +1,13 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Xunit.Sdk;
 
 namespace Millrace.Integration.Life;
 
 /// <summary>A response to <c>GET /pipelines/NAME</c>, read without the product's types.</summary>
-internal sealed class Status(JsonNode json)
+internal sealed partial class Status(JsonNode json)
 {
     private static readonly JsonSerializerOptions Readable =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -23,6 +24,11 @@ internal sealed class Status(JsonNode json)
     public IEnumerable<string> SetAside => TablesIn("waiting", "copying", "indexing")
         .Where(table => $"{table["reason"]}" == "it was set aside").Concat(TablesIn("set_aside"))
         .Select(table => $"{table["name"]}".Split('.')[^1]);
+
+    /// <summary>The former names, without their schema, of the renamed tables that stay for their snapshots.</summary>
+    public IEnumerable<string> KeptForSnapshots => (_json["warnings"]?.AsArray() ?? [])
+        .Select(warning => RenamedWithSnapshots().Match($"{warning}")).Where(match => match.Success)
+        .Select(match => match.Groups[1].Value.Split('.')[^1]);
 
     public bool NeedsUser =>
         State == "failed" || TablesIn("set_aside").Any() || (State == "following" && _json["problem"] is not null);
@@ -41,6 +47,9 @@ internal sealed class Status(JsonNode json)
         new(new JsonObject { ["state"] = "unavailable", ["problem"] = reason, ["lag_seconds"] = 0.0 });
 
     public override string ToString() => _json.ToJsonString(Readable);
+
+    [GeneratedRegex(@"has renamed table (.+?)\. The target keeps .* only that has the earlier snapshots")]
+    private static partial Regex RenamedWithSnapshots();
 
     private IEnumerable<JsonNode> TablesIn(params string[] states) =>
         (_json["tables"]?.AsArray() ?? []).OfType<JsonNode>().Where(table => states.Contains($"{table["state"]}"));
