@@ -66,7 +66,9 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
             """);
         await pipeline.ReplicateAsync();
         await pipeline.CommandAsync(0, "pause");
-        await pipeline.Source.RunAsync(Migration, "DELETE FROM orders WHERE id > 11; INSERT INTO orders VALUES (14)");
+        await pipeline.Source.RunAsync(Migration, "INSERT INTO orders VALUES (14)",
+            "DELETE FROM orders WHERE id IN (12, 13); INSERT INTO orders VALUES (15)",
+            "DELETE FROM orders WHERE id = 15");
         await pipeline.CommandAsync(0, "resume");
         await UntilAsync(pipeline, Ids, "11", "14");
 
