@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
@@ -6,13 +7,33 @@ using Millrace.Connect.MySql.Sessions.Io;
 namespace Millrace.Connect.MySql.Snapshots;
 
 /// <summary>
-/// Stops commits while a snapshot's readers start. Only a mode that the user has set flushes tables: even a FLUSH that
-/// times out blocks the readers of each table in the server until that table's running queries have ended.
+/// Stops commits while a snapshot's readers start. Unless the user has set a mode:
+/// 1. No table is flushed. Even a FLUSH that times out blocks the readers of each table in the server until that
+///    table's running queries have ended.
+/// 2. No session waits for one table while it holds another. That can be a deadlock, which the server ends by failing
+///    the application's transaction. So each table has its own session, and only one of them waits at a time.
+/// 3. An attempt gives up all locks after two seconds at the latest.
 /// </summary>
-/// <param name="captured">The tables to lock if the server is not locked.</param>
-internal sealed class SnapshotLock(Server server, IReadOnlyList<TableName> captured)
+internal sealed class SnapshotLock(Server server)
 {
     private const int LockTimeout = 1205;
+    private const int MaxSessions = 256;
+    private const int IdleSeconds = 5, IdleSecondsOfMode = 30;
+    private const string ModeRemedy = "set snapshot.locking.mode=minimal, which locks the whole server, or allow the "
+        + "source's user a connection for each captured table";
+    private const string BlockedRemedy =
+        "end the transactions that keep writing to the captured tables, which block LOCK TABLES";
+
+    /// <summary>No further table is locked after this time.</summary>
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(1);
+
+    private enum Outcome
+    {
+        Locked,
+        Blocked,
+        Refused,
+    }
 
     /// <summary>What the user can do about a start without the lock.</summary>
     public string Remedy { get; private set; } = "none is needed";
@@ -21,63 +42,114 @@ internal sealed class SnapshotLock(Server server, IReadOnlyList<TableName> captu
     public bool HasChosenMode => server.Context.Config.Given.Any(
         it => it.Key.Trim() == MySqlProperties.SnapshotLockingMode.Name && !string.IsNullOrWhiteSpace(it.Value));
 
-    /// <summary>
-    /// Returns a session that holds a lock; null if none is allowed. A waiting lock blocks writers too, so it waits for
-    /// a second at a time and pauses in between.
-    /// </summary>
-    public async Task<ServerConnection?> TakeAsync(CancellationToken cancellation)
+    /// <summary>Whether sessions for so many tables leave the application half of the free connections.</summary>
+    public async Task<bool> HasSessionsAsync(int tables, CancellationToken cancellation)
+    {
+        var limit = Server.Number(await server.ScalarAsync("SELECT @@GLOBAL.max_connections", cancellation));
+        var used = await server.QueryAsync("SHOW GLOBAL STATUS LIKE 'Threads_connected'", cancellation);
+        var hasSessions = tables <= Math.Min(MaxSessions, (limit - Server.Number(used[0][1])) / 2);
+        if (!hasSessions)
+            Remedy = ModeRemedy;
+        return hasSessions;
+    }
+
+    /// <summary>Returns null if no lock is allowed or free. Writers get a pause between two attempts.</summary>
+    /// <param name="tables">The tables to lock if the server is not locked.</param>
+    public async Task<LockSessions?> TakeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellation)
     {
         var config = server.Context.Config;
-        Remedy = "grant LOCK TABLES to the source's user" + (HasChosenMode ? ", and remove snapshot.locking.mode" : "");
-        if (config[MySqlProperties.SnapshotLockingMode] == "none" || captured.Count == 0)
+        if (tables.Count == 0 || (!HasChosenMode && !await HasSessionsAsync(tables.Count, cancellation)))
             return null;
-        var tables = string.Join(", ", captured.Select(table => $"{table.Quoted()} READ"));
-        var session = await server.ConnectAsync(cancellation);
-        var isHeld = false;
-        try
+        var grant = "grant LOCK TABLES to the source's user"
+            + (HasChosenMode ? ", and remove snapshot.locking.mode" : "");
+        if (config[MySqlProperties.SnapshotLockingMode] == "none")
+            return Without(grant);
+        var order = tables.ToList();
+        var deadline = Environment.TickCount64 + config[MySqlProperties.SnapshotLockTimeoutMs];
+        while (true)
         {
-            // The server itself must release the lock if this connection freezes.
-            await session.QueryAsync("SET SESSION lock_wait_timeout=1, wait_timeout=30", cancellation);
-            var deadline = Environment.TickCount64 + config[MySqlProperties.SnapshotLockTimeoutMs];
-            while (true)
+            var sessions = new LockSessions(server);
+            var outcome = Outcome.Refused;
+            try
             {
-                try
-                {
-                    isHeld = (HasChosenMode && await TryAsync(session, "FLUSH TABLES WITH READ LOCK", cancellation))
-                        || await TryAsync(session, $"LOCK TABLES {tables}", cancellation);
-                    return isHeld ? session : null;
-                }
-                catch (MySqlServerException e) when (e.Code == LockTimeout)
-                {
-                    Remedy = "end the transactions that keep writing to the captured tables, which block LOCK TABLES";
-                    var isLate = Environment.TickCount64 >= deadline;
-                    if (isLate && (server.IsMariaDb || !HasChosenMode))
-                        return null;
-                    if (isLate)
-                        throw new TimeoutException("a long statement keeps the snapshot from getting its lock; end "
-                            + "it, or remove snapshot.locking.mode", e);
-                    await Task.Delay(TimeSpan.FromSeconds(1), cancellation);
-                }
+                outcome = await (HasChosenMode ? LockAtOnceAsync(sessions, order, cancellation)
+                    : LockEachAsync(sessions, order, cancellation));
             }
-        }
-        finally
-        {
-            if (!isHeld)
-                await session.DisposeAsync();
+            catch (MySqlServerException e) when (!HasChosenMode && e.Code is 1040 or 1203 or 1226)
+            {
+                return Without(ModeRemedy); // The server or the user has too many connections.
+            }
+            finally
+            {
+                if (outcome != Outcome.Locked)
+                    await sessions.DisposeAsync();
+            }
+            if (outcome != Outcome.Blocked)
+                return outcome == Outcome.Locked ? sessions : Without(grant);
+            var isLate = Environment.TickCount64 >= deadline;
+            if (isLate && (server.IsMariaDb || !HasChosenMode))
+                return Without(BlockedRemedy);
+            if (isLate)
+                throw new TimeoutException("a long statement keeps the snapshot from getting its lock; end it, or "
+                    + "remove snapshot.locking.mode");
+            await Task.Delay(Backoff, cancellation);
         }
     }
 
-    /// <summary>Returns false if the user lacks the privilege.</summary>
-    private static async Task<bool> TryAsync(ServerConnection session, string sql, CancellationToken cancellation)
+    private static async Task<Outcome> LockAtOnceAsync(
+        LockSessions sessions, List<TableName> tables, CancellationToken cancellation)
+    {
+        await sessions.OpenAsync(1, IdleSecondsOfMode, cancellation);
+        var outcome = await TryAsync(sessions[0], "FLUSH TABLES WITH READ LOCK", cancellation);
+        return outcome != Outcome.Refused ? outcome : await TryAsync(sessions[0], LockOf(tables), cancellation);
+    }
+
+    /// <summary>A blocked table moves to the front, so the order approaches that of the application's writes.</summary>
+    private static async Task<Outcome> LockEachAsync(
+        LockSessions sessions, List<TableName> tables, CancellationToken cancellation)
+    {
+        await sessions.OpenAsync(tables.Count, IdleSeconds, cancellation);
+        var firstLocked = new Stopwatch();
+        for (var i = 0; i < tables.Count; i++)
+        {
+            if (firstLocked.Elapsed > AttemptTimeout)
+                return Outcome.Blocked;
+            var table = tables[i];
+            var outcome = await TryAsync(sessions[i], LockOf([table]), cancellation);
+            if (outcome != Outcome.Locked)
+            {
+                tables.RemoveAt(i);
+                tables.Insert(0, table);
+                return outcome;
+            }
+            firstLocked.Start();
+        }
+        return Outcome.Locked;
+    }
+
+    private static string LockOf(IEnumerable<TableName> tables) =>
+        $"LOCK TABLES {string.Join(", ", tables.Select(table => $"{table.Quoted()} READ"))}";
+
+    private static async Task<Outcome> TryAsync(ServerConnection session, string sql, CancellationToken cancellation)
     {
         try
         {
             await session.QueryAsync(sql, cancellation);
-            return true;
+            return Outcome.Locked;
+        }
+        catch (MySqlServerException e) when (e.Code == LockTimeout)
+        {
+            return Outcome.Blocked;
         }
         catch (MySqlServerException e) when (e.Code is 1044 or 1045 or 1142 or 1227)
         {
-            return false;
+            return Outcome.Refused; // The user lacks the privilege.
         }
+    }
+
+    private LockSessions? Without(string remedy)
+    {
+        Remedy = remedy;
+        return null;
     }
 }

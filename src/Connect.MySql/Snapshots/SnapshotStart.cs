@@ -14,7 +14,7 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
 {
     private const int Attempts = 5;
 
-    private readonly SnapshotLock _lock = new(server, captured);
+    private readonly SnapshotLock _lock = new(server);
 
     /// <summary>A position after all that the sessions see, if they may see more than their position.</summary>
     public BinlogPosition? OverlapEnd { get; private set; }
@@ -44,23 +44,33 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     private async Task<StartedReaders> StartUnderWritesAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
-        var needsLock = _lock.HasChosenMode || (!server.IsMariaDb && !await CanOverlapAsync(cancellation));
-        await using var locker = needsLock ? await _lock.TakeAsync(cancellation) : null;
+        var tables = await TablesToLockAsync(cancellation);
+        await using var locks = await _lock.TakeAsync(tables, cancellation);
+        var isLocked = locks is not null && tables.Count == captured.Count;
         var started = server.IsMariaDb ? await StartOnMariaDbAsync(sessions, cancellation)
-            : new StartedReaders(await StartOnMySqlAsync(sessions, locker is not null, cancellation), sessions);
-        if (locker is not null)
-            await locker.QueryAsync("UNLOCK TABLES", cancellation); // Fails if the lock was lost meanwhile.
-        return started;
+            : new StartedReaders(await StartOnMySqlAsync(sessions, isLocked, cancellation), sessions);
+        var end = server.IsMariaDb || isLocked ? null : await server.EndAsync(cancellation);
+        if (locks is not null)
+            await locks.UnlockAsync(cancellation);
+        return end is null ? started
+            : started with { Position = await CheckOverlapAsync(started.Position, end, cancellation) };
     }
 
     /// <summary>
-    /// A pipeline can apply a change twice if its table has a key. It still needs a position whose commits are all
-    /// visible, which a server without GTIDs may never show.
+    /// A pipeline can apply a change twice if its table has a key, and so must a connector with too many tables to
+    /// lock. That needs a position whose commits are all visible, which a server without GTIDs may never show.
     /// </summary>
-    private async Task<bool> CanOverlapAsync(CancellationToken cancellation) =>
-        JournalProperties.HasJournal(server.Context.Config.All)
-        && await KeylessAsync(captured, cancellation) is []
-        && await Visibility.WaitAsync(server, await server.EndAsync(cancellation), cancellation);
+    private async Task<IReadOnlyList<TableName>> TablesToLockAsync(CancellationToken cancellation)
+    {
+        if (_lock.HasChosenMode)
+            return captured;
+        if (server.IsMariaDb)
+            return [];
+        var mayOverlap = JournalProperties.HasJournal(server.Context.Config.All)
+            || !await _lock.HasSessionsAsync(captured.Count, cancellation);
+        return mayOverlap && await Visibility.WaitAsync(server, await server.EndAsync(cancellation), cancellation)
+            ? await KeylessAsync(captured, cancellation) : captured;
+    }
 
     /// <summary>Returns MySQL's position if no commit is in progress or begins while the readers start.</summary>
     private async Task<BinlogPosition?> TryQuietAsync(
@@ -90,8 +100,8 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     }
 
     /// <summary>
-    /// Without a lock, the position before the readers start counts: the stream may then repeat changes that the
-    /// snapshot shows, and loses none.
+    /// Unless all tables are locked, the position before the readers start counts: the stream may then repeat changes
+    /// that the snapshot shows, and loses none.
     /// </summary>
     private async Task<BinlogPosition> StartOnMySqlAsync(
         IReadOnlyList<ReadSession> sessions, bool isLocked, CancellationToken cancellation)
@@ -104,10 +114,13 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
                     + $"a lock: {_lock.Remedy}");
         }
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
-        if (isLocked)
-            return position;
-        var end = await server.EndAsync(cancellation);
+        return position;
+    }
 
+    /// <summary>Returns the position of readers that have started between two ends of the binlog.</summary>
+    private async Task<BinlogPosition> CheckOverlapAsync(
+        BinlogPosition position, BinlogPosition end, CancellationToken cancellation)
+    {
         // The binlog's end is after the commits in progress, which its GTIDs and the readers may lack.
         if (position.Gtids is { } visible)
             position = await server.LocateAsync($"{visible}", position, cancellation);

@@ -274,6 +274,54 @@ public abstract partial class BinlogContract
         async Task<string?> LocksAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_lock_tables'"))[0][1];
     }
 
+    /// <summary>The server ends a deadlock between LOCK TABLES and a transaction by failing the transaction.</summary>
+    [Theory]
+    [InlineData("a", "b")]
+    [InlineData("b", "a")]
+    public async Task TheLockGivesWayToATransactionOfSeveralTables(string first, string second)
+    {
+        Assert.SkipWhen(HasGtids, "a commit that never ends needs a server without GTIDs");
+        await using var source = await DatabaseAsync("CREATE TABLE a (id int PRIMARY KEY)",
+            "CREATE TABLE b (id int PRIMARY KEY, a int, FOREIGN KEY (a) REFERENCES a (id))");
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        await source.SqlAsync($"GRANT LOCK TABLES ON *.* TO {source.Database}");
+        await using var owner = await source.SessionAsync("SET gtid_next = 'ANONYMOUS'");
+        await using var application = await source.SessionAsync(
+            "SET lock_wait_timeout = 4", "BEGIN", $"INSERT {first} (id) VALUES (1)");
+        await using var database = await OpenAsync(source, rig);
+
+        var opening = database.OpenViewAsync(1, null, Cancellation);
+        await Poll.Often(async () => await source.SqlAsync("SELECT 1 FROM information_schema.PROCESSLIST "
+            + "WHERE INFO LIKE 'LOCK TABLES%' AND STATE LIKE 'Waiting%'") is not [], () => "no lock waits");
+        await application.QueryAsync($"INSERT {second} (id) VALUES (1)", Cancellation);
+        await application.QueryAsync("COMMIT", Cancellation);
+
+        await using var view = await opening;
+        Assert.Equal(string.Join(':', (await source.EndAsync())[..2]), $"{view.Position}");
+    }
+
+    /// <summary>A session that owns a GTID looks like a commit in progress, so the start needs a lock.</summary>
+    [Fact]
+    public async Task PipelineLocksOnlyTablesWithoutAKey()
+    {
+        Assert.SkipUnless(HasGtids && _product == "mysql", "only MySQL with GTIDs starts during a commit");
+        await using var source = await DatabaseAsync(Simple, "CREATE TABLE u (n int)");
+        await using var rig = Connector(
+            source, [.. await source.PlainUserAsync(), "journal.topic=journal", "journal.secret=secret"]);
+        await source.SqlAsync($"GRANT LOCK TABLES ON *.* TO {source.Database}");
+        await using var owner = await source.SessionAsync($"SET gtid_next = '{Guid.NewGuid()}:1'");
+        await using var application = await source.SessionAsync("BEGIN", "INSERT t VALUES (1, 'open')");
+        var unlocks = await UnlocksAsync();
+
+        await using (var database = await OpenAsync(source, rig))
+        await using (var view = await database.OpenViewAsync(1, null, Cancellation))
+            Assert.Equal(string.Join(':', (await source.EndAsync())[..2]), $"{view.Position}");
+        Assert.Equal(unlocks + 1, await UnlocksAsync());
+
+        async Task<long> UnlocksAsync() =>
+            long.Parse((await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_unlock_tables'"))[0][1]!, null);
+    }
+
     /// <summary>eventuate-cdc#115: a change arrived from the binlog before a query could see it.</summary>
     [Fact]
     public async Task ChunkWaitsForACommitThatIsPublishedButNotVisible()

@@ -1,0 +1,32 @@
+using Millrace.Connect.MySql.Servers;
+using Millrace.Connect.MySql.Sessions.Io;
+
+namespace Millrace.Connect.MySql.Snapshots;
+
+/// <summary>The sessions that take a snapshot's locks. Disposal releases those. Owned by one task.</summary>
+internal sealed class LockSessions(Server server) : IAsyncDisposable
+{
+    private readonly List<ServerConnection> _sessions = [];
+
+    public ServerConnection this[int index] => _sessions[index];
+
+    /// <param name="idleSeconds">When the server itself releases the locks, if a connection freezes.</param>
+    public async Task OpenAsync(int count, int idleSeconds, CancellationToken cancellation)
+    {
+        while (_sessions.Count < count)
+            _sessions.Add(await server.ConnectAsync(cancellation));
+        await RunAsync($"SET SESSION lock_wait_timeout=1, wait_timeout={idleSeconds}", cancellation);
+    }
+
+    /// <summary>Fails if a lock was lost meanwhile.</summary>
+    public Task UnlockAsync(CancellationToken cancellation) => RunAsync("UNLOCK TABLES", cancellation);
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var session in _sessions)
+            await session.DisposeAsync();
+    }
+
+    private async Task RunAsync(string sql, CancellationToken cancellation) =>
+        await Task.WhenAll(_sessions.Select(session => session.QueryAsync(sql, cancellation)));
+}
