@@ -154,7 +154,8 @@ public sealed class PreparedTargetTests(PipelineServers servers, BinlogServers b
         await pipeline.CommandAsync(0, "resume");
         await pipeline.CommandAsync(0, "verify");
 
-        foreach (var definition in (string[])["(n, id)", "VALUE > 77", "mine of public.t"])
+        // The status is JSON, which escapes the sign >.
+        foreach (var definition in (string[])["(n, id)", @"VALUE \u003E 77", "mine of public.t"])
             await pipeline.UntilStatusAsync(definition);
         Assert.Equal(["1"], await pipeline.Target.LinesAsync("SELECT f()"));
     }

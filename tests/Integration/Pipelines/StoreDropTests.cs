@@ -254,7 +254,8 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
         await ReplicateAsync(target.UrlOf(), "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)");
 
-        await target.QueryAsync("ALTER TABLE t ADD mine Int32, ADD other String, ADD twice Int64 ALIAS 2 * id");
+        await target.QueryAsync(
+            "ALTER TABLE t ADD COLUMN mine Int32, ADD COLUMN other String, ADD COLUMN twice Int64 ALIAS 2 * id");
         await Poll.Until(() => WarnsAsync("(mine, other), but an update in the source resets"), () => Server.Errors);
 
         await target.QueryAsync("ALTER TABLE t DROP COLUMN mine, DROP COLUMN other");
