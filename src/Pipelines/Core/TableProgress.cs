@@ -51,11 +51,20 @@ internal sealed record TableProgress(TablePhase Phase)
     /// </summary>
     public bool KeepsUsersRows { get; init; }
 
+    /// <summary>
+    /// Whether its copy follows a user's request or policy, or a removal of rows in the source. Any other copy must
+    /// save the rows that it deletes, unless it can show that they are the pipeline's.
+    /// </summary>
+    public bool HasConsent { get; init; }
+
     /// <summary>The partitions whose rows its copy would remove, unless a user has requested that copy.</summary>
     public string? DroppedPartition { get; init; }
 
     /// <summary>The new columns whose values its copy brings.</summary>
     public IReadOnlyList<string>? AddedColumns { get; init; }
+
+    /// <summary>The former names of the columns that its copy drops, renames or retypes.</summary>
+    public IReadOnlyList<string>? ChangedColumns { get; init; }
 
     [JsonIgnore]
     public bool IsDue => Phase is TablePhase.Stale or TablePhase.Waiting;
