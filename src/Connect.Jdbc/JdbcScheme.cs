@@ -27,6 +27,8 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
 
     internal override bool IsRelational => true;
 
+    internal override bool AppliesInSessions => Name == Postgres;
+
     internal override bool HasDefinitions => Name == Postgres || IsMySql;
 
     internal override bool KeepsSchemas => Name == Postgres;

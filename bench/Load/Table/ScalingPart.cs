@@ -40,6 +40,7 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         await database.EndAsync(pipeline);
         MeasureDistance(database, server, Pipeline.NoTopics);
         MeasureDistance(database, server);
+        MeasureSessions(database, server);
     }
 
     private void MeasureDistance(SourceDatabase database, MillraceServer server, params string[] options)
@@ -64,6 +65,25 @@ internal sealed class ScalingPart(PrivatePostgres source, PrivatePostgres target
         {
             AtLeast = 0.7,
         });
+    }
+
+    private void MeasureSessions(SourceDatabase database, MillraceServer server)
+    {
+        int[] sessions = [4, 1];
+        var results = report.Alternate(sessions, count => Report.Wait(async () =>
+        {
+            using var toTarget = new DelayedPort(target.Port, TimeSpan.FromMilliseconds(20));
+            var distant = new Pipeline(source, target, server)
+            {
+                Options = [Pipeline.NoTopics, "--apply-sessions", $"{count}"],
+                Ports = (source.Port, toTarget.Port),
+            };
+            await database.CopyAsync(distant);
+            var seconds = await database.CatchUpAsync(distant);
+            await database.EndAsync(distant);
+            return [new(Rate, SourceDatabase.Transactions / seconds)];
+        }));
+        report.Add(Row.Of($"backlog with round trips of 20 ms, four sessions beside one, {Rate}", results, Rate));
     }
 
     /// <summary>The second target first works. Then it waits for a lock, so it takes no CPU time and falls behind.

@@ -15,6 +15,10 @@ internal sealed record FoldedChanges(JournalTable Source, FoldedTable Table, Net
     public long Missing { get; set; }
 }
 
+/// <summary>The end of a batch, which waits for the commit of the batch before it.</summary>
+/// <param name="Tables">The changes of the keys that earlier batches have too.</param>
+internal sealed record Turn(Task Predecessor, IReadOnlyList<FoldedChanges> Tables, OffsetUpdate Fence);
+
 /// <summary>Binds the stored rows of one definition to a table of the target. Owned by one session.</summary>
 internal sealed class FoldedTable
 {

@@ -111,7 +111,7 @@ internal sealed class NetChanges
     private readonly record struct KeyChange(NetRow? Row, bool IsNew, bool IsDeleted);
 
     /// <summary>A source gives a row the same bytes as its key for as long as no change says otherwise.</summary>
-    private sealed class KeyComparer : IEqualityComparer<ReadOnlyMemory<byte>>
+    internal sealed class KeyComparer : IEqualityComparer<ReadOnlyMemory<byte>>
     {
         public static readonly KeyComparer Instance = new();
 

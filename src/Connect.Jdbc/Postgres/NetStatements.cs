@@ -124,7 +124,8 @@ internal sealed class NetStatements(PostgresDialect dialect)
     private void Add(Operation operation, Layout layout, List<ReadOnlyMemory<byte>> texts, PendingStatements pending,
         Action<NpgsqlBatchCommand, int>? added = null)
     {
-        if (texts.Count == 0)
+        var changesNothing = operation == Operation.Update && layout.Columns.Length == layout.Keys.Count;
+        if (texts.Count == 0 || changesNothing)
             return;
         var columns = layout.Columns.Length;
         var rows = texts.Count / columns;

@@ -34,6 +34,8 @@ internal sealed partial class PostgresDatabase
     /// <summary>Whether the session keeps what it prepares and sets, which a pooler's does not.</summary>
     private bool _keepsState;
 
+    private string _lockTimeout = "60s";
+
     private string SettingsOfSteps => field ??= SettingsWith([]);
 
     private string SettingsOfNetChanges => field ??= SettingsWith(PlansByKey);
@@ -41,8 +43,10 @@ internal sealed partial class PostgresDatabase
     /// <summary>Applies net changes and passes the fence in one transaction, or does nothing.</summary>
     /// <exception cref="SinkRecordException">A row is refused, or a table has changed. The cause is a
     /// <see cref="MissingRowException"/> if an update has found no row.</exception>
-    public Task CommitAsync(IReadOnlyList<FoldedChanges> tables, OffsetUpdate? fence, CancellationToken cancellation) =>
-        CommitAsync(() => TransactAsync(tables, fence, cancellation),
+    /// <param name="turn">What the transaction writes last; null for nothing.</param>
+    public Task CommitAsync(
+        IReadOnlyList<FoldedChanges> tables, OffsetUpdate? fence, Turn? turn, CancellationToken cancellation) =>
+        CommitAsync(() => TransactAsync(tables, fence, turn, cancellation),
             [.. tables.Select(table => new Step(Operation.Upsert, table.Table.Whole, []))], cancellation);
 
     protected override async Task<bool> TransactAsync(
@@ -81,12 +85,15 @@ internal sealed partial class PostgresDatabase
             ? new NpgsqlParameter<ReadOnlyMemory<byte>> { TypedValue = text.Utf8, NpgsqlDbType = NpgsqlDbType.Text }
             : new NpgsqlParameter<string?> { TypedValue = row.TextAt(column), NpgsqlDbType = NpgsqlDbType.Text };
 
+    private static IEnumerable<Table> TablesOf(IEnumerable<FoldedChanges> tables) =>
+        tables.Select(table => table.Table.Whole.Table).Distinct();
+
     /// <summary>These last only for the transaction, because migrations and queries share the session.</summary>
     private string SettingsWith((string, string?)[] others) => TextSettings.Local(
-        [("application_name", Owner), .. TextSettings.OfWriting, ("lock_timeout", "60s"), .. others]);
+        [("application_name", Owner), .. TextSettings.OfWriting, ("lock_timeout", _lockTimeout), .. others]);
 
     private async Task<bool> TransactAsync(
-        IReadOnlyList<FoldedChanges> tables, OffsetUpdate? fence, CancellationToken cancellation)
+        IReadOnlyList<FoldedChanges> tables, OffsetUpdate? fence, Turn? turn, CancellationToken cancellation)
     {
         if (_prepared.Count > MaxPrepared)
         {
@@ -110,8 +117,16 @@ internal sealed partial class PostgresDatabase
         async Task WriteAsync()
         {
             await net.AddAsync(tables, pending, cancellation);
+            if (turn is not null)
+            {
+                await pending.SendAsync(cancellation);
+                net.CountMissedDeletes();
+                await turn.Predecessor;
+                await net.AddAsync(turn.Tables, pending, cancellation);
+                AddFence(turn.Fence, pending);
+            }
             pending.PlanEachTime(false);
-            pending.AddRange(tables.Select(table => VersionCheckOf(table.Table.Whole.Table)));
+            pending.AddRange(TablesOf(tables.Concat(turn?.Tables ?? [])).Select(VersionCheckOf));
             if (IsInTransaction)
                 pending.Add(UsualPlans);
         }

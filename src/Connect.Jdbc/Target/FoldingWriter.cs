@@ -143,10 +143,11 @@ internal sealed class FoldingWriter(Database database, Tables tables, RowWriter 
     {
         try
         {
-            await postgres.CommitAsync(folded, fence, cancellation);
+            await postgres.CommitAsync(folded, fence, turn: null, cancellation);
             return true;
         }
-        catch (SinkRecordException e) when (e.InnerException is MissingRowException)
+        catch (SinkRecordException e)
+            when (e.InnerException is MissingRowException || database.FailureOf(e)?.ViolatesUniqueKey == true)
         {
             foreach (var table in folded)
                 await Missing.FindAsync(table, cancellation);

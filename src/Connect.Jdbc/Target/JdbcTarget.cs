@@ -31,7 +31,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         try
         {
             await sessions.RunAsync(database.OpenAsync, cancellation);
-            return new JdbcTarget(sessions, new TargetWriter(database, sink, context));
+            return new JdbcTarget(sessions, new TargetWriter(sessions, database, sink, context));
         }
         catch
         {

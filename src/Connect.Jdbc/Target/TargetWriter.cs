@@ -22,12 +22,17 @@ internal sealed class TargetWriter
 {
     private const string State = "state";
 
+    /// <summary>A transaction that two writers share takes several round trips, which fewer changes do not repay.
+    /// </summary>
+    private const int MinChangesForTwoWriters = 200;
+
     private readonly ISink _sink;
     private readonly TargetCatalog _catalog;
     private readonly WatchedTables _watched;
     private readonly Tables _tables;
     private readonly BatchWriter _writer;
     private readonly RowWriter _rows;
+    private readonly ApplySessions _several;
     private readonly StreamedTables _streamed;
     private readonly Migrator? _migrator;
 
@@ -40,7 +45,7 @@ internal sealed class TargetWriter
     /// <summary>The offset of the last row that was added to a transaction.</summary>
     private long _lastOffset;
 
-    public TargetWriter(Database database, ISink sink, TargetContext context)
+    public TargetWriter(TargetSessions sessions, Database database, ISink sink, TargetContext context)
     {
         (Database, _sink, Context) = (database, sink, context);
         Store = new PipelineStore(database);
@@ -54,6 +59,7 @@ internal sealed class TargetWriter
         _writer = new BatchWriter(database, _tables, [], context.Log);
         _rows = new RowWriter(database, NewPipeline(), _writer, new Refusals(database, isCopying: false));
         Folding = new FoldingWriter(database, _tables, _rows, context);
+        _several = new ApplySessions(sessions, Folding, context);
         _streamed = NewSchema().ForStream();
         _migrator = !database.Settings.FollowsMigrations ? null : new Migrator(
             database, new StoredTexts(database, StoredTexts.Marks), context.Log, context.Found, _streamed);
@@ -138,6 +144,8 @@ internal sealed class TargetWriter
             await Claims.FollowAsync(TargetState.Parse(state), cancellation);
         }
         var appliedThrough = position.Journal == Durable?.Journal ? _stored.AppliedThrough : null;
+        if (Database is PostgresDatabase { IsInTransaction: false } && !Folding.MayRepeatChanges)
+            await CommitInSessionsAsync(appliedThrough, cancellation);
         await CommitAsync(new StoredPosition(position, appliedThrough), cancellation);
     }
 
@@ -196,6 +204,20 @@ internal sealed class TargetWriter
         Folding.Missing.Report();
     }
 
+    /// <summary>Lets several sessions commit as many of the changes as they can.</summary>
+    private async Task CommitInSessionsAsync(long? appliedThrough, CancellationToken cancellation)
+    {
+        var ends = await _several.CommitAsync(_changes, FenceOf, cancellation);
+        if (ends is not [.., var last])
+            return;
+        _changes.RemoveRange(0, _changes.FindLastIndex(change => ReferenceEquals(change, last)) + 1);
+        _stored = new StoredPosition(last.End, appliedThrough);
+        _commits += ends.Count;
+
+        OffsetUpdate FenceOf(int batch, JournalPosition end) => Store.Advance(
+            PipelineStore.Position, 0, _commits + batch, new StoredPosition(end, appliedThrough).ToJson());
+    }
+
     private Task FlushAsync(CancellationToken cancellation) => WriteRowsAsync(fence: null, cancellation);
 
     /// <param name="fence">Null leaves the transaction open.</param>
@@ -205,7 +227,10 @@ internal sealed class TargetWriter
         var names = folded.Select(table => table.Source.FullName).ToHashSet();
         var others = _changes.FindAll(change => !names.Contains(change.Table!.FullName));
         var isWholeTransaction = fence is not null && others.Count == 0 && !Database.IsInTransaction;
-        if (folded.Count > 0 && !isWholeTransaction && !Database.IsInTransaction)
+        var needsBegin = folded.Count > 0 && !isWholeTransaction && !Database.IsInTransaction;
+        if (needsBegin && fence is not null && _changes.Count < MinChangesForTwoWriters)
+            folded.Clear();
+        else if (needsBegin)
             await Database.BeginAsync(cancellation);
 
         var isFolded = (folded.Count > 0 || isWholeTransaction)

@@ -55,6 +55,9 @@ internal sealed record ChangeEntry : JournalEntry
     /// <summary>Set if the record changes the table's definition.</summary>
     public Migration? Migration { get; init; }
 
+    /// <summary>The position after the change, if its reader has found it to be the last of a transaction.</summary>
+    public JournalPosition? End { get; set; }
+
     /// <summary>
     /// The same whenever the change is read, and higher than that of each earlier change in the journal. A row of a
     /// copy has the offset 0.

@@ -83,6 +83,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
         NoTopics = request.NoTopics ?? NoTopics,
         SetReplicaIdentity = request.SetReplicaIdentity ?? SetReplicaIdentity,
         Jobs = request.Jobs ?? Jobs,
+        ApplySessions = request.ApplySessions ?? ApplySessions,
         MaxCopyRate = request.MaxCopyRate ?? MaxCopyRate,
         OnGap = request.OnGap ?? OnGap,
         OnError = request.OnError ?? OnError,

@@ -65,6 +65,9 @@ public abstract record PipelineOptions
     /// <summary>How many tables or ranges are copied at once.</summary>
     public int? Jobs { get; init; }
 
+    /// <summary>How many sessions of the target write a backlog at once.</summary>
+    public int? ApplySessions { get; init; }
+
     /// <summary>The rows that a copy may read each second; 0 for no limit.</summary>
     public long? MaxCopyRate { get; init; }
 
@@ -98,6 +101,8 @@ public abstract record PipelineOptions
         _ = new CastRules(Cast);
         CheckList("migrations to skip", SkipMigrations, "give only the id that the pipeline's status names");
         Require(Jobs is null or (>= 1 and <= PipelineSettings.MaxJobs), "--jobs", $"1 to {PipelineSettings.MaxJobs}");
+        Require(ApplySessions is null or (>= 1 and <= PipelineSettings.MaxApplySessions), "--apply-sessions",
+            $"1 to {PipelineSettings.MaxApplySessions}");
         Require(MaxCopyRate is null or 0 or >= MinCopyRate, "--max-copy-rate",
             $"at least {MinCopyRate} rows per second, or 0 for no limit");
         Require(OnGap is null or Stop or Resync, "--on-gap", $"{Stop} or {Resync}");

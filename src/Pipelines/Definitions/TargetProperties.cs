@@ -120,6 +120,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         if (options.LowerCaseNames == true && !CanLowerNames)
             throw new ConnectorException("--lower-case-names needs a relational target that gets translated tables",
                 "remove the option, and name single tables with --rename");
+        if (options.ApplySessions > 1 && !(FollowsMigrations && Target.AppliesInSessions))
+            throw new ConnectorException("--apply-sessions has no effect between these products", "remove the option");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
@@ -134,6 +136,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
             [LowerCaseNames] = PropertyLists.Unless(options.LowerCaseNames, standard: false),
             [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),
+            [PipelineSettings.ApplySessionsProperty] = PropertyLists.Unless(options.ApplySessions, standard: 1),
             [PipelineSettings.OnErrorProperty] = PropertyLists.Unless(options.OnError, PipelineOptions.Stop),
             [PipelineSettings.VerifyEveryProperty] = PropertyLists.Unless(options.VerifyEveryMs, standard: 0),
         };

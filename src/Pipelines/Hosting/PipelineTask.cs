@@ -31,6 +31,7 @@ internal sealed class PipelineTask : IConnectorTask
         _policy = new RunPolicy(config.Name, _run.Repairs)
         {
             Jobs = settings.Jobs,
+            ApplySessions = settings.ApplySessions,
             SetsAside = settings.SetsAside,
             Adopts = settings.Adopts,
         };

@@ -11,6 +11,9 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
     /// <summary>Whether it has tables that follow migrations.</summary>
     internal virtual bool IsRelational => false;
 
+    /// <summary>Whether several of its sessions can write a backlog.</summary>
+    internal virtual bool AppliesInSessions => false;
+
     internal abstract TargetLimits Limits { get; }
 
     /// <summary>The properties of a new sink that do not depend on its URL.</summary>

@@ -36,6 +36,9 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>Whether all goes into the target's open transaction, which the caller commits.</summary>
     public bool IsAtomic { get; init; }
 
+    /// <summary>Whether a large transaction may begin before its commit. If it breaks off, the session ends.</summary>
+    public bool ReadsEarly { get; init; }
+
     /// <summary>Orders a copy of the tables that the target has lost, and returns them.</summary>
     public static async Task<IReadOnlyList<string>> FindLostAsync(TargetCursor cursor, CancellationToken cancellation)
     {
@@ -51,9 +54,9 @@ internal sealed class Follower(TargetCursor cursor)
     {
         if (EndsAt(cursor.Position))
             return;
-        var reader = _target.RollsBack ? cursor.Parts.Journal.ReadEarlyAfter(cursor.Position, _target.Content)
+        var reader = ReadsEarly ? cursor.Parts.Journal.ReadEarlyAfter(cursor.Position, _target.Content)
             : cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content);
-        await using var journal = new ReadAhead(reader, cancellation);
+        await using var journal = new ReadAhead(reader, cursor.Policy.ApplySessions, cancellation);
         try
         {
             for (var isEnded = false; !isEnded;)
@@ -107,6 +110,8 @@ internal sealed class Follower(TargetCursor cursor)
             }
 
             _orders.Clear();
+            if (_changes is [.., var last])
+                last.End = commit.Position;
             cursor.RequireSameEra(commit.Position);
             await cursor.MoveAsync(commit.Position, commit.HasNewState, cancellation);
             var (isEnd, isChanged) = (EndsAt(commit.Position), !ReferenceEquals(cursor.State, cursor.Stored));

@@ -14,13 +14,20 @@ internal sealed class ReadAhead : IAsyncDisposable
 
     private const int EntryBytes = 400;
 
+    /// <summary>What each further session of the target gets.</summary>
+    private const int SessionBytes = 2 << 20;
+
     private readonly IJournalReader _reader;
     private readonly CancellationTokenSource _ended;
+    private readonly long _maxBytes;
     private Task<IReadOnlyList<JournalEntry>>? _reading;
     private List<JournalEntry> _gathered = [];
 
-    public ReadAhead(IJournalReader reader, CancellationToken cancellation) =>
+    public ReadAhead(IJournalReader reader, int sessions, CancellationToken cancellation)
+    {
         (_reader, _ended) = (reader, CancellationTokenSource.CreateLinkedTokenSource(cancellation));
+        _maxBytes = MaxGatheredBytes + ((sessions - 1L) * SessionBytes);
+    }
 
     private Task<IReadOnlyList<JournalEntry>> Reading => _reading ??= _reader.ReadAsync(_ended.Token);
 
@@ -36,7 +43,7 @@ internal sealed class ReadAhead : IAsyncDisposable
     /// <summary>Reads until some work has ended. An error of a read is left to <see cref="NextAsync"/>.</summary>
     public async Task DuringAsync(Task work)
     {
-        for (var bytes = 0L; bytes < MaxGatheredBytes && !work.IsCompleted;)
+        for (var bytes = 0L; bytes < _maxBytes && !work.IsCompleted;)
         {
             await Task.WhenAny(work, Reading);
             if (!Reading.IsCompletedSuccessfully)

@@ -83,6 +83,8 @@ internal sealed record RunPolicy(string Pipeline, Func<IReadOnlyList<RepairReque
 {
     public int Jobs { get; init; } = 1;
 
+    public int ApplySessions { get; init; } = 1;
+
     /// <summary>Returns the capture's present properties, which a command changes after those of its sink.</summary>
     public Func<IReadOnlyDictionary<string, string>> Capture { get; init; } =
         () => ImmutableDictionary<string, string>.Empty;

@@ -65,7 +65,8 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
         var start = cursor.Position;
         try
         {
-            await new Follower(cursor) { EndsIn = state => state.NeedsCopy }.RunAsync(cancellation);
+            await new Follower(cursor) { EndsIn = state => state.NeedsCopy, ReadsEarly = cursor.Parts.Target.RollsBack }
+                .RunAsync(cancellation);
         }
         finally
         {

@@ -8,6 +8,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 {
     public const string CaptureProperty = "pipeline.source";
     public const string JobsProperty = "pipeline.jobs";
+    public const string ApplySessionsProperty = "pipeline.apply.sessions";
     public const string ObjectsProperty = "pipeline.objects";
     public const string OnErrorProperty = "pipeline.on.error";
     public const string AdoptProperty = "pipeline.adopt";
@@ -26,11 +27,14 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 
     public const int DefaultJobs = 4;
     public const int MaxJobs = 64;
+    public const int MaxApplySessions = 16;
 
     /// <summary>The source connector; null if the sink is no pipeline's.</summary>
     public string? Capture => sink.GetValueOrDefault(CaptureProperty);
 
     public int Jobs => (int)(Number(JobsProperty, 1, MaxJobs) ?? DefaultJobs);
+
+    public int ApplySessions => (int)(Number(ApplySessionsProperty, 1, MaxApplySessions) ?? 1);
 
     /// <summary>Whether the target gets views, functions and the like before the cutover.</summary>
     public bool FollowsObjects => IsChosen(ObjectsProperty, standard: "false", other: "true");

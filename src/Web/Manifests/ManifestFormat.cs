@@ -102,6 +102,11 @@ internal static class ManifestFormat
         Flag("no_topics", "Write no topics of change events."),
         new("time_digits", FieldType.Number, "From SQL Server, the digits of a second to keep.") { Range = (6, 7) },
         new("verify_every_ms", FieldType.Number, "How often to compare the target; 0 for never.") { Default = 0 },
+        new("apply_sessions", FieldType.Number, "How many sessions of the target write a backlog at once.")
+        {
+            Default = 1,
+            Range = (1, PipelineSettings.MaxApplySessions),
+        },
     ]);
 
     public static readonly Section Sources =

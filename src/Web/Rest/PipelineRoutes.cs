@@ -21,8 +21,8 @@ internal static partial class PipelineRoutes
 {
     private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
         + "may also have name, source_password, target_password, source_password_file, target_password_file, on_gap, "
-        + "on_error, jobs, max_copy_rate, max_source_wal_bytes, verify_every_ms, the flags no_topics, adopt, "
-        + "ignore_cascades, set_replica_identity, event_trigger, lower_case_names, keep_dropped, "
+        + "on_error, jobs, max_copy_rate, max_source_wal_bytes, verify_every_ms, apply_sessions, the flags no_topics, "
+        + "adopt, ignore_cascades, set_replica_identity, event_trigger, lower_case_names, keep_dropped, "
         + "allow_drops and allow_source_code, and the lists tables, exclude, exclude_columns, mask, where, rename, "
         + "cast and skip_migrations. A change needs no URL, and may also have overwrite_target, and the lists include, "
         + "include_columns, unmask and move_rules";

@@ -76,6 +76,52 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
             now => Task.FromResult(!now.Contains(Missing, StringComparison.Ordinal)), () => Missing);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SeveralSessionsCommitWholeTransactionsInOrder(bool movesUniqueValue)
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres);
+        await pipeline.Source.RunAsync("""
+            CREATE TABLE accounts (id int PRIMARY KEY, balance int, token int UNIQUE);
+            CREATE TABLE transfers (id int PRIMARY KEY);
+            INSERT INTO accounts SELECT id, 0 FROM generate_series(0, 19999) id
+            """);
+        await pipeline.ReplicateAsync("--no-topics", "--apply-sessions", "4");
+        await pipeline.Target.RunAsync("ALTER TABLE transfers ADD writer int DEFAULT pg_backend_pid()");
+        await pipeline.CommandAsync(0, "pause");
+        await pipeline.Source.RunAsync($"""
+            DO $$ BEGIN FOR n IN 1..10000 LOOP
+              SET LOCAL synchronous_commit = off;
+              UPDATE accounts SET balance = balance - n WHERE id = n % 7;
+              UPDATE accounts SET balance = balance + n WHERE id = n * 7919 % 20000;
+              INSERT INTO transfers VALUES (n);
+              IF {movesUniqueValue} AND n % 100 = 0 THEN
+                UPDATE accounts SET token = NULL WHERE token = 1;
+                UPDATE accounts SET token = 1 WHERE id = n;
+              END IF;
+              COMMIT;
+            END LOOP; END $$
+            """);
+
+        await pipeline.CommandAsync(0, "resume");
+        await Poll.Until(HasAllTransfersAsync, () => "the target lacks transfers");
+
+        await pipeline.UntilEqualAsync(withDdl: false);
+        var writers = await pipeline.Target.LinesAsync("SELECT DISTINCT writer FROM transfers");
+        Assert.True(movesUniqueValue || writers.Count >= 4, $"{writers.Count} sessions have written");
+
+        async Task<bool> HasAllTransfersAsync()
+        {
+            var state = await pipeline.Target.LinesAsync("""
+                SELECT CASE WHEN (SELECT sum(balance) FROM accounts) <> 0 OR count(*) < max(id) THEN 'torn'
+                  ELSE count(*)::text END FROM transfers
+                """);
+            Assert.NotEqual(["torn"], state);
+            return state is ["10000"];
+        }
+    }
+
     private static async Task FollowRandomChangesAsync(TestPipeline pipeline)
     {
         var random = new Random(Seed);

@@ -71,6 +71,12 @@ internal sealed partial class DefinitionOptions
     private readonly Option<int?> _jobs =
         new("--jobs") { Description = "How many tables or ranges are copied at once; 4 by default.", HelpName = "N" };
 
+    private readonly Option<int?> _applySessions = new("--apply-sessions")
+    {
+        Description = "How many sessions of a PostgreSQL target write a backlog at once; 1 by default.",
+        HelpName = "N",
+    };
+
     private readonly Option<long?> _maxCopyRate = new("--max-copy-rate")
     {
         Description = "How many rows a copy may read from the source each second; 0, the default, for no limit.",
@@ -118,7 +124,7 @@ internal sealed partial class DefinitionOptions
         [
             _tables, _exclude, _columns, _mask, _sourcePassword, _targetPassword, _noTopics, _jobs, _maxCopyRate,
             _adopt, _onGap, _onError, _maxWal, _verifyEvery, _ignoreCascades, _allowDrops, _allowCode, _skipped, _where,
-            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger, _lowerCase, _keepDropped,
+            _rename, _setIdentity, _cast, _timeDigits, _eventTrigger, _lowerCase, _keepDropped, _applySessions,
         ];
         Array.ForEach(all, command.Add);
     }
@@ -152,6 +158,7 @@ internal sealed partial class DefinitionOptions
             NoTopics = Given(_noTopics),
             SetReplicaIdentity = Given(_setIdentity),
             Jobs = result.GetValue(_jobs),
+            ApplySessions = result.GetValue(_applySessions),
             MaxCopyRate = result.GetValue(_maxCopyRate),
             TimeDigits = result.GetValue(_timeDigits),
             OnGap = result.GetValue(_onGap),
