@@ -97,10 +97,11 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
     }
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
-        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
+        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, SourceTest isOfOwnSource, bool adopts,
+        CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(sink, cancellation);
-        var others = new OtherOwners(database, sink);
+        var others = new OtherOwners(database, sink, isOfOwnSource);
         await others.ReadAsync(cancellation);
         var refusal = new SchemaPlan();
         refusal.Findings.AddRange(

@@ -140,7 +140,8 @@ public sealed partial class MongoSink(MongoFlavor flavor) : ISink, ISchemaPlanne
     }
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
-        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, bool adopts, CancellationToken cancellation)
+        IReadOnlyList<DescribedTable> tables, SourceScheme scheme, SourceTest isOfOwnSource, bool adopts,
+        CancellationToken cancellation)
     {
         using var source = await MongoServer.OpenAsync(capture, cancellation);
         using var target = await MongoConnection.OpenAsync(new MongoSettings(sink, flavor), cancellation);

@@ -6,6 +6,8 @@ using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Target;
@@ -22,9 +24,11 @@ internal sealed record TableClaim(string Source, IReadOnlyList<string> Tables)
     public string ToJson() => JsonSerializer.Serialize(this, TargetJson.Default.TableClaim);
 }
 
-/// <summary>Reads from a target which of its tables other pipelines write, of any server. Owned by one session.
+/// <summary>
+/// Reads from a target which of its tables other pipelines write, of any server. A pipeline does not count for a table
+/// if this one copies all of its rows too, as after a lost data directory. Owned by one session.
 /// </summary>
-internal sealed class OtherOwners(Database database, ConnectorConfig sink)
+internal sealed class OtherOwners(Database database, ConnectorConfig sink, SourceTest isOfOwnSource)
 {
     /// <summary>Each search path can have its own. Neither a policy nor a type may run another role's code.</summary>
     private const string PostgresStores = """
@@ -37,7 +41,10 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
 
     private readonly Tables _names = new(database, _ => { });
     private readonly TargetCatalog _catalog = new(database);
-    private readonly Dictionary<string, Owner> _owners = [];
+    private readonly Dictionary<string, List<Owner>> _owners = [];
+
+    /// <summary>The results of the <see cref="SourceTest"/>, which may have to ask the source.</summary>
+    private readonly Dictionary<Owner, bool> _hasOwnSource = [];
     private string? _defaultSchema;
 
     public string OwnSource => sink.Given.GetValueOrDefault(PipelineSettings.FromProperty, "");
@@ -63,13 +70,16 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
 
     public string KeyOf(JournalTable table) => KeyOf(_names.NameOf(table));
 
-    public bool Have(string key) => _owners.ContainsKey(key);
+    public bool Have(JournalTable table) => Have(RuleOf(table));
+
+    /// <param name="rule">A table under a rule that this pipeline has or has had.</param>
+    public bool Have(TableRule rule) => OwnerOf(rule) is not null;
 
     /// <summary>Says why this pipeline must not write a table; null if no other pipeline owns it.</summary>
     /// <param name="exists">Whether this pipeline exists, so that the remedy is to alter it.</param>
     public Finding? ConflictOf(JournalTable table, bool exists)
     {
-        if (!_owners.TryGetValue(KeyOf(table), out var owner))
+        if (OwnerOf(RuleOf(table)) is not { } owner)
             return null;
         const int MaxNameLength = 63;
         var ownName = $"{sink.Name}_{table.Name}".Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_');
@@ -83,6 +93,12 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
                 + $"table over, delete pipeline {owner.Pipeline}. If that is gone or has another target, run in this "
                 + $"target: DELETE FROM {owner.Store} WHERE pipeline = {database.Dialect.Literal(owner.Pipeline)};");
     }
+
+    private TableRule RuleOf(JournalTable table) =>
+        database.Settings.Rules.GetValueOrDefault(table.FullName) ?? new TableRule(table);
+
+    private Owner? OwnerOf(TableRule rule) =>
+        _owners.GetValueOrDefault(KeyOf(_names.NameUnder(rule)))?.Find(owner => !owner.WritesOnlyRowsOf(rule));
 
     private async Task ReadAsync(TableName table, bool isOwn, CancellationToken cancellation)
     {
@@ -99,9 +115,23 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
                 continue; // It has had another search path.
             var keys = claim?.Tables
                 ?? await FilledByAsync(owner, string.Concat(items[WatchedTables.Item]), cancellation);
+            if ((owner.Source ?? OwnSource) == OwnSource
+                && StoredPosition.Parse(string.Concat(items[PipelineStore.Position])).Position is { } position)
+                owner = await WithStateAsync(owner, position, cancellation);
             foreach (var key in keys)
-                _owners[key] = owner;
+                _owners[key] = [.. _owners.GetValueOrDefault(key, []), owner];
         }
+    }
+
+    private async Task<Owner> WithStateAsync(Owner owner, JournalPosition position, CancellationToken cancellation)
+    {
+        var parts = await database.QueryAsync($"SELECT content FROM {owner.Store} WHERE item = '{TargetWriter.State}' "
+            + $"AND pipeline = {database.Dialect.Literal(owner.Pipeline)} ORDER BY part", cancellation);
+        if (string.Concat(parts.Select(row => row[0])) is not { Length: > 0 } state)
+            return owner;
+        if (!_hasOwnSource.TryGetValue(owner, out var isSame))
+            _hasOwnSource[owner] = isSame = await isOfOwnSource(new Checkpoint(position, state), cancellation);
+        return isSame ? owner with { State = TargetState.Parse(state) } : owner;
     }
 
     /// <summary>Release 0.5.0 stores no claim, but the definitions and the ids of the tables that it has filled.
@@ -120,5 +150,18 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink)
     }
 
     /// <param name="Store">The quoted name of the table that has its claim.</param>
-    private sealed record Owner(string Pipeline, string? Source, string Store);
+    private sealed record Owner(string Pipeline, string? Source, string Store)
+    {
+        /// <summary>Null unless it copies this pipeline's source.</summary>
+        public TargetState? State { get; init; }
+
+        /// <summary>Whether it copies the rule's table to the same name, and no row that the rule leaves out.</summary>
+        public bool WritesOnlyRowsOf(TableRule rule)
+        {
+            if (State?.Tables.GetValueOrDefault(rule.Table.FullName) is not { Phase: not TablePhase.Deselected })
+                return false;
+            var theirs = State.Rules.GetValueOrDefault(rule.Table.FullName);
+            return theirs?.Name == rule.Name && (rule.Where is null || theirs?.Where == rule.Where);
+        }
+    }
 }

@@ -11,11 +11,12 @@ namespace Millrace.Connect.Jdbc.Target;
 /// Keeps a pipeline's <see cref="TableClaim"/>. Owned by one session.
 /// 1. A copy commits its claim before it reads the others' for the last time, so at most one of two copies begins.
 /// 2. Two pipelines that an earlier release has let into one table both claim it. Neither's copy deletes there.
+/// 3. Pipelines that copy the same source table both claim it too, and do not hinder each other.
 /// </summary>
 internal sealed class TableClaims(Database database, TargetContext context)
 {
     private readonly PipelineStore _store = new(database);
-    private readonly OtherOwners _others = new(database, context.Config);
+    private readonly OtherOwners _others = new(database, context.Config, context.IsOfOwnSource);
     private readonly Tables _names = new(database, _ => { });
 
     /// <summary>The full names of the tables whose changes need no further check.</summary>
@@ -64,8 +65,8 @@ internal sealed class TableClaims(Database database, TargetContext context)
         }
         return order with
         {
-            Former = order.Former.Where(it => !it.Value.Select(KeyOf).Any(_others.Have)).ToDictionary(),
-            Dropped = [.. order.Dropped.Where(table => !_others.Have(_others.KeyOf(table)))],
+            Former = order.Former.Where(it => !it.Value.Any(_others.Have)).ToDictionary(),
+            Dropped = [.. order.Dropped.Where(table => !_others.Have(table))],
         };
     }
 

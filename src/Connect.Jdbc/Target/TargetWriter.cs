@@ -20,7 +20,7 @@ namespace Millrace.Connect.Jdbc.Target;
 /// <summary>Applies a journal's rows and migrations in one session, and commits them with their position.</summary>
 internal sealed class TargetWriter
 {
-    private const string State = "state";
+    public const string State = "state";
 
     private readonly ISink _sink;
     private readonly TargetCatalog _catalog;

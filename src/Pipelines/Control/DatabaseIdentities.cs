@@ -65,6 +65,20 @@ internal sealed class DatabaseIdentities(IConnectors connectors, CancellationTok
         new Namesake(pipeline, new(source.Address, source.Identity), SourceOf(capture))
             .RequireNoneAsync(checkpoint.Position, Core.TargetState.Parse(checkpoint.State), cancellation);
 
+    /// <summary>
+    /// Whether another pipeline's checkpoint is of this sink's source. An address alone does not show that, because it
+    /// can be a local one. Nor does an identity, which a clone has too. Release 0.5.0 has stored neither.
+    /// </summary>
+    public async Task<bool> IsOfSourceAsync(Checkpoint other, ConnectorConfig sink, ConnectorConfig capture)
+    {
+        var source = PipelineDefinition.Of(sink.Given, capture.Given).Source;
+        var (own, state) = (new Core.SourceName(source.Address, source.Identity), Core.TargetState.Parse(other.State));
+        if ((state.Source?.Address ?? own.Address) != own.Address)
+            return false;
+        return own.Identity is not null && state.Source?.Identity is not null ? state.Source == own : await AskAsync(
+            timeout => new Namesake(sink.Name, own, SourceOf(capture)).FitsSourceAsync(other.Position, state, timeout));
+    }
+
     private ICopySource SourceOf(ConnectorConfig capture) =>
         ((ICapturePlugin)connectors.Plugins.Of(capture.Given)).CopySourceOf(capture, _ => { });
 

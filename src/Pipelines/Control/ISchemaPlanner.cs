@@ -3,6 +3,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;
 
@@ -13,7 +14,7 @@ internal interface ISchemaPlanner
     /// <summary>Returns what the first copy would create, and checks the target. It changes nothing.</summary>
     /// <param name="adopts">Whether the target's tables may have rows, and other definitions.</param>
     Task<SchemaPlan> PlanAsync(ConnectorConfig sink, ConnectorConfig capture, IReadOnlyList<DescribedTable> tables,
-        SourceScheme scheme, bool adopts, CancellationToken cancellation);
+        SourceScheme scheme, SourceTest isOfOwnSource, bool adopts, CancellationToken cancellation);
 }
 
 public sealed partial class SchemaPlan

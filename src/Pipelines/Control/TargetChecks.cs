@@ -37,7 +37,7 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             .Select(it => it.Published).ToList();
         var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
         var plan = planner is null ? new()
-            : await planner.PlanAsync(sink, capture, possible, pair.Source, adopts, cancellation);
+            : await planner.PlanAsync(sink, capture, possible, pair.Source, IsOfOwnSourceAsync, adopts, cancellation);
         if (!pair.CopiesSchema)
             plan.Findings.AddRange(Caveats(tables));
         plan.Findings.AddRange(CheckWidths(tables));
@@ -46,6 +46,9 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         if (!pair.Target.IsRelational)
             NameOtherPipelines(plan.Findings);
         return plan;
+
+        Task<bool> IsOfOwnSourceAsync(Checkpoint other, CancellationToken token) =>
+            new DatabaseIdentities(connectors, token).IsOfSourceAsync(other, sink, capture);
     }
 
     /// <summary>Such a target lets pipelines share a table, so --adopt must not be the first advice.</summary>

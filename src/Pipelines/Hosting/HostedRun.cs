@@ -5,6 +5,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -112,6 +113,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Noted = text => Record("repair", "PipelineRepair", text, level: null),
             Notes = _state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
+            IsOfOwnSource = (other, token) =>
+                new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
         };
         var isPipeline = Sql is null && name != capture;
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;

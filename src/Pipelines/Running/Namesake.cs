@@ -19,7 +19,7 @@ internal sealed class Namesake(string pipeline, SourceName own, ICopySource sour
             return;
 
         // Some products' identities change with a failover, after which the source still has the position.
-        if (await HasSameNameAsync(state, cancellation) && await HasPositionAsync(position, cancellation))
+        if (await FitsSourceAsync(position, state, cancellation))
             return;
         throw new ConnectorException(
             $"the target has the tables of another pipeline {pipeline}, which copies another database"
@@ -27,6 +27,11 @@ internal sealed class Namesake(string pipeline, SourceName own, ICopySource sour
             "create this pipeline with another --name. If the other pipeline is gone, remove its entries from the "
                 + $"target, in SQL with: DELETE FROM millrace_pipelines WHERE pipeline = '{pipeline}';");
     }
+
+    /// <summary>Whether the source has the name and the position that a checkpoint has of its database.</summary>
+    public async Task<bool> FitsSourceAsync(
+        JournalPosition position, TargetState state, CancellationToken cancellation) =>
+        await HasSameNameAsync(state, cancellation) && await HasPositionAsync(position, cancellation);
 
     /// <summary>Databases that share a log differ in their names, which their tables then have as schemas.</summary>
     private async Task<bool> HasSameNameAsync(TargetState state, CancellationToken cancellation)

@@ -24,6 +24,9 @@ internal interface ITargetFactory
     Task ForgetAsync(ConnectorConfig config, CancellationToken cancellation) => Task.CompletedTask;
 }
 
+/// <summary>Returns whether another pipeline's checkpoint is of the database that this pipeline copies.</summary>
+internal delegate Task<bool> SourceTest(Checkpoint other, CancellationToken cancellation);
+
 /// <summary>What a session with a target runs with. The secrets are read anew for each session.</summary>
 /// <param name="Config">The pipeline's sink connector; for the tables' topics, the capture.</param>
 /// <param name="Capture">The source connector.</param>
@@ -58,6 +61,8 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     /// <summary>Reads one note of each other pipeline that has this target's URL, by the pipelines' names.</summary>
     public Func<string, CancellationToken, Task<Dictionary<string, string>>> NotesOfOthers { get; init; } =
         (_, _) => Task.FromResult(new Dictionary<string, string>());
+
+    public SourceTest IsOfOwnSource { get; init; } = (_, _) => Task.FromResult(false);
 
     public DeletionRule Deletions => DeletionRule.Of(Config, Capture);
 

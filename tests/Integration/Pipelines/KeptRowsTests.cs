@@ -217,6 +217,38 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         Assert.Equal(["3"], await eu.Target.LinesAsync(Ids));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ALostPipelineGivesWayToOneThatCopiesAllOfItsRows(bool isOfRelease05)
+    {
+        await using var pipeline = await NewAsync($"{Orders}; CREATE TABLE later (id int PRIMARY KEY, item text)");
+        string[] replicate = ["replicate", pipeline.SourceUrl, pipeline.TargetUrl, "--adopt"];
+        await using (var lost = await MillraceServer.Start())
+            await lost.RunAsync(0, [.. replicate, "--name", $"{_name}_lost"]);
+        await pipeline.Source.RunAsync("DELETE FROM orders WHERE id = 1");
+        if (isOfRelease05)
+        {
+            await pipeline.Target.RunAsync("DELETE FROM millrace_pipelines WHERE item = 'owns'",
+                "UPDATE millrace_pipelines SET content = content::jsonb - 'source' WHERE item = 'state'");
+        }
+
+        var server = await servers.MillraceAsync();
+        string[][] others = [["--where", "orders:id > 2"], ["--tables", "later", "--rename", "later=orders"]];
+        foreach (var options in others)
+            Assert.Contains("orders belongs to pipeline", await server.RunAsync(2, [.. replicate, .. options]));
+        await pipeline.ReplicateAsync("--adopt", "--allow-drops");
+
+        Assert.Equal(["2", "3"], await pipeline.Target.LinesAsync(Ids));
+        await pipeline.CommandAsync(0, "resync", "--wait");
+        await pipeline.Source.RunAsync("DROP TABLE later; INSERT INTO orders (item) VALUES ('late')");
+        await UntilAsync(pipeline, Ids, "2", "3", "4");
+        await UntilAsync(pipeline, "SELECT relname FROM pg_class WHERE relname = 'later'");
+        Assert.DoesNotContain("belongs to pipeline", await pipeline.CommandAsync(0, "status"));
+        await pipeline.Source.RunAsync(
+            $"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name ~ '{_name}_lost'");
+    }
+
     [Fact]
     public async Task ADeletedPipelineLeavesTheUsersPublicationAndTopic()
     {
