@@ -41,12 +41,21 @@ internal static class DurableFiles
             throw new IOException($"Cannot sync {path}: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
-    /// <summary>A file's ctime, which a copy cannot preserve; null if it is unknown.</summary>
-    public static DateTimeOffset? ChangeTimeOf(string path)
+    /// <summary>
+    /// A file's time of birth, which a copy cannot preserve; null if it is unknown. If the file system has none, it is
+    /// the ctime, which chown and chmod change too.
+    /// </summary>
+    public static DateTimeOffset? BirthTimeOf(string path)
     {
-        var fields = new long[32]; // struct statx, with the seconds at byte 96 and the nanoseconds after them
-        return Statx(-100 /* AT_FDCWD */, Terminated(path), 0, 0x80 /* STATX_CTIME */, fields) != 0 ? null
-            : DateTimeOffset.FromUnixTimeSeconds(fields[12]).AddTicks((uint)fields[13] / TimeSpan.NanosecondsPerTick);
+        const uint ChangeTime = 0x80, BirthTime = 0x800;
+
+        // A struct statx begins with the mask of its valid fields. It has the birth at byte 80 and the ctime at 96.
+        var fields = new long[32];
+        if (Statx(-100 /* AT_FDCWD */, Terminated(path), 0, ChangeTime | BirthTime, fields) != 0)
+            return null;
+        var at = (fields[0] & BirthTime) != 0 && fields[10] > 0 ? 10 : 12;
+        var (seconds, nanoseconds) = (fields[at], (uint)fields[at + 1]);
+        return DateTimeOffset.FromUnixTimeSeconds(seconds).AddTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
     }
 
     private static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');

@@ -97,7 +97,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
         }), cancellation);
 
     public Task<DateTimeOffset?> StoredAtAsync(string key, CancellationToken cancellation) =>
-        Run(key, ChangeTimeOf, cancellation);
+        Run(key, BirthTimeOf, cancellation);
 
     public Task<ObjectPage> ListAsync(string prefix, string? page, int limit, CancellationToken cancellation) =>
         Run(prefix, _ =>

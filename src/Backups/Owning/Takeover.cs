@@ -19,19 +19,18 @@ internal static class Takeover
     /// <exception cref="RefusedException">The owner runs.</exception>
     public static async Task AwaitSilenceAsync(BackupStore store, StoreRoot root, Action<string> progress)
     {
-        var silence = TimeSpan.FromMilliseconds(root.HeartbeatMs * MissedHeartbeats);
-        if (silence == TimeSpan.Zero || store.Time.GetUtcNow() - root.WrittenAt > MaxClockError)
-            return;
-        progress($"Waiting {silence.TotalSeconds:0} s to see that cluster {root.ClusterId} no longer writes.");
-        for (var waited = TimeSpan.Zero; waited < silence; waited += PollInterval)
-        {
-            await Task.Delay(PollInterval, store.Time);
-            var now = await store.ReadRootAsync();
-            if (now?.Restore is not null)
-                return;
-            if (now?.Version != root.Version)
-                throw Running(store, now ?? root);
-        }
+        if (await WatchAsync(store, root, progress) is { } changed)
+            throw Running(store, changed);
+    }
+
+    /// <summary>Whether a cluster, or one that has replaced it, is seen to write a prefix. It changes nothing.
+    /// </summary>
+    public static async Task<bool> IsRunningAsync(BackupStore store, string clusterId, Action<string> progress)
+    {
+        if (await store.ReadRootAsync() is not { } root
+            || (root.ClusterId != clusterId && !root.ReplacedClusterIds.Contains(clusterId)))
+            return false;
+        return await WatchAsync(store, root, progress) is not null;
     }
 
     /// <summary>Makes a moved or copied data directory the one that may write. Returns its cluster's id.</summary>
@@ -59,4 +58,26 @@ internal static class Takeover
     public static RefusedException Running(BackupStore store, StoreRoot root) => new(
         $"Cluster {root.ClusterId} is running and writes to {store.Objects.Url}, so nothing was changed. Stop all of "
         + "its nodes first. To restore beside it, use --topic, or a copy of the prefix.");
+
+    /// <summary>Returns the root of an owner that runs; null after its silence, or once a restore has replaced it.
+    /// </summary>
+    private static async Task<StoreRoot?> WatchAsync(BackupStore store, StoreRoot root, Action<string> progress)
+    {
+        var silence = TimeSpan.FromMilliseconds(root.HeartbeatMs * MissedHeartbeats);
+        if (silence == TimeSpan.Zero || store.Time.GetUtcNow() - root.WrittenAt > MaxClockError)
+            return null;
+        progress($"Waiting {silence.TotalSeconds:0} s to see that cluster {root.ClusterId} no longer writes to "
+            + $"{store.Objects.Url}.");
+        for (var waited = TimeSpan.Zero; waited < silence; waited += PollInterval)
+        {
+            await Task.Delay(PollInterval, store.Time);
+            var now = await store.ReadRootAsync();
+            if (now?.Restore is not null)
+                return null;
+            if (now?.Version != root.Version)
+                return now ?? root;
+        }
+
+        return null;
+    }
 }

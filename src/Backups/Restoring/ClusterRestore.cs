@@ -12,11 +12,15 @@ namespace Millrace.Backups.Restoring;
 /// 2. The first node stores a plan, from which every node and every later attempt derives the same metadata and logs.
 /// 3. The cluster gets a new id, and epochs and producer ids above any that the former one can have used.
 /// 4. No uploaded record is destroyed: what the restored topics lack is <see cref="SetAside"/>.
-/// 5. A restore from a copied prefix stops all connectors, unless the user says that it is no rehearsal.
+/// 5. A restore from a copied prefix stops all connectors if the original's cluster is seen to run. Otherwise its sinks
+///    repair nothing, unless the user says that it is no rehearsal.
 /// </summary>
 internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, RestoreOptions options)
 {
     private const int MaxAttempts = 5;
+
+    /// <summary>Bounds the wait for an original that does not respond. Its heartbeats show within 30 s.</summary>
+    private static readonly TimeSpan MaxWatchTime = TimeSpan.FromSeconds(45);
 
     private readonly List<string> _notes = [];
 
@@ -32,6 +36,9 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
     /// <summary>Returns when the object of a key came to the store; null if that is unknown.</summary>
     public Func<string, Task<DateTimeOffset?>> StoredAt { get; init; } = _ => Task.FromResult<DateTimeOffset?>(null);
 
+    /// <summary>Opens another place for reading; null if this store's login is not meant for it.</summary>
+    public Func<string, IRemoteStore?> OpenPlace { get; init; } = _ => null;
+
     public required ServiceRestore Services { get; init; }
 
     public required Action<string> Progress { get; init; }
@@ -46,6 +53,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             throw new RefusedException($"{store.Objects.Url} has only what a restore set aside. Copy it with --topic.");
         backup = await LocateAsync(backup);
         var layout = LayoutOf(backup.Root.Restore);
+        var rehearses = await RehearsesAsync(backup, layout);
         if (!options.IsDryRun)
             await Takeover.AwaitSilenceAsync(store, backup.Root, Progress);
         var partitions = await StoredPartition.InspectAsync(backup, backup.Image.Topics.Values.Where(backup.IsRemote));
@@ -53,10 +61,10 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             StoredPartition.RequireIntact(partitions);
         if (!options.AllowsMissing && backup.Root.Restore is null)
             partitions.ForEach(partition => partition.RequireRecentPoint());
-        var root = JoinsBegunRestore(backup, layout) ? backup.Root : Planned(backup, layout, partitions);
+        var root = JoinsBegunRestore(backup, layout, rehearses) ? backup.Root
+            : Planned(backup, layout, partitions, rehearses);
         RequireSameConnectors(root.Restore!);
-        if (root.Restore!.IsRehearsal)
-            ExplainRehearsal(backup);
+        ExplainOrigin(backup, root.Restore!, rehearses);
         using var aside = new SetAside(backup, OpenFolder, root.Restore!.FormerClusterId);
         if (!options.IsDryRun)
         {
@@ -101,15 +109,39 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         };
     }
 
+    /// <summary>A dry run does not wait for heartbeats, and a begun restore of the copy has decided already.</summary>
+    private async Task<bool> RehearsesAsync(Backup backup, Layout layout)
+    {
+        if (options.Connectors is ConnectorChoice.Rehearse or ConnectorChoice.Start)
+            return options.Connectors == ConnectorChoice.Rehearse;
+        var isDecided = layout.Fits(backup.Root.Restore) && backup.Root.Restore!.MayBeRehearsal;
+        if (backup.IsOfRehearsal || !IsCopy(backup) || options.IsDryRun || isDecided)
+            return backup.IsOfRehearsal;
+        using var original = OpenPlace(PlaceOf(backup)!);
+        try
+        {
+            return original is not null && await Takeover.IsRunningAsync(
+                new(new RemoteObjects(original), store.Keys), backup.Root.ClusterId, Progress).WaitAsync(MaxWatchTime);
+        }
+        catch (Exception e) when (e is RemoteStoreException or IOException or TimeoutException)
+        {
+            return false; // After a real loss, the original is often gone too.
+        }
+    }
+
     /// <summary>A copy can have the plan of a real restore, which a rehearsal must not follow.</summary>
-    private bool JoinsBegunRestore(Backup backup, Layout layout)
+    private bool JoinsBegunRestore(Backup backup, Layout layout, bool rehearses)
     {
         if (!layout.Fits(backup.Root.Restore))
             return false;
-        if (!IsCopy(backup) || backup.Root.Restore!.IsRehearsal)
+        if (backup.Root.Restore!.MayBeRehearsal)
+            return layout.Voters.Length > 0 || options.Connectors is null;
+        if (!IsCopy(backup) || backup.Root.Restore.IsRehearsal)
             return true;
         if (layout.Voters.Length == 0 || options.IsDryRun)
             return false;
+        if (!rehearses)
+            return true; // Nodes can have one store at different mount points.
 
         // If this is the same store under another name, a new plan would strand the nodes that are already restored.
         throw new RefusedException($"A restore of this cluster has begun at another URL than {store.Objects.Url}. To "
@@ -117,15 +149,20 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             + "once the restored cluster runs.");
     }
 
-    private void ExplainRehearsal(Backup backup)
+    private void ExplainOrigin(Backup backup, RestorePlan plan, bool rehearses)
     {
-        if (!IsCopy(backup) && !backup.IsOfRehearsal)
+        if (options.Connectors is ConnectorChoice.Rehearse || !(plan.IsRehearsal || plan.MayBeRehearsal))
             return;
         var origin = backup.IsOfRehearsal ? "is the backup of a rehearsal"
+            : !IsCopy(backup) ? "has a restore that has begun so"
             : PlaceOf(backup) == BackupStore.Elsewhere ? "seems to be a copy"
-            : $"is a copy of {PlaceOf(backup)}";
-        _notes.Add($"This restore counts as a rehearsal, because {store.Objects.Url} {origin}. "
-            + "A restore that begins with --start-connectors does not.");
+            : $"is a copy of {PlaceOf(backup)}{(rehearses ? ", whose cluster runs" : "")}";
+        _notes.Add(plan.IsRehearsal
+            ? $"This restore counts as a rehearsal, because {store.Objects.Url} {origin}. "
+                + "A restore that begins with --start-connectors does not."
+            : $"This restore may be a rehearsal, because {store.Objects.Url} {origin}. Its connectors reach the real "
+                + "databases, but a plain sink repairs its target only after you change its restore.repair. Begin a "
+                + "real restore with --start-connectors, and a rehearsal with --rehearse.");
     }
 
     private void RequireSameConnectors(RestorePlan plan)
@@ -146,7 +183,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
             $"A restore of {store.Objects.Url} has begun without {flag}, and all its attempts must agree. {remedy}");
     }
 
-    private StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions)
+    private StoreRoot Planned(Backup backup, Layout layout, List<StoredPartition> partitions, bool isRehearsal)
     {
         var (root, now) = (backup.Root, new Instant(backup.Store.Time.GetUtcNow().ToUnixTimeMilliseconds()));
         var highestEpoch = partitions.Select(partition => partition.Manifest.LeaderEpoch)
@@ -154,12 +191,6 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
         var changedAt = new Instant(root.Definitions!.Time.ToUnixTimeMilliseconds());
         var counters = Rebuild.Beyond(highestEpoch, endOffset: 0, backup.Image.NextProducerId, changedAt, now);
         var former = root.Restore?.FormerClusterId ?? root.ClusterId;
-        var isRehearsal = options.Connectors switch
-        {
-            ConnectorChoice.Rehearse => true,
-            ConnectorChoice.Start => false,
-            _ => IsCopy(backup) || backup.IsOfRehearsal,
-        };
         return root with
         {
             ClusterId = $"{backup.Store.Random.NewUuid()}",
@@ -172,6 +203,7 @@ internal sealed class ClusterRestore(BackupStore store, IRestoreTarget target, R
                 AllowsMissing = options.AllowsMissing,
                 StopsConnectors = isRehearsal || options.Connectors == ConnectorChoice.Stop,
                 IsRehearsal = isRehearsal,
+                MayBeRehearsal = !isRehearsal && IsCopy(backup),
                 EarlierClusterIds = [.. root.ReplacedClusterIds.Except([former])],
             },
         };
@@ -290,5 +322,5 @@ internal enum ConnectorChoice
     Rehearse,
 }
 
-/// <param name="Connectors">Null stops them only if the prefix is a copy.</param>
+/// <param name="Connectors">Null stops them only if the prefix is a copy of one whose cluster runs.</param>
 internal sealed record RestoreOptions(bool IsDryRun, bool AllowsMissing, ConnectorChoice? Connectors = null);

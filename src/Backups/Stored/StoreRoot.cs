@@ -79,4 +79,7 @@ internal sealed record RestorePlan(string FormerClusterId, long TimeMs, Rebuild 
 
     /// <summary>Whether the former cluster may still run, so that nothing may reach its databases.</summary>
     public bool IsRehearsal { get; init; }
+
+    /// <summary>Whether the prefix is a copy, and the user has not said that the restore is real.</summary>
+    public bool MayBeRehearsal { get; init; }
 }

@@ -53,6 +53,7 @@ internal static class ServiceTables
         {
             Incomplete = [.. incomplete, .. backup.Point.IncompleteTopics()],
             RepairsOlderSinks = backup.Root.Point?.RepairsOlderSinks ?? backup.Point.IsFromRepairingRelease(),
+            HoldsRepairs = plan.MayBeRehearsal,
         };
 
         long[] EndsOf(TopicImage topic) => ends.GetValueOrDefault(topic.Name) ?? new long[topic.Partitions.Length];

@@ -59,6 +59,27 @@ internal sealed class RemoteLocation : SettingValues
     public bool IsSameDirectory(string place) => Directory is not null && place.Split("://", 2) is ["file", var path]
         && System.IO.Directory.Exists(path) && WithoutLinks(path) == WithoutLinks(Directory);
 
+    /// <summary>Another <see cref="Place"/> with this login; null unless it has the same kind and endpoint.</summary>
+    public RemoteLocation? Beside(string place)
+    {
+        var url = Directory is null ? place.Split(" at ")[0] : place;
+        if (url.Split("://")[0] != Url.Split("://")[0])
+            return null;
+        var query = from pair in _given
+                    where pair.Key != _kind?.Bucket.Name && pair.Key != SasToken
+                    select $"{pair.Key}={Uri.EscapeDataString(pair.Value)}";
+        var token = _given.TryGetValue(SasToken, out var given) ? $"&{SasToken}={given}" : "";
+        try
+        {
+            var other = Parse(Directory is null ? $"{url}?{string.Join('&', query)}{token}" : url);
+            return other.Place == place ? other : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns the store, which connects when it is first used.</summary>
     public RemoteStore Open() => Open(RemoteContext.Instance);
 

@@ -230,7 +230,42 @@ public sealed class RestoredPipelineTests
     }
 
     [Fact]
-    public async Task ARestoreFromACopiedPrefixReachesNoDatabaseUntilItIsResumed()
+    public async Task ARestoreFromACopiedPrefixRunsItsConnectorsAndRemovesNoRowWithoutConsent()
+    {
+        const string Newer = "SELECT coalesce(string_agg(id::text, ',' ORDER BY id), '') FROM orders WHERE id >= 20";
+        await using var postgres = await StartAsync();
+        using var bucket = new Bucket();
+        using var copy = new Bucket();
+        copy.Settings.Add($"encryption.master.key.file={await bucket.AddMasterKeyAsync()}");
+        var (source, sink) = WriteConnectors(bucket, postgres.Port);
+        await using var old = await bucket.StartAsync("old");
+        await RunAsync(old, "connector", "create", source);
+        await RunAsync(old, "connector", "create", sink, "-c", "restore.repair=all");
+        await TargetHasAsync(old, "20");
+        await old.Terminate();
+        await ChildProcess.Run("", "cp", "-aT", bucket.PathOf("store"), copy.PathOf("store"));
+        await old.StartAgain();
+        await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (100, 7)");
+        await TargetHasAsync(old, "20,100");
+        await postgres.ConfirmedAsync("shop", () => old.Errors);
+        await old.Terminate();
+        await postgres.SqlAsync("shop", "DELETE FROM orders WHERE id = 100; INSERT INTO orders VALUES (101, 8)");
+
+        Assert.Contains("may be a rehearsal", await copy.RestoreAsync("data"));
+        await using var restored = await copy.StartAsync("data");
+
+        const string Remedy = "set restore.repair to none, and then to all again";
+        await Poll.Until(() => restored.Errors.Contains(Remedy), () => restored.Errors);
+        await TargetHasAsync(restored, "20,100,101");
+        await RunAsync(restored, "connector", "create", sink, "--replace", "-c", "restore.repair=own");
+        await TargetHasAsync(restored, "20,101");
+
+        Task TargetHasAsync(MillraceServer server, string ids) =>
+            Poll.Until(async () => await postgres.ScalarAsync<string>("copy", Newer) == ids, () => server.Errors);
+    }
+
+    [Fact]
+    public async Task ARestoreFromACopyOfARunningClusterReachesNoDatabaseUntilItIsResumed()
     {
         const string Sessions = "SELECT sum(sessions)::int FROM pg_stat_database WHERE datname IN ('shop', 'copy')";
         await using var postgres = await StartAsync();
@@ -248,12 +283,15 @@ public sealed class RestoredPipelineTests
             """);
         await SummedAsync(postgres, old);
         await old.Terminate();
-        await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (100, 7)");
         await ChildProcess.Run("", "cp", "-aT", bucket.PathOf("store"), copy.PathOf("store"));
         Assert.DoesNotContain("rehearsal", await bucket.RunAsync(0, "--dry-run"));
-        var before = await SessionsAsync();
+        await old.StartAgain();
+        await RunAsync(old, "backup", "now");
 
-        Assert.Contains($"is a copy of {bucket.Url}", await copy.RestoreAsync("data"));
+        Assert.Contains($"is a copy of {bucket.Url}, whose cluster runs", await copy.RestoreAsync("data"));
+        await old.Terminate();
+        await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (100, 7)");
+        var before = await SessionsAsync();
         await using var restored = await ServeAsync(copy);
 
         string[] names = [];

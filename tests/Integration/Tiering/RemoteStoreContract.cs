@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Millrace.Core.Tiering;
 using Millrace.Integration.Sinks.Objects;
 using Millrace.Integration.Sinks.Warehouses;
+using Millrace.Shared;
 using Millrace.Tiering;
 
 namespace Millrace.Integration.Tiering;
@@ -30,6 +31,27 @@ public sealed class RemoteStoreContract
         Assert.Empty(await StoredAsync(server, "probe"));
         if (kind != "file")
             await AnOutageIsRetriableAsync(kind, server);
+    }
+
+    [Fact]
+    public async Task AChangeOfAFilesOwnerOrModeDoesNotMakeItACopy()
+    {
+        using var bucket = new Restoring.Bucket();
+        using var store = RemoteLocation.Parse(bucket.Url).Open();
+        var file = bucket.PathOf("store/a");
+        await File.WriteAllTextAsync(file, "", TestContext.Current.CancellationToken);
+        Assert.SkipWhen(await StatAsync("%W") == "0", "the file system has no times of birth");
+        var (stored, changed) = (await store.StoredAtAsync("a"), await StatAsync("%z"));
+
+        await Poll.Until(async () =>
+        {
+            await ChildProcess.Run("", "chmod", "600", file);
+            return await StatAsync("%z") != changed;
+        }, () => "the ctime stays");
+
+        Assert.Equal(stored, await store.StoredAtAsync("a"));
+
+        async Task<string> StatAsync(string format) => (await ChildProcess.Run("", "stat", "-c", format, file)).Trim();
     }
 
     [Theory(Explicit = true)]

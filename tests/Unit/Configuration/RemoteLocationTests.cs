@@ -31,6 +31,22 @@ public sealed class RemoteLocationTests
     }
 
     [Theory]
+    [InlineData("s3://pond/b at https://store.example.org", true)]
+    [InlineData("s3://pond/b at https://other.example.org", false)]
+    [InlineData("s3://pond/b", false)]
+    [InlineData("file:///mnt/archive", false)]
+    [InlineData("elsewhere", false)]
+    public void A_login_is_used_only_for_places_at_its_endpoint(string place, bool isUsed)
+    {
+        var copy = RemoteLocation.Parse(
+            "s3://lake/a?store.url=https://store.example.org&aws.access.key.id=i&aws.secret.access.key=x%26y");
+
+        var secret = copy.Beside(place)?.TextOf(new("aws.secret.access.key", ConfigType.String, "", ""));
+
+        Assert.Equal(isUsed ? "x&y" : null, secret);
+    }
+
+    [Theory]
     [InlineData("https://lake.example.org/logs", "must be s3://")]
     [InlineData("s3://", "must be s3://")]
     [InlineData("file://archive", "absolute path")]

@@ -10,12 +10,13 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// - TOPIC, a doubt: how many lost records the target may have, why it is not repaired, and with what force.
 /// - TOPIC/TABLE/empty or /filled: how the table was before the topic of that id first wrote it.
 /// - "/repairs": the sink repairs by default. Release 0.5.0 wrote no such entry, so a table's entry counts too.
+/// - "/held": the last restore may be a rehearsal. Repairs wait until restore.repair differs from the noted value.
 /// </summary>
 internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
 {
     public const string FindingName = "target_ahead";
     public const int UnknownCount = int.MaxValue;
-    private const string Prefix = "/ahead/", Restored = "*", AnyId = "*", Repairs = "/repairs";
+    private const string Prefix = "/ahead/", Restored = "*", AnyId = "*", Repairs = "/repairs", Held = "/held";
     private const string NotCompared = "the sink has yet to compare them";
 
     private static readonly TopicIdentity Present = new(0, AnyId, 0);
@@ -60,9 +61,15 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     public bool PredatesRepairs => !config.Given.ContainsKey(SinkProperties.RestoreRepair)
         && !(config.Context.Compatibility.RepairsRestoredSinks && _entries.Keys.Any(IsOfRepairingSink));
 
+    /// <summary>Whether the restore may be a rehearsal, and the user has not changed restore.repair since.</summary>
+    public bool IsHeld => _entries.GetValueOrDefault(Held)?.Id is { } noted && (noted == AnyId || noted == GivenRepair);
+
     /// <summary>The value of restore.repair that is in force.</summary>
     public string Repair =>
-        PredatesRepairs && _entries.ContainsKey(Restored) ? "none" : config[SinkProperties.RestoreRepair];
+        IsHeld || (PredatesRepairs && _entries.ContainsKey(Restored)) ? "none" : config[SinkProperties.RestoreRepair];
+
+    private string GivenRepair =>
+        config.Given.ContainsKey(SinkProperties.RestoreRepair) ? config[SinkProperties.RestoreRepair] : "default";
 
     private int Number => (_entries.GetValueOrDefault(Restored)?.Epoch ?? 0) + 1;
 
@@ -89,6 +96,10 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
             var hasNeverRun = !epochs.Contains(group) && !epochs.Contains(Prefix + group);
             if (hasNeverRun || topics.RepairsOlderSinks)
                 entries[(Repairs, Prefix + group)] = Present;
+            if (topics.HoldsRepairs)
+                entries[(Held, Prefix + group)] = Present;
+            else
+                entries.Remove((Held, Prefix + group));
             var highest = epochs[group].Append(entries.GetValueOrDefault((Restored, Prefix + group))?.Epoch ?? 0).Max();
             entries[(Restored, Prefix + group)] = new TopicIdentity(highest + clusters, AnyId, clusters);
         }
@@ -110,6 +121,10 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
         else
             await ReadAsync(cancellation); // Another task may have marked the sink meanwhile.
     }
+
+    /// <summary>Notes the restore.repair with which a held sink first runs. Another value ends the hold.</summary>
+    public Task UpdateHoldAsync(CancellationToken cancellation) =>
+        WriteAsync(Held, IsHeld ? Present with { Id = GivenRepair } : null, cancellation);
 
     public int LostRecordsOf(string topic) => _entries.GetValueOrDefault(topic)?.Count ?? 0;
 
@@ -148,12 +163,16 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     private Finding FindingOf(string topics, string obstacle)
     {
         var property = SinkProperties.RestoreRepair.Name;
-        var mayForce = HasKeys && config[SinkProperties.RestoreRepair] != "all" && !LastingObstacles.Include(obstacle);
+        var mayForce = HasKeys && !IsHeld && config[SinkProperties.RestoreRepair] != "all"
+            && !LastingObstacles.Include(obstacle);
         var search = HasKeys ? $" ('millrace connector verify {config.Name} --source' names the rows)" : "";
         var write = mayForce && Repair == "none" ? $"set {property}=write to write the rows that differ, or " : "";
+        var consent = GivenRepair is "default" or "none" ? "own" : $"none, and then to {GivenRepair} again";
+        var repair = mayForce ? $"{write}set {property}=all if the target is to have only the topic's rows. Otherwise "
+            : HasKeys && IsHeld ? $"if the restore is no rehearsal, set {property} to {consent}. Otherwise "
+            : "";
         var cure = obstacle == NotCompared ? "none is needed while the sink and its source run"
-            : (mayForce ? $"{write}set {property}=all if the target is to have only the topic's rows. Otherwise " : "")
-                + $"correct the target yourself{search}, and set {SinkProperties.RestoreAccepted.Name}={Number}";
+            : $"{repair}correct the target yourself{search}, and set {SinkProperties.RestoreAccepted.Name}={Number}";
         var problem = $"the target may have changes that a restore has lost in {topics}: {obstacle}";
         return new Finding(FindingName, problem, cure) { Severity = Severity.Hint };
     }

@@ -36,6 +36,7 @@ internal sealed class RestoreWatch(ISink sink, SinkContext context, RequestRoute
     public async Task BeginAsync(ISinkTask task, IReadOnlyList<SubscribedTopic> topics,
         Dictionary<TopicPartition, StartOffset> starts, CancellationToken cancellation)
     {
+        await notes.UpdateHoldAsync(cancellation);
         if (notes.IsUnexamined && topics.SelectMany(topic => topic.Partitions).All(starts.ContainsKey))
         {
             var showsLosses = task.Origins is not null && !sink.UsesVersions(context.Config) && !notes.MayLackDoubts;

@@ -19,6 +19,9 @@ public sealed record RestoredTopics(Dictionary<string, Dictionary<string, long[]
 
     /// <summary>Whether the sinks of earlier releases repair their targets by default, as new sinks do.</summary>
     public bool RepairsOlderSinks { get; init; }
+
+    /// <summary>Whether the former cluster may still write the targets, so that a repair needs consent.</summary>
+    public bool HoldsRepairs { get; init; }
 }
 
 /// <summary>

@@ -30,6 +30,7 @@ internal sealed class TopicRepair(
 
     /// <summary>Why the target is only compared; null if it is repaired.</summary>
     private string? Restraint => _isForced ? null
+        : notes.IsHeld ? "the restore may be a rehearsal"
         : notes.Repair == "none" ? $"repairs are turned off{(notes.PredatesRepairs ? " for older sinks" : "")}"
         : IsIncomplete ? "the backup of the topic was incomplete"
         : null;

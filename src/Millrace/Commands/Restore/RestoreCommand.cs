@@ -65,12 +65,12 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _rehearse = new("--rehearse")
     {
-        Description = "Keeps all connectors away from their databases. This is the default for a copied prefix.",
+        Description = "Keeps all connectors away from their databases; the default for a copy of a running cluster.",
     };
 
     private readonly Option<bool> _startConnectors = new("--start-connectors")
     {
-        Description = "Lets the connectors write their databases although the prefix is a copy.",
+        Description = "Runs the connectors, and lets sinks repair their targets, although the prefix is a copy.",
     };
 
     private readonly Option<PointChoice?> _point = new("--point")
@@ -179,6 +179,7 @@ internal sealed class RestoreCommand
                 Brokers = BrokersOf(run),
                 Point = run.Get(_point),
                 OpenFolder = remote.Below,
+                OpenPlace = place => location.Beside(place)?.Open(),
                 StoredAt = remote.StoredAtAsync,
                 Services = ServiceTables.Restore,
                 Progress = Console.Error.WriteLine,

@@ -31,8 +31,8 @@ public sealed class RecordedBackupTests
         await shops.ChangeAsync(Shop, order: 3);
 
         // The unpacked store is a copy, although its release has not stored where it wrote.
-        Assert.Contains("counts as a rehearsal", await bucket.VerifyAsync(0));
-        await bucket.RunAsync(0, "--data", recording.PathOf("data"), "--start-connectors");
+        Assert.Contains("seems to be a copy", await bucket.VerifyAsync(0));
+        await bucket.RunAsync(0, "--data", recording.PathOf("data"));
 
         await using var server = await recording.StartServerAsync(Bucket.Set(bucket.Settings));
         await UntilCurrentAsync(server, shops);
