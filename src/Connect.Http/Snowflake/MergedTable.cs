@@ -13,6 +13,9 @@ internal sealed record MergedColumn(string Name, string Type)
 {
     public DataType Logical { get; } = SnowflakeTable.Parse(Type);
 
+    /// <summary>Whether DESCRIBE shows a masking policy on it. It does not show one that a tag brings.</summary>
+    public bool IsMasked { get; init; }
+
     public string Quoted => SnowflakeSettings.Quote(Name);
 
     public string Definition => $"{Quoted} {Type}";
@@ -41,6 +44,9 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
     /// <summary>Has the whole key of a table whose rows may lack the key's fields, as documents do.</summary>
     public static readonly MergedColumn KeyColumn = new("MILLRACE_KEY", "VARCHAR");
 
+    /// <summary>The place of "policy name" in the rows of DESCRIBE TABLE.</summary>
+    private const int PolicyName = 10;
+
     private readonly Cells _cells = new(settings.Config.AllowedLosses);
     private readonly HashSet<int> _written = [];
     private (Schema? Schema, int[] Fields) _last = (null, []);
@@ -61,7 +67,10 @@ internal sealed class MergedTable(SnowflakeSettings settings, string name, List<
         SnowflakeSettings settings, SnowflakeApi api, string name, CancellationToken cancellation) =>
         await api.SqlAsync($"DESCRIBE TABLE {settings.Qualified(name)}", cancellation) is { } rows
             ? new(settings, name, [.. rows.OrderBy(row => row[0] != KeyColumn.Name)
-                .Select(row => new MergedColumn($"{row[0]}", $"{row[1]}"))])
+                .Select(row => new MergedColumn($"{row[0]}", $"{row[1]}")
+                {
+                    IsMasked = !string.IsNullOrEmpty(row.ElementAtOrDefault(PolicyName)),
+                })])
             : null;
 
     /// <param name="row">Null if only the records show the columns.</param>

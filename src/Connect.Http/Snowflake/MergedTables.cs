@@ -78,6 +78,12 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
     private static bool IsLeftover(MergedColumn column) =>
         column.Name == MergedTable.KeyColumn.Name || column.Name.StartsWith(OldPrefix, StringComparison.Ordinal);
 
+    private static Finding PoliciesUnseen(MergedTable table, List<MergedColumn> added) => new("policies_unseen",
+        $"the role may not list the policies of table {table.Qualified}. The new columns "
+            + $"{string.Join(", ", added.Select(it => it.Name))} lack the tags and policies of those that they replace",
+        "if the former columns had tags or policies, set them again")
+    { Severity = Severity.Hint };
+
     private Task<MergedTable?> DescribeAsync(SinkTable table, CancellationToken cancellation) =>
         MergedTable.DescribeAsync(settings, api, settings.TableOf(table.Topic), cancellation);
 
@@ -118,10 +124,14 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
             .Select(clause => $"ALTER TABLE {present.Qualified} {clause}").ToList();
 
         // The table's grants would show what a policy of the old column has hidden.
-        if (added is not [] && dropped is not [] && await MayHavePoliciesAsync(present, cancellation))
+        var hasPolicies = added is [] || dropped is [] ? false : await HasPoliciesAsync(present, cancellation);
+        var replaced = present.Columns.FindAll(it => dropped.Contains(it.Quoted) || retyped.ContainsKey(it.Quoted));
+        if (hasPolicies ?? replaced.Exists(column => column.IsMasked))
             throw new ConnectorException($"table {present.Qualified} may have policies that its new columns would lack",
                 $"run {string.Join("; ", statements)}. Then set the policies, and run "
                 + $"'millrace pipeline resume {context.Name}'");
+        if (hasPolicies is null)
+            context.Found?.Invoke(PoliciesUnseen(present, added));
         foreach (var statement in statements)
         {
             await stage.RequireOwnerAsync(cancellation);
@@ -129,8 +139,8 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         }
     }
 
-    /// <summary>Snowflake answers with an error if the role has no privilege on policies.</summary>
-    private async Task<bool> MayHavePoliciesAsync(MergedTable table, CancellationToken cancellation)
+    /// <summary>Null if Snowflake answers with an error, as when the role has no privilege on policies.</summary>
+    private async Task<bool?> HasPoliciesAsync(MergedTable table, CancellationToken cancellation)
     {
         var sql = $"SELECT COUNT(*) FROM TABLE({Quote(settings.Database)}.INFORMATION_SCHEMA.POLICY_REFERENCES("
             + $"REF_ENTITY_NAME => {Literal(table.Qualified)}, REF_ENTITY_DOMAIN => 'TABLE'))";
@@ -140,7 +150,7 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         }
         catch (ConnectorException)
         {
-            return true;
+            return null;
         }
     }
 

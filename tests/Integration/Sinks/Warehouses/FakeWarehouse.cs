@@ -47,6 +47,9 @@ internal sealed class FakeWarehouse : IAsyncDisposable
 
     public bool HidesPolicies { get; init; }
 
+    /// <summary>The column for which DESCRIBE shows a masking policy; null for none.</summary>
+    public string? MaskedColumn { get; init; }
+
     /// <exception cref="InvalidOperationException">The statement fails.</exception>
     public List<string?[]> Run(string sql)
     {
@@ -62,6 +65,10 @@ internal sealed class FakeWarehouse : IAsyncDisposable
             type = own is null ? type : own + type[duckDb.Length..];
             row[1] = type + type switch { "VARCHAR" => "(16777216)", ['T', ..] => "(9)", _ => "" };
         }
+
+        // In Snowflake, "policy name" is the eleventh column. DuckDB has six.
+        if (sql.StartsWith("FROM (DESCRIBE", StringComparison.Ordinal) && MaskedColumn is not null)
+            return rows.ConvertAll<string?[]>(row => [.. row, .. new string?[4], row[0] == MaskedColumn ? "P" : null]);
         return rows;
     }
 

@@ -131,9 +131,26 @@ public sealed class WarehouseCopyTests(Servers servers)
     }
 
     [Fact]
-    public async Task SnowflakeAsksBeforeItReplacesAColumnThatMayHaveAPolicy()
+    public async Task SnowflakeWarnsIfItReplacesAColumnAndMayNotListPolicies()
     {
-        await using var warehouse = new FakeWarehouse { HidesPolicies = true };
+        await using var warehouse = new FakeWarehouse { HidesPolicies = true, MaskedColumn = "ID" };
+        await using var fake = new FakeSnowflake { Warehouse = warehouse };
+        await using var server = await StartAsync(fake, Small);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+
+        await servers.Postgres.SqlAsync(_name, "ALTER TABLE docs ALTER n TYPE text USING 'n' || n");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+
+        Assert.Contains("may not list the policies", await server.RunAsync(0, "pipeline", "status", _name));
+        lock (fake.Gate)
+            Assert.Equal("n1", warehouse.Run("SELECT N FROM SHOP.DATA.DOCS").Single()[0]);
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Fact]
+    public async Task SnowflakeAsksBeforeItReplacesAColumnThatHasAPolicy()
+    {
+        await using var warehouse = new FakeWarehouse { HidesPolicies = true, MaskedColumn = "N" };
         await using var fake = new FakeSnowflake { Warehouse = warehouse };
         await using var server = await StartAsync(fake, Small);
         await server.RunAsync(0, "replicate", Source, UrlOf(fake));
