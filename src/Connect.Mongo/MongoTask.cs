@@ -70,6 +70,9 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         return stored;
     }
 
+    public Task RecallAsync(IAsyncEnumerable<SinkRecord> written, CancellationToken cancellation) =>
+        mongo.KeyIds.RecallAsync(written, topic => mongo.Collection(_settings.CollectionOf(topic)), cancellation);
+
     public SinkTargetName TargetOf(string topic, Struct? source) =>
         new(_settings.CollectionOf(topic), _settings.GivenCollectionOf(topic))
         {

@@ -43,6 +43,12 @@ public interface ISinkTask : IAsyncDisposable
         Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(new Dictionary<TopicPartition, long>());
 
     /// <summary>
+    /// Offers a partition's last records before its start, for a sink that must see how an earlier release has stored
+    /// them. They are read only if the task enumerates them. Called for each partition before the first write.
+    /// </summary>
+    Task RecallAsync(IAsyncEnumerable<SinkRecord> written, CancellationToken cancellation) => Task.CompletedTask;
+
+    /// <summary>
     /// Names where the records of a topic are written, so that the runtime can protect a table that topics share. Null
     /// if the target has no tables.
     /// </summary>

@@ -75,6 +75,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
             await CommitAsync(ended);
+            var written = new WrittenRecords(sink, context.Config, router);
+            foreach (var (id, start) in starts)
+                await task.RecallAsync(written.BeforeAsync(id, start.Offset, ended), ended);
             await Guards.Restores.BeginAsync(task, Topics, starts, ended);
             var isolation = context.Config[SinkProperties.IsolationLevel] == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;

@@ -1,6 +1,9 @@
+using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Mongo;
 using Millrace.Connect.Sinks;
+using Millrace.Integration.Commands;
+using Millrace.Shared;
 using MongoDB.Bson;
 using MongoDB.Driver;
 using static Millrace.Integration.Sinks.Stores.StoreRig;
@@ -58,6 +61,41 @@ public sealed class MongoOriginalTests(MongoOriginalTests.Server server) : IClas
         var update = WriteAsync(await rig.OpenAsync(), rig.Record("""{"_id":1}""", """{"_id":"one","n":1}"""));
         await (hasRun ? update : Assert.ThrowsAsync<ConnectorException>(() => update));
         await AssertDocumentsAsync(rig, hasRun ? "{_id:1,n:1}" : "{_id:1,n:0}", added);
+    }
+
+    /// <summary>No release notes its choice. With the property, a sink writes the ids of 0.3.0 or of 0.5.0.</summary>
+    [Theory]
+    [InlineData(true, 8, 9, "{_id:1,n:1}", "{_id:2,n:2}", "{_id:3,n:3}")]
+    [InlineData(true, 2, 1, "{_id:1,n:1}", "{_id:2,n:2}", "{_id:3,n:3}")]
+    [InlineData(false, 8, 1, "{_id:8,n:1}", "{_id:1,n:2}", "{_id:7,n:3}")]
+    public async Task TheLastRecordsShowWhichIdsOfOneTypeAnEarlierReleaseHasUsed(
+        bool usedKeys, int firstId, int secondId, params string[] expected)
+    {
+        await using var rig = Rig(NoHandler, Strategy + "ProvidedInKeyStrategy");
+        await using var millrace = await MillraceServer.Start();
+        using var http = SecuredHttp.Client($"http://{millrace.Http}");
+        var (cli, properties) = (new CommandLine(millrace.Bootstrap), rig.Config.Given.ToDictionary());
+        properties["connector.class"] = server.Mongo.Properties["connector.class"];
+        await cli.Run($"topic create {rig.Topic}");
+        await PutAsync(new(properties) { [Overwrites] = usedKeys ? "true" : "false" });
+        await AddAsync(1, firstId);
+        await AddAsync(2, secondId);
+
+        await http.Send($"DELETE /connectors/{rig.Topic}");
+        await PutAsync(properties);
+        await AddAsync(3, 7);
+
+        await AssertDocumentsAsync(rig, expected);
+
+        Task PutAsync(Dictionary<string, string> config) =>
+            http.Send($"PUT /connectors/{rig.Topic}/config", JsonSerializer.Serialize(config));
+
+        async Task AddAsync(int key, int id)
+        {
+            var record = $$"""{"_id":{{key}}}|{"_id":{{id}},"n":{{key}}}""";
+            await cli.Feed(record, $"produce {rig.Topic} --key-separator |");
+            await Poll.Until(async () => (await ReadAsync(rig)).Count == key, () => millrace.Errors);
+        }
     }
 
     [Fact]
