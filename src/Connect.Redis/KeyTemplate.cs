@@ -9,7 +9,9 @@ using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Redis;
 
-/// <summary>Makes Redis keys from records. Only topic and key can be used, because a delete has nothing else.</summary>
+/// <summary>
+/// Makes Redis keys from records. A delete has only its topic and key, so other fields need a <see cref="KeyIndex"/>.
+/// </summary>
 internal sealed partial class KeyTemplate
 {
     private const string Key = "key";
@@ -32,6 +34,9 @@ internal sealed partial class KeyTemplate
         if (_parts.Length == 0)
             throw new ConfigException(RedisProperties.Keyspace, null, "must name the stream, for example as ${topic}");
     }
+
+    /// <summary>Whether the row gives the fields that the record's key lacks.</summary>
+    public bool UsesRow { get; init; }
 
     public bool UsesKey => _parts.Any(IsKey);
 
@@ -109,10 +114,13 @@ internal sealed partial class KeyTemplate
 
     private static string TextOf(TemplatePart part, string topic) => part.IsTopic ? topic : part.ToString();
 
-    private static ReadOnlyMemory<byte> Field(SinkRecord record, string name) =>
-        record.Key.Struct is { } key && key.Schema.IndexOf(name) is var at and >= 0
-            ? Bytes(record, name, key.Schema.Fields![at].Schema, key.Values[at])
+    private ReadOnlyMemory<byte> Field(SinkRecord record, string name)
+    {
+        var holder = UsesRow && record.Key.Struct?.Schema.IndexOf(name) < 0 ? record.Row : record.Key.Struct;
+        return holder is not null && holder.Schema.IndexOf(name) is var at and >= 0
+            ? Bytes(record, name, holder.Schema.Fields![at].Schema, holder.Values[at])
             : throw new SinkRecordException("the record's key has no such field", name, record);
+    }
 
     private static ReadOnlyMemory<byte> Bytes(SinkRecord record, string? field, Schema? schema, Value value) =>
         value.IsNull ? throw new SinkRecordException("the record has no key", field, record) : Bytes(schema, value);

@@ -55,6 +55,8 @@ internal static class RedisProperties
     public static readonly StringSetting Keyspace = new(All, "redis.keyspace", "${topic}",
         "The keys' prefix, or their whole template if it has ${key} or ${key.FIELD}. It may have ${topic}.")
     { Aliases = ["redis.key"] };
+    public static readonly BoolSetting RecordKeyIsUnique = new(All, "record.key.is.unique", false,
+        "Lets ${key.FIELD} name a field of the row that the record's key lacks. CREATE SINK sets it for a view.");
     public static readonly StringSetting Separator = new(All, "redis.separator", ":",
         "Follows the prefix, and separates the fields of a key.");
     public static readonly IntSetting KeyTtl = new(All, "redis.key.ttl", -1,

@@ -60,15 +60,12 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
         RowsExpire |= _settings.TtlOf(record) > 0;
         if (record.Row is not null && !_shapes.ContainsKey(record.Topic))
             _shapes[record.Topic] = RowShape.Of(_settings.Keys, record);
-        return ValueOf(_settings.Keys.KeyOf(record));
+        return _settings.HasKeyIndex ? record.Key : ValueOf(_settings.Keys.KeyOf(record));
     }
 
     public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
-        await Task.WhenAll(records.Select(async record =>
-            (await ReadAsync(redis, _settings.Keys.KeyOf(record), record.Row is not null))
-                ?.ToDictionary(field => field.Key, field => StoredValue.Of(field.Value))))
-            .WaitAsync(cancellation);
+        await Task.WhenAll(records.Select(ReadRowAsync)).WaitAsync(cancellation);
 
     /// <summary>A pipeline leaves the application's keys alone, so they are no difference.</summary>
     public IAsyncEnumerable<string>? KeysAsync(string topic, CancellationToken cancellation)
@@ -102,4 +99,15 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
 
     private static Value ValueOf(byte[] key) =>
         System.Text.Unicode.Utf8.IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
+
+    private async Task<Dictionary<string, StoredValue>?> ReadRowAsync(SinkRecord record)
+    {
+        var key = _settings.HasKeyIndex && record.Kind != ChangeKind.Upsert
+            ? await new KeyIndex(redis).FindAsync(record) : _settings.Keys.KeyOf(record);
+        if (key is null || await ReadAsync(redis, key, record.Row is not null) is not { } fields)
+            return null;
+        if (_settings.HasKeyIndex)
+            fields[ISinkReader.RowKey] = ValueOf(key);
+        return fields.ToDictionary(field => field.Key, field => StoredValue.Of(field.Value));
+    }
 }

@@ -44,7 +44,13 @@ internal sealed class RedisSettings
         };
         Keys = new(config[RedisProperties.Keyspace], config[RedisProperties.Separator],
             config[SinkProperties.Topics].Count == 1,
-            appendsKey: Mode != RedisMode.Stream);
+            appendsKey: Mode != RedisMode.Stream)
+        {
+            UsesRow = config[RedisProperties.RecordKeyIsUnique],
+        };
+        if (HasKeyIndex && IsCluster)
+            throw new ConfigException(RedisProperties.Keyspace, config[RedisProperties.Keyspace],
+                "may have only fields of the record's key in a cluster; create a view WITH (key = ...) of all of them");
         Uri = config[RedisProperties.Uri] is { Length: > 0 } uri ? RedisUri.Parse(RedisProperties.Uri, uri) : null;
         Uri[] servers = Uri is not null ? [Uri.Address]
             : [.. config[RedisProperties.Host].Select(host =>
@@ -60,6 +66,9 @@ internal sealed class RedisSettings
     public RedisMode Mode { get; }
 
     public KeyTemplate Keys { get; }
+
+    /// <summary>Whether a row's key depends on its values, so that only the <see cref="KeyIndex"/> finds it.</summary>
+    public bool HasKeyIndex => Keys.UsesRow && Mode != RedisMode.Stream;
 
     public bool IsCluster { get; }
 

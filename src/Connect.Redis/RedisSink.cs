@@ -53,7 +53,10 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
         new RedisSettings(config).Mode == RedisMode.Stream ? new Relay { SendsTombstones = false } : null;
 
     public TargetKey KeyOf(ConnectorConfig config) =>
-        new(RedisProperties.Keyspace, new RedisSettings(config).Keys.Fields);
+        new(RedisProperties.Keyspace, new RedisSettings(config).Keys.Fields)
+        {
+            MayExceedKey = config[RedisProperties.RecordKeyIsUnique],
+        };
 
     public bool UsesKeys(ConnectorConfig config) => new RedisSettings(config).Keys.UsesKey;
 

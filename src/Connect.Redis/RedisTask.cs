@@ -74,7 +74,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
             await TruncateAsync(truncate, batch, cancellation);
         var changes = batch.Records
             .Where(record => appends ? !record.IsTombstone : record.Kind is ChangeKind.Upsert or ChangeKind.Delete)
-            .Select(record => new Change(record, _settings.Keys.KeyOf(record)))
+            .Select(record => new Change(record, _settings.HasKeyIndex ? null : _settings.Keys.KeyOf(record)))
             .ToLookup(change => (change.Record.Partition, Slot: redis.SlotOf(change.Key)));
         var writes = _settings.IsCluster || batch.IsReplay
             ? changes.Select(run => WriteAsync(batch.IsReplay ? "" : $"{run.Key.Partition}", run.Key.Slot, run, null))
@@ -168,6 +168,11 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
         {
             foreach (var change in chunk)
                 script.Append(change.Key, change.Record);
+            return script;
+        }
+        if (_settings.HasKeyIndex)
+        {
+            await new KeyIndex(redis).AddAsync(script, [.. chunk.Select(change => change.Record)]);
             return script;
         }
         var keeps = _settings.Mode != RedisMode.Invalidate;
@@ -285,5 +290,6 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IT
         }
     }
 
+    /// <param name="Key">Unset if the <see cref="KeyIndex"/> finds the keys.</param>
     private readonly record struct Change(SinkRecord Record, RedisKey Key);
 }

@@ -21,7 +21,8 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     /// The first write needs memory, because Redis checks maxmemory only before that one. A failed script is not
     /// undone, so the keys of streams, which cannot be written twice, are checked first. It returns a position that is
     /// out of range, an empty text if it has written without finding one, and otherwise nil.
-    /// A new hash with the names of the previous one is r and its values.
+    /// A new hash with the names of the previous one is r and its values. One field of a hash that never expires is h,
+    /// its name and its value, or d and its name to delete it.
     /// </summary>
     private const string Lua = """
         local call, KEYS, ARGV, ttl, i, result = redis.call, KEYS, ARGV, ARGV[5], 6, false
@@ -46,6 +47,11 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
           elseif n == 'x' then
             last = last + ARGV[last]
             call('XADD', key, '*', unpack(ARGV, i + 2, last))
+          elseif n == 'h' then
+            last = i + 2
+            call('HSET', key, ARGV[i + 1], ARGV[last])
+          elseif n == 'd' then
+            call('HDEL', key, ARGV[last])
           elseif n == 'r' then
             last = i
             for j = from + 1, to, 2 do last = last + 1; ARGV[j] = ARGV[last] end
@@ -56,7 +62,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
             from, to = i + 1, last
             for j = i + 1, last, 1000 do call('HSET', key, unpack(ARGV, j, math.min(j + 999, last))) end
           end
-          if n ~= 's' and ttl ~= '-1' then call('EXPIRE', key, ttl) end
+          if ttl ~= '-1' and n ~= 's' and n ~= 'h' and n ~= 'd' then call('EXPIRE', key, ttl) end
           i = last + 1
         end
         if ARGV[1] ~= '' then call('HSET', KEYS[1], ARGV[1], ARGV[4]) end
@@ -86,6 +92,13 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     {
         _keys.Add(key);
         _arguments.Add(0);
+    }
+
+    /// <param name="value">Null deletes the field.</param>
+    public void SetField(RedisKey hash, string name, byte[]? value)
+    {
+        _keys.Add(hash);
+        _arguments.AddRange(value is null ? ["d", name] : ["h", name, value]);
     }
 
     /// <param name="stored">The stored values of the record's unchanged fields.</param>

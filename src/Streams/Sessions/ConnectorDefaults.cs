@@ -48,6 +48,10 @@ internal static class ConnectorDefaults
             && keyFields.Split(',').Length > keyLength)
             defaults["record.key.is.unique"] = "true";
 
+        // Neither can a Redis sink, whose keys have further columns of the view.
+        if (input is { Plan: not null, Key.Count: > 0 } && NamesOtherColumns(input, given))
+            defaults["record.key.is.unique"] = "true";
+
         // A tombstone has only the view's key, so Iceberg's further id columns cannot find its row.
         if (KeyWithinIdColumns(input, given) is { } key)
         {
@@ -75,6 +79,14 @@ internal static class ConnectorDefaults
                 defaults[$"{part}.{DeclaredJson.Property}"] = $"{schema}";
         }
         return defaults;
+    }
+
+    /// <summary>Whether the template of Redis's keys has a column that is not in a view's key.</summary>
+    private static bool NamesOtherColumns(Relation view, Dictionary<string, string> given)
+    {
+        var template = given.GetValueOrDefault("redis.keyspace") ?? given.GetValueOrDefault("redis.key", "");
+        return view.Columns.Where((_, index) => !view.Key!.Contains(index))
+            .Any(column => template.Contains($"${{key.{column.Name}}}", StringComparison.Ordinal));
     }
 
     /// <summary>A view's key, if the id columns of an upsert have it and further columns; otherwise null.</summary>

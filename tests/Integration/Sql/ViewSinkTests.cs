@@ -146,6 +146,26 @@ public sealed class ViewSinkTests(Servers servers) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ARedisKeyWithAFurtherColumnFollowsThatColumn()
+    {
+        const string Query = "SELECT id, name, count(*) AS detail FROM customers GROUP BY id, name";
+        await _postgres.RunAsync("INSERT INTO customers (id, name) VALUES (901, 'ann'), (902, 'bob')");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW named AS {Query}; {ToRedis("named", "id}:${key.name")}");
+        await AwaitRowsAsync(Query, () => InRedisAsync("named"));
+        Assert.True(await _redis.Database.KeyExistsAsync("named:901:ann"));
+
+        await _postgres.RunAsync("UPDATE customers SET name = 'an' WHERE id = 901");
+        await _postgres.RunAsync("UPDATE customers SET name = 'anna' WHERE id = 901");
+        await _postgres.RunAsync("DELETE FROM customers WHERE id = 902");
+
+        await AwaitRowsAsync(Query, () => InRedisAsync("named"));
+        Assert.True(await _redis.Database.KeyExistsAsync("named:901:anna"));
+        Assert.Contains("\"differences\":0", await VerifyAsync("named_cache"), Ordinal);
+        await _redis.Database.StringSetAsync("named:901:ann", "{}");
+        Assert.Contains("named:901:ann", await VerifyAsync("named_cache"), Ordinal);
+    }
+
+    [Fact]
     public async Task VerifyFindsTheRowsThatAPlainConnectorsKeyLoses()
     {
         await _sql.RunAsync(
