@@ -35,7 +35,7 @@ internal sealed class MongoCutover : ICutoverSession
         }
     }
 
-    public bool IsOfDefinition(ICutoverStep step, Difference difference) => step is DefinitionStep;
+    public bool IsLeftToUser(ICutoverStep step, Difference difference) => difference.Kind == ListedCollection.View;
 
     public ValueTask DisposeAsync()
     {

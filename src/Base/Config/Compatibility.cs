@@ -51,7 +51,7 @@ public sealed record Compatibility(string Name)
     /// <summary>Whether a target that is not relational stops at a dropped partition, or keeps its rows.</summary>
     public bool StopsAtDroppedPartition { get; private init; } = true;
 
-    /// <summary>Whether a cutover fails for objects that differ or cannot be read, instead of warning.</summary>
+    /// <summary>Whether a cutover fails for views, triggers and routines that differ or cannot be read.</summary>
     public bool CutoverRequiresEqualObjects { get; private init; } = true;
 
     /// <summary>Whether a relational target gets the views, triggers and routines that no table needs.</summary>

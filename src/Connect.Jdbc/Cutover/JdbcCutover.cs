@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Objects;
 using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
@@ -9,7 +8,7 @@ using Millrace.Pipelines.Cutover;
 namespace Millrace.Connect.Jdbc.Cutover;
 
 /// <summary>The steps of a relational target, for every pair of products. It owns the session.</summary>
-internal sealed partial class JdbcCutover(Database database, CutoverContext context) : ICutoverSession
+internal sealed class JdbcCutover(Database database, CutoverContext context) : ICutoverSession
 {
     public IReadOnlyList<ICutoverStep> Steps { get; } =
     [
@@ -41,12 +40,12 @@ internal sealed partial class JdbcCutover(Database database, CutoverContext cont
         new RehearsalStep(database, context),
     ];
 
-    public bool IsOfDefinition(ICutoverStep step, Difference difference) => (step, difference.Kind) switch
+    public bool IsLeftToUser(ICutoverStep step, Difference difference) => (step, difference.Kind) switch
     {
-        (_, Kinds.Setting or Kinds.Rights or Kinds.Membership) => false,
-        (ObjectStep or ServerObjects, _) => true,
-        (TableStep, Kinds.Column) => difference.Detail != Difference.Missing && !Counter().IsMatch(difference.Detail),
-        (TableStep or TranslationStep, not (Kinds.Table or Kinds.Identity or Kinds.Sequence)) => true,
+        (ObjectStep, Kinds.View or Kinds.MaterializedView or Kinds.Rule) => true,
+        (ObjectStep, Kinds.Function or Kinds.Procedure or Kinds.Aggregate) => true,
+        (ObjectStep, Kinds.Trigger or Kinds.EnabledTrigger or Kinds.Event or Kinds.EnabledEvent) => true,
+        (ObjectStep, Kinds.Unseen) or (TranslationStep, Kinds.Collation) => true,
         _ => false,
     };
 
@@ -55,7 +54,4 @@ internal sealed partial class JdbcCutover(Database database, CutoverContext cont
     private static SuspensionStep SuspensionOf(Database database, CutoverContext context) => new(database,
         context.Tables.Select(table => table.Table.Names).Select(new Writing.Tables(database, _ => { }).NameOf),
         context.Target.Found);
-
-    [GeneratedRegex(@"AUTO_INCREMENT|nextval\(")]
-    private static partial Regex Counter();
 }

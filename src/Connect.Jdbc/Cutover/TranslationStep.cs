@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Target;
@@ -175,11 +176,11 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
                 Other: CollationOf(table.Present, stored))).Where(it => it.Own is not null && it.Own != it.Other)
             .ToLookup(it => Collations.IgnoresCase(it.Own) && !Collations.IgnoresCase(it.Other));
         if (columns.Contains(true))
-            yield return new("collation", "case-sensitivity", "comparisons and unique keys ignore case only in the "
-                + $"source: {NameList.Of(columns[true].Select(it => it.Name))}"
+            yield return new(Kinds.Collation, "case-sensitivity", "comparisons and unique keys ignore case only in "
+                + $"the source: {NameList.Of(columns[true].Select(it => it.Name))}"
                 + (Dialect is PostgresDialect ? ". To keep that, give --cast \"type varchar to citext\"" : ""));
         foreach (var same in columns[false].Where(it => it.Other is not null).GroupBy(it => (it.Own, it.Other)))
-            yield return new("collation", $"{same.Key.Own}", $"the target has {same.Key.Other} in its place")
+            yield return new(Kinds.Collation, $"{same.Key.Own}", $"the target has {same.Key.Other} in its place")
             { ChangesBehavior = false };
 
         static string? CollationOf(TableDefinition? table, ColumnDefinition column) =>

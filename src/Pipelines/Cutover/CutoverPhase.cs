@@ -11,7 +11,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
     private ICopyView? _view;
     private ICutoverSession? _session;
     private IReadOnlyList<Difference>? _leftAtTurn;
-    private bool _toleratesDefinitions;
+    private bool _leavesPrograms;
 
     public IReadOnlyList<ViewTable> Tables => _view?.Tables ?? [];
 
@@ -25,7 +25,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
         var phase = new CutoverPhase
         {
             _leftAtTurn = isTurn ? report.Left : null,
-            _toleratesDefinitions = !pipeline.Connectors.Plugins.Context.Compatibility.CutoverRequiresEqualObjects,
+            _leavesPrograms = !pipeline.Connectors.Plugins.Context.Compatibility.CutoverRequiresEqualObjects,
         };
         try
         {
@@ -48,7 +48,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
             var earlier = found.Select(KeyOf).ToHashSet();
             var own = await step.DifferencesAsync(cancellation);
             found.AddRange(own.Where(difference => !earlier.Contains(KeyOf(difference))).Select(
-                it => it with { IsTolerated = _toleratesDefinitions && _session?.IsOfDefinition(step, it) == true }));
+                it => it with { IsTolerated = _leavesPrograms && _session?.IsLeftToUser(step, it) == true }));
         }
         return found;
 

@@ -19,8 +19,11 @@ internal interface ICutoverSession : IAsyncDisposable
 {
     IReadOnlyList<ICutoverStep> Steps { get; }
 
-    /// <summary>Whether a step's difference is only of a definition, and not of rows, counters or logins.</summary>
-    bool IsOfDefinition(ICutoverStep step, Difference difference);
+    /// <summary>
+    /// Whether a step's difference is one that scripts of release 0.3.0 leave to their user: of a view, trigger or
+    /// routine, or of MySQL's comparisons. Rows, tables, row security and logins never are.
+    /// </summary>
+    bool IsLeftToUser(ICutoverStep step, Difference difference);
 }
 
 /// <summary>What one phase of a cutover works with.</summary>

@@ -1,4 +1,5 @@
 using Millrace.Integration.Migrations;
+using Millrace.Shared;
 using Npgsql;
 
 namespace Millrace.Integration.Pipelines;
@@ -54,6 +55,27 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
             CREATE VIEW early AS SELECT {n} AS a; CREATE MATERIALIZED VIEW kept AS SELECT {n} AS k;
             CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT {n}'; SELECT lo_from_bytea(7, '{n}')
             """;
+    }
+
+    [Fact]
+    public async Task TheDefaultsOfRelease03LeaveOnlyViewsTriggersAndRoutinesToTheUser()
+    {
+        await using var server = await MillraceServer.StartWithEnvironment("MILLRACE_COMPATIBILITY=0.3");
+        await using var pipeline = await NewAsync("""
+            CREATE VIEW items AS TABLE orders; ALTER TABLE orders ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY few ON orders USING (n < 5); RESET ROLE; GRANT @loader TO @app
+            """, server);
+        await pipeline.ReplicateAsync("--no-topics");
+        await RunAsync(pipeline.Target, """
+            SET LOCAL ROLE @loader; ALTER TABLE orders ADD CONSTRAINT small CHECK (n < 9);
+            DROP POLICY IF EXISTS few ON orders; CREATE POLICY few ON orders USING (true)
+            """);
+
+        var refusal = await pipeline.CommandAsync(1, "cutover");
+
+        var accepted = refusal.Split("--accept ")[^1].Split('\'')[0];
+        Assert.Equal(["public.orders.few", "public.orders.small"], accepted.Split(',').Order());
+        Assert.Contains("warning: view public.items", await pipeline.CommandAsync(0, "cutover", "--accept", accepted));
     }
 
     [Fact]
@@ -165,7 +187,7 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
     /// <summary>Roles are shared by a server's databases, so @ stands for this test's prefix.</summary>
     private Task RunAsync(TestDatabase database, string sql) => database.RunAsync(sql.Replace("@", $"{_name}_"));
 
-    private async Task<TestPipeline> NewAsync(string schema)
+    private async Task<TestPipeline> NewAsync(string schema, MillraceServer? server = null)
     {
         var postgres = await servers.PostgresAsync();
         var source = await TestDatabase.CreateAsync(postgres, _name);
@@ -174,7 +196,7 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
             CREATE ROLE @app LOGIN REPLICATION; CREATE ROLE @loader LOGIN; ALTER DATABASE {_name} OWNER TO @app;
             ALTER DATABASE {_name}_copy OWNER TO @loader; SET LOCAL ROLE @app; {Orders}; {schema}
             """);
-        return new(await servers.MillraceAsync(), _name, source, target)
+        return new(server ?? await servers.MillraceAsync(), _name, source, target)
         {
             SourceUrl = $"postgresql://{_name}_app@127.0.0.1:{postgres.Port}/{_name}",
             TargetUrl = $"postgresql://{_name}_loader@127.0.0.1:{postgres.Port}/{_name}_copy",

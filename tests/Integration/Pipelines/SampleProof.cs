@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Shared;
 
@@ -43,7 +44,7 @@ public sealed partial class SampleProof : IDisposable
         {
             await RunAsync(source, target, workload, MigrationsOf(customers, id, source.IsPostgres));
             await workload.StopAsync();
-            await PipelineCommands.RunAsync(0, "pipeline", "cutover", "shop", "--data", _data.FullName);
+            await CutOverAsync();
         }
         finally
         {
@@ -84,6 +85,16 @@ public sealed partial class SampleProof : IDisposable
         "ALTER TABLE coupons RENAME TO vouchers; INSERT INTO vouchers VALUES (2, 'second')",
         "TRUNCATE vouchers; INSERT INTO vouchers VALUES (3, 'third')",
     ]);
+
+    /// <summary>This proof is about rows, so it accepts the objects that the target cannot get.</summary>
+    private async Task CutOverAsync()
+    {
+        var (_, diff, _) = await PipelineCommands.RunProcessAsync(
+            MillraceServer.Run("pipeline", "diff", "shop", "--json", "--data", _data.FullName));
+        var accepted = JsonElement.Parse(diff).GetProperty("differences").EnumerateArray()
+            .Select(difference => $"--accept={difference.GetProperty("name")}".Replace(",", @"\,"));
+        await PipelineCommands.RunAsync(0, ["pipeline", "cutover", "shop", .. accepted, "--data", _data.FullName]);
+    }
 
     /// <summary>The first kill meets the initial copy. Each later one meets a pipeline that has just made progress.
     /// </summary>
@@ -127,13 +138,7 @@ public sealed partial class SampleProof : IDisposable
     private async Task ReplicateAsync(ProofDatabase source, ProofDatabase target, string until)
     {
         await (_millrace?.DisposeAsync() ?? ValueTask.CompletedTask);
-
-        // This proof is about rows, so the objects that the target cannot get must not fail its cutover.
-        _millrace = ChildProcess.Start("env",
-        [
-            "MILLRACE_COMPATIBILITY=0.3", MillraceServer.Program,
-            "replicate", source.Url, target.Url, "--data", _data.FullName,
-        ]);
+        _millrace = MillraceServer.Run("replicate", source.Url, target.Url, "--data", _data.FullName);
         await Poll.Until(
             () => Task.FromResult(_millrace.Errors.Contains(until, StringComparison.Ordinal) || HasStopped()),
             () => _millrace.Errors, Timeout);

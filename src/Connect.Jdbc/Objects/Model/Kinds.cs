@@ -12,7 +12,7 @@ internal static class Kinds
 
     public const string View = "view", MaterializedView = "materialized view", Contents = "contents";
 
-    public const string Function = "function", Procedure = "procedure", Rule = "rule";
+    public const string Function = "function", Procedure = "procedure", Aggregate = "aggregate", Rule = "rule";
 
     public const string Trigger = "trigger", EnabledTrigger = "enabled trigger";
 
@@ -22,5 +22,8 @@ internal static class Kinds
 
     public const string Grant = "grant", Owner = "owner", Role = "role", Membership = "membership", Comment = "comment";
 
-    public const string Rights = "rights";
+    public const string Rights = "rights", Collation = "collation";
+
+    /// <summary>Stands for the triggers, events and routines that the source's login may not list.</summary>
+    public const string Unseen = "privileges";
 }

@@ -54,7 +54,7 @@ internal sealed partial class MySqlObjectReader(Database target, SourceScheme sc
         var seesRoutines = source.Has("EXECUTE") || source.HasGlobally("SELECT") || source.HasGlobally("SHOW_ROUTINE");
         var grant = $"GRANT SHOW VIEW, TRIGGER, EVENT, EXECUTE ON {Dialect.Quote(source.Name)}.* TO {source.Login}";
         return seesRoutines && source.Has("TRIGGER") && source.Has("EVENT") ? null
-            : new("privileges", "unseen-objects", "the source may have triggers, events or routines that its login "
+            : new(Kinds.Unseen, "unseen-objects", "the source may have triggers, events or routines that its login "
                 + "cannot see, because it lacks privileges there")
             { Statement = grant };
     }
