@@ -80,8 +80,8 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
 
     private static Finding PoliciesUnseen(MergedTable table, List<MergedColumn> added) => new("policies_unseen",
         $"the role may not list the policies of table {table.Qualified}. The new columns "
-            + $"{string.Join(", ", added.Select(it => it.Name))} lack the tags and policies of those that they replace",
-        "if the former columns had tags or policies, set them again")
+            + $"{string.Join(", ", added.Select(it => it.Name))} lack any policies of those that they replace",
+        "if the former columns had policies, set them again")
     { Severity = Severity.Hint };
 
     private Task<MergedTable?> DescribeAsync(SinkTable table, CancellationToken cancellation) =>
@@ -126,7 +126,7 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         // The table's grants would show what a policy of the old column has hidden.
         var hasPolicies = added is [] || dropped is [] ? false : await HasPoliciesAsync(present, cancellation);
         var replaced = present.Columns.FindAll(it => dropped.Contains(it.Quoted) || retyped.ContainsKey(it.Quoted));
-        if (hasPolicies ?? replaced.Exists(column => column.IsMasked))
+        if (hasPolicies ?? await MayBeMaskedAsync(present, replaced, cancellation))
             throw new ConnectorException($"table {present.Qualified} may have policies that its new columns would lack",
                 $"run {string.Join("; ", statements)}. Then set the policies, and run "
                 + $"'millrace pipeline resume {context.Name}'");
@@ -151,6 +151,26 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         catch (ConnectorException)
         {
             return null;
+        }
+    }
+
+    /// <summary>What a role sees without a privilege on policies: a column's own masking policy, and its tags.
+    /// </summary>
+    private async Task<bool> MayBeMaskedAsync(
+        MergedTable table, List<MergedColumn> columns, CancellationToken cancellation)
+    {
+        if (columns.Exists(column => column.IsMasked))
+            return true;
+        var sql = $"SELECT COLUMN_NAME FROM TABLE({Quote(settings.Database)}.INFORMATION_SCHEMA."
+            + $"TAG_REFERENCES_ALL_COLUMNS({Literal(table.Qualified)}, 'TABLE'))";
+        try
+        {
+            var tagged = await api.SqlAsync(sql, cancellation) ?? [];
+            return tagged.Any(row => columns.Exists(column => column.Name == row[0]));
+        }
+        catch (ConnectorException)
+        {
+            return false;
         }
     }
 

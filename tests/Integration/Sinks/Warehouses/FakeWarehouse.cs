@@ -50,11 +50,16 @@ internal sealed class FakeWarehouse : IAsyncDisposable
     /// <summary>The column for which DESCRIBE shows a masking policy; null for none.</summary>
     public string? MaskedColumn { get; init; }
 
+    /// <summary>The column that has a tag; null for none.</summary>
+    public string? TaggedColumn { get; init; }
+
     /// <exception cref="InvalidOperationException">The statement fails.</exception>
     public List<string?[]> Run(string sql)
     {
         if (HidesPolicies && sql.Contains("POLICY_REFERENCES", StringComparison.Ordinal))
             throw new InvalidOperationException("the role may not list policies");
+        if (sql.Contains("TAG_REFERENCES_ALL_COLUMNS", StringComparison.Ordinal))
+            return TaggedColumn is null ? [] : [[TaggedColumn]];
         sql = Types.Aggregate(sql, (text, type) => Regex.Replace(text, $@"(?<= ){type.Snowflake}\b", type.DuckDb));
         sql = Rewrites.Aggregate(sql, (text, rewrite) => Regex.Replace(text, rewrite.Pattern, rewrite.Replacement));
         var rows = Send(Regex.Replace(sql, @"\\u(....)", it => $"' || chr({Convert.ToInt32(it.Value[2..], 16)}) || '"));

@@ -133,7 +133,8 @@ public sealed class WarehouseCopyTests(Servers servers)
     [Fact]
     public async Task SnowflakeWarnsIfItReplacesAColumnAndMayNotListPolicies()
     {
-        await using var warehouse = new FakeWarehouse { HidesPolicies = true, MaskedColumn = "ID" };
+        await using var warehouse =
+            new FakeWarehouse { HidesPolicies = true, MaskedColumn = "ID", TaggedColumn = "ID" };
         await using var fake = new FakeSnowflake { Warehouse = warehouse };
         await using var server = await StartAsync(fake, Small);
         await server.RunAsync(0, "replicate", Source, UrlOf(fake));
@@ -147,10 +148,13 @@ public sealed class WarehouseCopyTests(Servers servers)
         await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
-    [Fact]
-    public async Task SnowflakeAsksBeforeItReplacesAColumnThatHasAPolicy()
+    [Theory]
+    [InlineData("N", null)]
+    [InlineData(null, "N")]
+    public async Task SnowflakeAsksBeforeItReplacesAColumnThatMayHaveAPolicy(string? masked, string? tagged)
     {
-        await using var warehouse = new FakeWarehouse { HidesPolicies = true, MaskedColumn = "N" };
+        await using var warehouse =
+            new FakeWarehouse { HidesPolicies = true, MaskedColumn = masked, TaggedColumn = tagged };
         await using var fake = new FakeSnowflake { Warehouse = warehouse };
         await using var server = await StartAsync(fake, Small);
         await server.RunAsync(0, "replicate", Source, UrlOf(fake));
