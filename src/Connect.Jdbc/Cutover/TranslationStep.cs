@@ -16,7 +16,12 @@ namespace Millrace.Connect.Jdbc.Cutover;
 /// </summary>
 internal sealed class TranslationStep(Database database, CutoverContext context) : ICutoverStep
 {
+    private const string NoCounterpart = "the target has no counterpart of";
+
     private SqlDialect Dialect => database.Dialect;
+
+    public static bool IsOfFullTextIndex(Difference difference) =>
+        difference.Detail.StartsWith($"{NoCounterpart} FULLTEXT ", StringComparison.Ordinal);
 
     public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
     {
@@ -87,7 +92,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             : !present.AllParts.Any(part => part.BareName == gap.Name)))
         {
             yield return new($"{gap.Kind}".ToLowerInvariant(), NameOf(table, gap.Name),
-                $"the target has no counterpart of {gap.Sql.Trim()}")
+                $"{NoCounterpart} {gap.Sql.Trim()}")
             { ChangesBehavior = gap.Kind != GapKind.Index };
         }
         foreach (var key in present.AllParts.Where(
