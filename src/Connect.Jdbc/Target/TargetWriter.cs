@@ -20,7 +20,7 @@ namespace Millrace.Connect.Jdbc.Target;
 /// <summary>Applies a journal's rows and migrations in one session, and commits them with their position.</summary>
 internal sealed class TargetWriter
 {
-    private const string State = "state";
+    public const string State = "state";
 
     /// <summary>A transaction that two writers share takes several round trips, which fewer changes do not repay.
     /// </summary>

@@ -47,11 +47,19 @@ internal sealed class FakeWarehouse : IAsyncDisposable
 
     public bool HidesPolicies { get; init; }
 
+    /// <summary>The column for which DESCRIBE shows a masking policy; null for none.</summary>
+    public string? MaskedColumn { get; init; }
+
+    /// <summary>The column that has a tag; null for none.</summary>
+    public string? TaggedColumn { get; init; }
+
     /// <exception cref="InvalidOperationException">The statement fails.</exception>
     public List<string?[]> Run(string sql)
     {
         if (HidesPolicies && sql.Contains("POLICY_REFERENCES", StringComparison.Ordinal))
             throw new InvalidOperationException("the role may not list policies");
+        if (sql.Contains("TAG_REFERENCES_ALL_COLUMNS", StringComparison.Ordinal))
+            return TaggedColumn is null ? [] : [[TaggedColumn]];
         sql = Types.Aggregate(sql, (text, type) => Regex.Replace(text, $@"(?<= ){type.Snowflake}\b", type.DuckDb));
         sql = Rewrites.Aggregate(sql, (text, rewrite) => Regex.Replace(text, rewrite.Pattern, rewrite.Replacement));
         var rows = Send(Regex.Replace(sql, @"\\u(....)", it => $"' || chr({Convert.ToInt32(it.Value[2..], 16)}) || '"));
@@ -62,6 +70,10 @@ internal sealed class FakeWarehouse : IAsyncDisposable
             type = own is null ? type : own + type[duckDb.Length..];
             row[1] = type + type switch { "VARCHAR" => "(16777216)", ['T', ..] => "(9)", _ => "" };
         }
+
+        // In Snowflake, "policy name" is the eleventh column. DuckDB has six.
+        if (sql.StartsWith("FROM (DESCRIBE", StringComparison.Ordinal) && MaskedColumn is not null)
+            return rows.ConvertAll<string?[]>(row => [.. row, .. new string?[4], row[0] == MaskedColumn ? "P" : null]);
         return rows;
     }
 
