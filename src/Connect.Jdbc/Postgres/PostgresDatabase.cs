@@ -2,7 +2,6 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Migrations;
-using Millrace.Connect.Sinks;
 using Millrace.Schemas.Types;
 using Npgsql;
 

@@ -1,5 +1,4 @@
 using Millrace.Base;
-using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Folding;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;

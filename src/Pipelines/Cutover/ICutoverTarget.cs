@@ -21,7 +21,7 @@ internal interface ICutoverSession : IAsyncDisposable
 
     /// <summary>
     /// Whether a step's difference is one that scripts of release 0.3.0 leave to their user: of a view, trigger or
-    /// routine, or of MySQL's comparisons and full-text indexes. Rows, tables, row security and logins never are.
+    /// routine, or of comparisons of text and full-text indexes. Rows, tables, row security and logins never are.
     /// </summary>
     bool IsLeftToUser(ICutoverStep step, Difference difference);
 }

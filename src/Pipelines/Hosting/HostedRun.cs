@@ -2,7 +2,6 @@ using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;

@@ -95,7 +95,7 @@ public sealed class SharedRangeTests
             await foreach (var block in SourceAsync(token))
             {
                 if (_reads == 1 && block.Bytes.Span[0] == 5)
-                    await Task.Delay(Timeout.Infinite, token);
+                    await new TaskCompletionSource().Task.WaitAsync(token);
                 yield return block;
             }
         }
