@@ -52,7 +52,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 Snapshot = !Run.HasCopied ? null
                     : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,
                 Tables = [.. Tables()],
-                Warnings = [.. source.Findings.Concat(sink.Findings).Union(Run.Findings).Where(it => !IsHarmless(it))
+                Warnings = [.. source.Findings.Concat(sink.Findings.Where(it => !IsRenewed(it))).Union(Run.Findings)
+                    .Where(it => !IsHarmless(it))
                     .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
                 History = Run.History,
                 HasCopied = Run.HasCopied && Capture.Topics is not { HasCopied: false, CurrentAtMs: > 0 },
@@ -135,6 +136,10 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             LagSeconds = Run.LagSecondsAt(nowMs),
         }).Concat(unfollowed);
     }
+
+    /// <summary>The sink repeats the run's findings a moment later, so it may still have an earlier count.</summary>
+    private bool IsRenewed(Finding finding) => !Run.Findings.Contains(finding)
+        && Run.Findings.Any(now => now.Name == finding.Name && now.Cure == finding.Cure);
 
     /// <summary>Every other finding is shown, also one that is added to a connector later.</summary>
     private bool IsHarmless(Finding finding) => finding.Name switch
