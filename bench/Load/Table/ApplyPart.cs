@@ -42,6 +42,7 @@ internal sealed class ApplyPart(
     private async Task<Following> MeasureAsync(Subscription subscription)
     {
         await database.CopyAsync(subscription);
+        await database.CatchUpAsync(subscription); // A WAL sender reads the last backlog again, as for the pipeline.
         var rate = database.Backlog / await database.CatchUpAsync(subscription);
         var sender = await CpuOfAsync(source, database.Name, "walsender");
         var worker = await CpuOfAsync(target, database.Name, "logical replication worker");
