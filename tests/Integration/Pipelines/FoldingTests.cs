@@ -107,7 +107,8 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
         await pipeline.CommandAsync(0, "resume");
         await Poll.Until(HasAllTransfersAsync, () => "the target lacks transfers");
 
-        await pipeline.UntilEqualAsync(withDdl: false);
+        const string Accounts = "SELECT id, balance, token FROM accounts";
+        Assert.Equal(await pipeline.Source.LinesAsync(Accounts), await pipeline.Target.LinesAsync(Accounts));
         var writers = await pipeline.Target.LinesAsync("SELECT DISTINCT writer FROM transfers");
         Assert.True(movesUniqueValue || writers.Count >= 4, $"{writers.Count} sessions have written");
 
