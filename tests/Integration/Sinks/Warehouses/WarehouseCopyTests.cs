@@ -123,7 +123,7 @@ public sealed class WarehouseCopyTests(Servers servers)
             warehouse.Run("ALTER TABLE SHOP.DATA.DOCS ADD MINE VARCHAR; UPDATE SHOP.DATA.DOCS SET MINE = 'mine'; "
                 + "INSERT INTO SHOP.DATA.DOCS (ID, PART) VALUES (9, 1)");
 
-        await MigrateSmallAsync(server);
+        await MigrateSmallAsync(server, hasUsersRow: true);
 
         lock (fake.Gate)
             Assert.Equal(["1 n2 7 mine", "2"], warehouse
@@ -222,9 +222,14 @@ public sealed class WarehouseCopyTests(Servers servers)
     }
 
     /// <summary>A copy that retypes a column, and then a merge.</summary>
-    private async Task MigrateSmallAsync(MillraceServer server)
+    private async Task MigrateSmallAsync(MillraceServer server, bool hasUsersRow = false)
     {
         await servers.Postgres.SqlAsync(_name, "ALTER TABLE docs DROP gone, ALTER n TYPE text USING 'n' || n");
+        if (hasUsersRow)
+        {
+            Assert.Contains("would delete 1 row", await server.RunAsync(1, "pipeline", "verify", _name));
+            await server.RunAsync(0, "pipeline", "resync", _name);
+        }
         await server.RunAsync(0, "pipeline", "verify", _name);
         await servers.Postgres.SqlAsync(_name, "UPDATE docs SET n = 'n2'; INSERT INTO docs VALUES (2, 1)");
         await server.RunAsync(0, "pipeline", "verify", _name);
