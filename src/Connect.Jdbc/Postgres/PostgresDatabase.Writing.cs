@@ -14,7 +14,7 @@ internal sealed partial class PostgresDatabase
 {
     private const string VersionCheck = "millrace_version";
 
-    /// <summary>Each prepared statement takes memory in the server, so more than these are prepared anew.</summary>
+    /// <summary>Each prepared statement takes memory in the server, so above this count all are released.</summary>
     private const int MaxPrepared = 500;
 
     /// <summary>A kept plan must find rows by their key, even if it is made while the table is small.</summary>
