@@ -1,10 +1,8 @@
-using System.Buffers;
 using System.Runtime.InteropServices;
 using Millrace.Connect.Jdbc.Folding;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
-using Millrace.Schemas.Serdes;
 using Npgsql;
 using NpgsqlTypes;
 
@@ -20,46 +18,52 @@ internal sealed class NetStatements(PostgresDialect dialect)
     private const int MinJoinedRows = 8;
 
     private const int MaxCachedStatements = 5000;
-    private const int MaxKeptBytes = 16 << 20;
 
-    private static readonly SearchValues<byte> EscapedInArray = SearchValues.Create("\"\\"u8);
+    /// <summary>So many rows keep the server busy while the next table's statements are made.</summary>
+    private const int MinEarlyRows = 200;
+
 
     private readonly Dictionary<(Layout, Operation, bool TakesArrays), string> _statements = [];
     private readonly List<ReadOnlyMemory<byte>> _texts = [];
     private readonly List<(FoldedChanges Table, NpgsqlBatchCommand Command, int Rows)> _deletes = [];
     private readonly HashSet<NpgsqlBatchCommand> _updates = [];
 
-    /// <summary>The arrays of the statements that are not sent yet.</summary>
-    private WireOutput _arrays = new();
-
     /// <summary>Whether a statement has failed because its table lacks a row.</summary>
     public bool HasMissed(PostgresException error) => error is
     { SqlState: PostgresErrorCodes.DivisionByZero, BatchCommand: { } command } && _updates.Contains(command);
 
-    /// <summary>Adds the statements of all tables, and sends them only before a COPY.</summary>
+    /// <summary>Adds the statements of all tables. It sends only those before a COPY, and those of many rows.</summary>
     /// <exception cref="SinkRecordException">A row needs the general writer.</exception>
     public async Task AddAsync(
         IReadOnlyList<FoldedChanges> tables, PendingStatements pending, CancellationToken cancellation)
     {
         _deletes.Clear();
         _updates.Clear();
-        _arrays = _arrays.Length > MaxKeptBytes ? new() : _arrays;
-        _arrays.Length = 0;
-        foreach (var table in tables)
+        try
         {
-            AddDeletes(table, table.Net.PassingDeletes, pending);
-            AddDeletes(table, table.Net.Deletes, pending);
-            AddUpdates(table, pending);
-            if (table.Net.Inserts.Count < NewRows.MinRows)
-                Add(Operation.Insert, table.Table.Whole, TextsOfInserts(table), pending);
+            foreach (var table in tables)
+            {
+                AddDeletes(table, table.Net.PassingDeletes, pending);
+                AddDeletes(table, table.Net.Deletes, pending);
+                AddUpdates(table, pending);
+                if (table.Net.Inserts.Count < NewRows.MinRows)
+                    Add(Operation.Insert, table.Table.Whole, TextsOfInserts(table), pending);
+                if (table.Net.Deletes.Count + table.Net.Updates.Count >= MinEarlyRows)
+                    pending.SendIfIdle(cancellation);
+            }
+            foreach (var table in tables.Where(table => table.Net.Inserts.Count >= NewRows.MinRows))
+            {
+                pending.SendIfIdle(cancellation);
+                var texts = TextsOfInserts(table);
+                await pending.SendAsync(cancellation);
+                await CopyRows.SendAsync(pending.Connection, dialect, table.Table.Whole, texts, cancellation);
+            }
         }
-        foreach (var table in tables.Where(table => table.Net.Inserts.Count >= NewRows.MinRows))
+        finally
         {
-            await pending.SendAsync(cancellation);
-            var texts = TextsOfInserts(table);
-            await CopyRows.SendAsync(pending.Connection, dialect, table.Table.Whole, texts, cancellation);
+            _texts.Clear();
+            await pending.Sent;
         }
-        _texts.Clear();
     }
 
     /// <summary>Called when the statements have run.</summary>
@@ -74,6 +78,19 @@ internal sealed class NetStatements(PostgresDialect dialect)
     private static NpgsqlParameter ParameterOf(ReadOnlyMemory<byte> text) => text.Equals(default(ReadOnlyMemory<byte>))
         ? new NpgsqlParameter<string?> { NpgsqlDbType = NpgsqlDbType.Text }
         : new NpgsqlParameter<ReadOnlyMemory<byte>> { TypedValue = text, NpgsqlDbType = NpgsqlDbType.Text };
+
+    /// <summary>One column's values. The server reads an array's binary form faster than its literal.</summary>
+    private static NpgsqlParameter<ReadOnlyMemory<byte>?[]> ArrayOf(
+        List<ReadOnlyMemory<byte>> texts, int column, int columns)
+    {
+        var values = new ReadOnlyMemory<byte>?[texts.Count / columns];
+        for (var row = 0; row < values.Length; row++)
+        {
+            if (texts[(row * columns) + column] is var text && !text.Equals(default(ReadOnlyMemory<byte>)))
+                values[row] = text;
+        }
+        return new() { TypedValue = values, DataTypeName = "text[]" };
+    }
 
     private List<ReadOnlyMemory<byte>> TextsOfInserts(FoldedChanges table)
     {
@@ -141,7 +158,7 @@ internal sealed class NetStatements(PostgresDialect dialect)
             for (var column = 0; column < columns; column++)
             {
                 command.Parameters.Add(
-                    ParameterOf(takesArrays ? ArrayOf(texts, column, columns) : texts[(first * columns) + column]));
+                    takesArrays ? ArrayOf(texts, column, columns) : ParameterOf(texts[(first * columns) + column]));
             }
             if (operation == Operation.Update && takesArrays)
                 command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = rows });
@@ -164,34 +181,5 @@ internal sealed class NetStatements(PostgresDialect dialect)
         var rows = takesArrays ? $"${layout.Columns.Length + 1}" : "1";
         return _statements[(layout, operation, takesArrays)] = operation != Operation.Update ? sql
             : $"WITH done AS ({sql} RETURNING 1) {PendingStatements.Requiring($"count(*) = {rows}")} FROM done";
-    }
-
-    /// <summary>The literal of a text[] with one column's values.</summary>
-    private ReadOnlyMemory<byte> ArrayOf(List<ReadOnlyMemory<byte>> texts, int column, int columns)
-    {
-        var start = _arrays.Length;
-        for (var at = column; at < texts.Count; at += columns)
-        {
-            _arrays.Byte(at == column ? (byte)'{' : (byte)',');
-            if (texts[at].Equals(default(ReadOnlyMemory<byte>)))
-                _arrays.Raw("NULL"u8);
-            else
-                Quote(texts[at].Span);
-        }
-        _arrays.Byte((byte)'}');
-        return _arrays.Written[start..];
-    }
-
-    private void Quote(ReadOnlySpan<byte> text)
-    {
-        _arrays.Byte((byte)'"');
-        while (text.IndexOfAny(EscapedInArray) is >= 0 and var at)
-        {
-            _arrays.Raw(text[..at]);
-            _arrays.Raw([(byte)'\\', text[at]]);
-            text = text[(at + 1)..];
-        }
-        _arrays.Raw(text);
-        _arrays.Byte((byte)'"');
     }
 }

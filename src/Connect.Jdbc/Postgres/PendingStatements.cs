@@ -16,6 +16,9 @@ internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<str
 
     public bool IsPrepared => prepared is not null;
 
+    /// <summary>Ends when the server has run all that was sent. The connection has no other use until then.</summary>
+    public Task Sent { get; private set; } = Task.CompletedTask;
+
     /// <summary>A query that fails with a division by zero unless a condition holds.</summary>
     public static string Requiring(string condition) => $"SELECT 1 / ({condition})::int";
 
@@ -42,6 +45,20 @@ internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<str
     }
 
     public async Task SendAsync(CancellationToken cancellation)
+    {
+        await Sent;
+        await ExecuteAsync(cancellation);
+    }
+
+    /// <summary>Lets an idle server begin while the caller makes further statements. It must await <see cref="Sent"/>.
+    /// </summary>
+    public void SendIfIdle(CancellationToken cancellation)
+    {
+        if (Sent.IsCompletedSuccessfully)
+            Sent = ExecuteAsync(cancellation);
+    }
+
+    private async Task ExecuteAsync(CancellationToken cancellation)
     {
         if (_commands.Count == 0)
             return;

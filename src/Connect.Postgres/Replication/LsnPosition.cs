@@ -16,6 +16,10 @@ namespace Millrace.Connect.Postgres.Replication;
 /// <param name="LastCommit">End of the last transaction, for source.sequence.</param>
 internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, long CommitMicros) : LogPosition
 {
+    /// <summary>A journal stores the position of each transaction.</summary>
+    [ThreadStatic]
+    private static JsonOutput? _output;
+
     /// <summary>A position of which only the LSN is known.</summary>
     public LsnPosition(Lsn end) : this(end, default, 0, 0)
     {
@@ -83,7 +87,8 @@ internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, 
 
     public override byte[] ToUtf8()
     {
-        var json = new JsonOutput();
+        var json = _output ??= new JsonOutput();
+        json.Clear();
         Add("{\"lsn_proc\":"u8, (long)End.Value);
         Add(",\"messageType\":\"COMMIT\",\"lsn_commit\":"u8, (long)LastCommit.Value);
         Add(",\"lsn\":"u8, (long)End.Value);

@@ -30,7 +30,12 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
     /// <summary>With one more frame, a batch is still below Kafka's default limit.</summary>
     private const int FullBatchBytes = 640 << 10;
 
-    private const int MinCompressedBytes = 1024;
+
+    /// <summary>
+    /// Only the frames of large transactions repay their compression. Small ones mostly have a batch each, and in a
+    /// backlog it would take a sixth of the pipeline's CPU time.
+    /// </summary>
+    private const int MinCompressedFrameBytes = 8 << 10;
 
     private readonly TopicPartition _partition = new(config[JournalProperties.Topic], 0);
     private readonly FrameSeal _seal = new(config[JournalProperties.Secret], config[JournalProperties.Topic]);
@@ -124,7 +129,7 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
 
     private Memory<byte> Build()
     {
-        if (_plain.SizeInBytes < MinCompressedBytes)
+        if (_plain.SizeInBytes < _plain.Count * MinCompressedFrameBytes)
             return _plain.BuildMemory();
         for (var records = _plain.Appended; records.MoveNext();)
             _compressed.Append(records.Current);

@@ -139,7 +139,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
                 ?? new EndOfStreamException("cannot send a status update to PostgreSQL", _statusLoop.Exception);
         return _isServerLate && _connection is { IsLocal: true, Available: < MinReadBytes }
             ? GatherAsync(cancellation)
-            : _connection.Input.FillAsync(cancellation);
+            : ReceiveAsync(cancellation);
     }
 
     /// <summary>
@@ -226,8 +226,17 @@ internal sealed class ReplicationStream : IAsyncDisposable
     /// </summary>
     private async ValueTask GatherAsync(CancellationToken cancellation)
     {
+        _connection.IsMuted = true;
         await Task.Delay(GatherDelay, cancellation);
-        await _connection.Input.FillAsync(cancellation);
+        await ReceiveAsync(cancellation);
+    }
+
+    private ValueTask ReceiveAsync(CancellationToken cancellation)
+    {
+        var filling = _connection.Input.FillAsync(cancellation);
+        if (!filling.IsCompleted)
+            _connection.IsMuted = false;
+        return filling;
     }
 
     private void Received(ulong lsn)

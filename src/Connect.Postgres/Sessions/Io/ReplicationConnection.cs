@@ -64,6 +64,22 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     /// <summary>The number of bytes available to read from the socket.</summary>
     public int Available => _socket.Available;
 
+    /// <summary>
+    /// Whether the kernel keeps quiet about bytes that arrive. .NET wakes two threads for each packet, even if no read
+    /// waits. A read that finds no bytes must not wait in this state.
+    /// </summary>
+    public bool IsMuted
+    {
+        get;
+        set
+        {
+            if (value != field && OperatingSystem.IsLinux())
+                _socket.SetSocketOption(
+                    SocketOptionLevel.Socket, SocketOptionName.ReceiveLowWater, value ? LocalReceiveBytes : 1);
+            field = value;
+        }
+    }
+
     public X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
     /// <summary>
