@@ -35,6 +35,7 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
     /// <summary>Runs a statement as it is, and throws the driver's exceptions.</summary>
     public async Task<CatalogResult> ReadCatalogAsync(string sql, CancellationToken cancellation)
     {
+        await RestoreSettingsAsync(cancellation);
         await using var command = new NpgsqlCommand(sql, Connection) { AllResultTypesAreUnknown = true };
         return await CatalogResult.OfAsync(command, cancellation);
     }
@@ -73,15 +74,25 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
 
     protected override async Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation)
     {
+        await RestoreSettingsAsync(cancellation);
+        return await RunAsSetAsync(sql, cancellation);
+    }
+
+    /// <summary>Runs a statement with whatever settings the session has.</summary>
+    protected async Task<List<string?[]>> RunAsSetAsync(string sql, CancellationToken cancellation)
+    {
         await using var command = new NpgsqlCommand(sql, Connection) { AllResultTypesAreUnknown = true };
         return await TextRows.ReadAsync(command, cancellation);
     }
+
+    /// <summary>Undoes the settings that only a series of writes needs.</summary>
+    protected virtual Task RestoreSettingsAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Ends a failed transaction. If that fails too, the connection is lost, and the server ends it.</summary>
     protected async Task RollBackAsync()
     {
         if (Connection.State == System.Data.ConnectionState.Open)
-            await RunAsync("ROLLBACK", CancellationToken.None);
+            await RunAsSetAsync("ROLLBACK", CancellationToken.None);
     }
 
     protected override Failure? Classify(Exception error) => error switch

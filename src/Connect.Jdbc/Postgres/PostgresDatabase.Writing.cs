@@ -34,11 +34,20 @@ internal sealed partial class PostgresDatabase
     /// <summary>Whether the session keeps what it prepares and sets, which a pooler's does not.</summary>
     private bool _keepsState;
 
-    private string _lockTimeout = "60s";
 
-    private string SettingsOfSteps => field ??= SettingsWith([]);
+    /// <summary>Whether the session has the <see cref="NetSettings"/>. No transaction is left open with them.</summary>
+    private bool _hasNetSettings;
 
-    private string SettingsOfNetChanges => field ??= SettingsWith(PlansByKey);
+    /// <summary>The longest wait of a write for a lock. Set before the first write.</summary>
+    public string LockTimeout { get; set; } = "60s";
+
+    private (string Name, string? Value)[] NetSettings =>
+        [.. TextSettings.OfWriting, ("lock_timeout", LockTimeout), .. PlansByKey];
+
+    private string SettingsOfSteps =>
+        field ??= SettingsWith([.. TextSettings.OfWriting, ("lock_timeout", LockTimeout)]);
+
+    private string SettingsOfNetChanges => field ??= SettingsWith(NetSettings);
 
     /// <summary>Applies net changes and passes the fence in one transaction, or does nothing.</summary>
     /// <exception cref="SinkRecordException">A row is refused, or a table has changed. The cause is a
@@ -52,6 +61,7 @@ internal sealed partial class PostgresDatabase
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
     {
+        await RestoreSettingsAsync(cancellation);
         var pending = new PendingStatements(Connection);
         try
         {
@@ -79,6 +89,14 @@ internal sealed partial class PostgresDatabase
         }
     }
 
+    protected override async Task RestoreSettingsAsync(CancellationToken cancellation)
+    {
+        if (!_hasNetSettings)
+            return;
+        await RunAsSetAsync(string.Join("; ", NetSettings.Select(setting => $"RESET {setting.Name}")), cancellation);
+        _hasNetSettings = false;
+    }
+
     /// <summary>Text is sent from the record's own bytes, without a copy.</summary>
     private static NpgsqlParameter ParameterOf(Row row, int column) =>
         row.PlainAt(column) is { Kind: DataKind.String } text && !text.Utf8.Span.Contains((byte)0)
@@ -89,8 +107,16 @@ internal sealed partial class PostgresDatabase
         tables.Select(table => table.Table.Whole.Table).Distinct();
 
     /// <summary>These last only for the transaction, because migrations and queries share the session.</summary>
-    private string SettingsWith((string, string?)[] others) => TextSettings.Local(
-        [("application_name", Owner), .. TextSettings.OfWriting, ("lock_timeout", _lockTimeout), .. others]);
+    private string SettingsWith((string, string?)[] others) =>
+        TextSettings.Local([("application_name", Owner), .. others]);
+
+    /// <summary>Spares a series of commits their settings, until any other statement needs the session.</summary>
+    private async Task KeepNetSettingsAsync(CancellationToken cancellation)
+    {
+        await RunAsSetAsync(
+            string.Join("; ", NetSettings.Select(setting => $"SET {setting.Name} = '{setting.Value}'")), cancellation);
+        _hasNetSettings = true;
+    }
 
     private async Task<bool> TransactAsync(
         IReadOnlyList<FoldedChanges> tables, OffsetUpdate? fence, Turn? turn, CancellationToken cancellation)
@@ -100,11 +126,14 @@ internal sealed partial class PostgresDatabase
             Connection.UnprepareAll();
             await PrepareUnlessPooledAsync(cancellation);
         }
+        if (_hasOwnSettings && !_hasNetSettings && !IsInTransaction && tables.Count > 0)
+            await KeepNetSettingsAsync(cancellation);
+        var settings = _hasNetSettings ? null : SettingsOfNetChanges;
         var net = _net ??= new NetStatements(_dialect);
         var pending = new PendingStatements(Connection, _keepsState ? _prepared : null);
         try
         {
-            var isOwner = await TransactAsync(pending, SettingsOfNetChanges, fence, WriteAsync, cancellation);
+            var isOwner = await TransactAsync(pending, settings, fence, WriteAsync, cancellation);
             if (isOwner)
                 net.CountMissedDeletes();
             return isOwner;
@@ -134,18 +163,20 @@ internal sealed partial class PostgresDatabase
 
     /// <param name="write">Adds the writes, and then a <see cref="VersionCheckOf"/> each table. The writes have locked
     /// the tables, so their columns stay as they are found there.</param>
-    private async Task<bool> TransactAsync(PendingStatements pending, string settings, OffsetUpdate? offsets,
+    private async Task<bool> TransactAsync(PendingStatements pending, string? settings, OffsetUpdate? offsets,
         Func<Task> write, CancellationToken cancellation)
     {
         pending.AddRange(IsInTransaction ? [] : BeginStatements);
-        pending.AddRange([settings, "SET CONSTRAINTS ALL DEFERRED"]);
+        pending.AddRange(settings is null ? [] : [settings]);
+        pending.Add("SET CONSTRAINTS ALL DEFERRED");
         var fence = offsets is null ? null : AddFence(offsets, pending);
         try
         {
-            if (IsInTransaction && fence is not null)
+            // Preparing a statement locks its table, so the limit on that wait goes ahead of it.
+            if (IsInTransaction && (fence is not null || pending.IsPrepared))
             {
                 await pending.SendAsync(cancellation);
-                if (fence.RecordsAffected != offsets?.Rows)
+                if (fence is not null && fence.RecordsAffected != offsets?.Rows)
                     return false;
             }
             await write();
@@ -246,7 +277,7 @@ internal sealed partial class PostgresDatabase
     {
         if (Connection.State == System.Data.ConnectionState.Open)
             return;
-        (_keepsState, _hasOwnSettings) = (false, false);
+        (_keepsState, _hasOwnSettings, _hasNetSettings) = (false, false, false);
         _prepared.Clear();
         await Connection.OpenAsync(cancellation);
     }

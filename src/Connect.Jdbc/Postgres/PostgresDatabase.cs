@@ -74,15 +74,6 @@ internal sealed partial class PostgresDatabase(JdbcSettings settings) : NpgsqlDa
         _hasOwnSettings = true;
     }
 
-    /// <summary>Limits every wait for a lock, also while a statement is prepared. Called before the first write.
-    /// </summary>
-    public async Task LimitLockWaitsAsync(string timeout, CancellationToken cancellation)
-    {
-        _lockTimeout = timeout;
-        if (_keepsState)
-            await QueryAsync($"SET lock_timeout = '{timeout}'", cancellation);
-    }
-
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var table = OidOf(name);

@@ -121,7 +121,7 @@ internal sealed class ApplySessions(TargetSessions sessions, FoldingWriter foldi
             _open.Add(session);
             await session.OpenAsync(cancellation);
             await session.KeepSettingsAsync(cancellation);
-            await session.LimitLockWaitsAsync(LockTimeout, cancellation);
+            session.LockTimeout = LockTimeout;
         }
     }
 

@@ -76,6 +76,48 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
             now => Task.FromResult(!now.Contains(Missing, StringComparison.Ordinal)), () => Missing);
     }
 
+    [Fact]
+    public async Task AMigrationBetweenCommitsDoesNotRunWithTheirSettings()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres);
+        await pipeline.Source.RunAsync("CREATE TABLE t (id int PRIMARY KEY)");
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.Target.RunAsync("""
+            CREATE SCHEMA own;
+            CREATE TABLE own.seen (scans text);
+            CREATE FUNCTION own.note() RETURNS event_trigger LANGUAGE plpgsql
+              AS $$ BEGIN INSERT INTO own.seen VALUES (current_setting('enable_seqscan')); END $$;
+            ALTER TABLE t ADD scans text DEFAULT current_setting('enable_seqscan');
+            CREATE EVENT TRIGGER note ON ddl_command_end WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION own.note();
+            ALTER EVENT TRIGGER note ENABLE ALWAYS
+            """);
+
+        await pipeline.Source.RunAsync("INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)",
+            "ALTER TABLE t ADD n int; INSERT INTO t VALUES (3, 3)");
+
+        await pipeline.UntilAsync(
+            async _ => await pipeline.Target.LinesAsync("SELECT count(*) FROM t") is ["3"], () => "three rows");
+        Assert.Equal(["off"], await pipeline.Target.LinesAsync("SELECT scans FROM t WHERE id = 2"));
+        Assert.Equal(["on"], await pipeline.Target.LinesAsync("SELECT DISTINCT scans FROM own.seen"));
+    }
+
+    [Fact]
+    public async Task NaNReachesARequiredDecimalColumn()
+    {
+        await using var pipeline = await NewAsync(Postgres, Postgres);
+        await pipeline.Source.RunAsync("""
+            CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 2) NOT NULL, m numeric NOT NULL);
+            ALTER TABLE t REPLICA IDENTITY FULL;
+            INSERT INTO t VALUES (1, 'NaN', 'Infinity'), (2, 1, 1)
+            """);
+        await pipeline.ReplicateAsync();
+
+        await pipeline.Source.RunAsync("INSERT INTO t VALUES (3, 'NaN', 'NaN'), (4, 'NaN', 4)",
+            "UPDATE t SET n = CASE id WHEN 1 THEN 1 ELSE 'NaN'::numeric END", "DELETE FROM t WHERE id = 4");
+
+        await pipeline.UntilEqualAsync();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -6,6 +6,7 @@ using Millrace.Integration.MySql.Binlog;
 using Millrace.Integration.Sinks;
 using Millrace.Protocol.Records;
 using Millrace.Shared;
+using Npgsql;
 
 namespace Millrace.Integration.Pipelines;
 
@@ -41,6 +42,34 @@ public sealed class JournalPipelineTests(PipelineServers servers, BinlogServers 
             await source.RunAsync($"INSERT INTO t VALUES ({id}, md5('{id}'))");
             await pipeline.UntilEqualAsync(withDdl: false);
         }
+    }
+
+    [Fact]
+    public async Task AKillWhileALargeTransactionEntersTheTargetShowsNoPartOfIt()
+    {
+        const string Digest = "SELECT count(*), sum(hashtext(id || v)) FROM t";
+        await using var server = await MillraceServer.Start();
+        var (source, target) = await DatabasesAsync("postgresql");
+        await using var pipeline = new TestPipeline(server, _name, source, target);
+        await pipeline.ReplicateAsync("--no-topics");
+
+        // The target's session stops at a row in the middle, until the server is dead.
+        var postgres = await servers.PostgresAsync();
+        await using var blocker = new NpgsqlConnection(postgres.ConnectionString($"{_name}_copy"));
+        await blocker.OpenAsync(Cancellation);
+        await using var blocking = new NpgsqlCommand("BEGIN; INSERT INTO t VALUES (60000)", blocker);
+        await blocking.ExecuteNonQueryAsync(Cancellation);
+        await source.RunAsync("INSERT INTO t SELECT n, repeat(md5(n::text), 4) FROM generate_series(2, 300000) n");
+        await Poll.Often(async () => await target.LinesAsync("SELECT 1 FROM pg_stat_activity "
+            + "WHERE datname = current_database() AND wait_event = 'transactionid'") is [_], () => server.Errors);
+        await server.Kill();
+        await blocker.CloseAsync();
+
+        Assert.Equal(["1"], await target.LinesAsync("SELECT count(*) FROM t"));
+        await server.StartAgain();
+        await Poll.Until(
+            async () => await target.LinesAsync("SELECT count(*) FROM t") is not ["1"], () => server.Errors);
+        Assert.Equal(await source.LinesAsync(Digest), await target.LinesAsync(Digest));
     }
 
     [Fact]
