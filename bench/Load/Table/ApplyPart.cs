@@ -16,6 +16,9 @@ internal sealed class ApplyPart(
     private const string Cpu = "CPU µs per transaction", Allocated = "allocated bytes per transaction";
     private const string AllocationMetric = "dotnet_gc_heap_total_allocated_bytes_total ";
 
+    /// <summary>The check of the source's history does not read this far into a backlog.</summary>
+    private const int FirstBytes = 500_000;
+
     private readonly ProcessMeter _meter = new(server.Process.Id);
 
     public static async Task RunAsync(Report report)
@@ -42,8 +45,8 @@ internal sealed class ApplyPart(
     private async Task<Following> MeasureAsync(Subscription subscription)
     {
         await database.CopyAsync(subscription);
-        await database.CatchUpAsync(subscription); // A WAL sender reads the last backlog again, as for the pipeline.
-        var rate = database.Backlog / await database.CatchUpAsync(subscription);
+        await database.CatchUpAsync(subscription); // The pipeline also has an earlier backlog.
+        var rate = await RateAsync(subscription, await database.WriteBacklogAsync(subscription));
         var sender = await CpuOfAsync(source, database.Name, "walsender");
         var worker = await CpuOfAsync(target, database.Name, "logical replication worker");
         var delays = await database.DelaysAsync();
@@ -60,13 +63,9 @@ internal sealed class ApplyPart(
             await MeasureStagesAsync(pipeline, peer);
 
         var end = await database.WriteBacklogAsync(pipeline);
-        var (cost, seconds) = await CostOfAsync(async () =>
-        {
-            await pipeline.SetEnabledAsync(database.Name, true);
-            await database.UntilAsync(end);
-            await pipeline.AwaitOthersAsync(database.Name);
-        });
-        Add($"{pipeline}, backlog beside a subscription, transactions/s", database.Backlog / seconds, peer.Rate);
+        var rate = 0.0;
+        var cost = await CostOfAsync(async () => rate = await RateAsync(pipeline, end));
+        Add($"{pipeline}, backlog beside a subscription, transactions/s", rate, peer.Rate);
         Add($"{pipeline}, our process beside a subscription's worker, {Cpu}", cost.Micros, peer.WorkerMicros);
         Add($"{pipeline}, our process, {Allocated}", cost.Bytes);
 
@@ -89,7 +88,7 @@ internal sealed class ApplyPart(
         var end = await database.WriteBacklogAsync(pipeline);
         await pipeline.SetTargetEnabledAsync(name, false);
 
-        var (capture, _) = await CostOfAsync(async () =>
+        var capture = await CostOfAsync(async () =>
         {
             await pipeline.SetEnabledAsync(name, true);
             await source.ConfirmedAsync(
@@ -97,7 +96,7 @@ internal sealed class ApplyPart(
                 () => server.Errors);
         });
         var sender = await CpuOfAsync(source, name, "walsender");
-        var (apply, _) = await CostOfAsync(async () =>
+        var apply = await CostOfAsync(async () =>
         {
             await pipeline.SetTargetEnabledAsync(name, true);
             await database.UntilAsync(end);
@@ -112,12 +111,25 @@ internal sealed class ApplyPart(
         Add($"{pipeline}, the target's session beside a subscription's, {Cpu}", Each(session), peer.WorkerMicros);
     }
 
-    private async Task<(Cost Cost, double Seconds)> CostOfAsync(Func<Task> backlog)
+    /// <summary>The clock starts when the WAL sender has passed the earlier backlog, which it reads again.</summary>
+    private async Task<double> RateAsync(Replica side, long end)
+    {
+        await side.SetEnabledAsync(database.Name, true);
+        await Replica.UntilAsync(source, "postgres",
+            $"bool_or(sent_lsn > pg_lsn '{database.BacklogStart}' + {FirstBytes}) FROM pg_stat_replication");
+        return database.Backlog / await SourceDatabase.SecondsOfAsync(async () =>
+        {
+            await database.UntilAsync(end);
+            await side.AwaitOthersAsync(database.Name);
+        });
+    }
+
+    private async Task<Cost> CostOfAsync(Func<Task> backlog)
     {
         var (bytes, cpu) = (await AllocatedAsync(), _meter.CpuSeconds);
-        var seconds = await SourceDatabase.SecondsOfAsync(backlog);
+        await backlog();
         cpu = _meter.CpuSeconds - cpu;
-        return (new Cost(Each(cpu), (await AllocatedAsync() - bytes) / database.Backlog), seconds);
+        return new Cost(Each(cpu), (await AllocatedAsync() - bytes) / database.Backlog);
     }
 
     private async Task<double> AllocatedAsync()

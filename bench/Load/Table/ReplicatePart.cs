@@ -36,6 +36,9 @@ internal sealed class ReplicatePart(
 
     private async Task WarmUpAsync()
     {
+        // Fills the target's 1 GB of buffers once, or the first side alone would pay for their page faults.
+        await Replica.RunAsync(target, "postgres", "CREATE UNLOGGED TABLE warm (n int) WITH (fillfactor = 10); "
+            + "INSERT INTO warm SELECT generate_series(1, 3000000); DROP TABLE warm");
         await using var database = await SourceDatabase.CreateAsync(source, target, Workload.OfApplication(20_000));
         report.WarmUp("millrace replicate", [server.Process.Id], Plan.WarmUp, () => Report.Wait(async () =>
         {

@@ -20,6 +20,9 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
     /// <summary>The transactions of each backlog.</summary>
     public int Backlog { get; set; } = Transactions;
 
+    /// <summary>The LSN at which the last backlog begins.</summary>
+    public string BacklogStart { get; private set; } = "0/0";
+
     public static async Task<SourceDatabase> CreateAsync(
         PrivatePostgres source, PrivatePostgres target, Workload workload)
     {
@@ -72,6 +75,7 @@ internal sealed class SourceDatabase(PrivatePostgres source, PrivatePostgres tar
         await UntilAsync(await TickAsync());
         await side.SetEnabledAsync(Name, false);
         await Replica.UntilAsync(source, Name, "NOT bool_or(active) FROM pg_replication_slots");
+        BacklogStart = await source.ScalarAsync<string>(Name, "SELECT pg_current_wal_lsn()::text");
         await Replica.RunAsync(source, Name, workload.Backlog(Backlog));
         await CheckpointAsync();
         return await TickAsync();

@@ -11,10 +11,14 @@ internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<str
 {
     private readonly List<NpgsqlBatchCommand> _commands = [];
     private bool _plansEachTime;
+    private bool _hasUnprepared;
 
     public NpgsqlConnection Connection => connection;
 
     public bool IsPrepared => prepared is not null;
+
+    /// <summary>Runs before a statement is prepared, because that waits for the locks of its tables.</summary>
+    public string? LockLimit { get; init; }
 
     /// <summary>Ends when the server has run all that was sent. The connection has no other use until then.</summary>
     public Task Sent { get; private set; } = Task.CompletedTask;
@@ -25,7 +29,7 @@ internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<str
     /// <param name="sql">One statement.</param>
     public NpgsqlBatchCommand Add(string sql)
     {
-        prepared?.Add(sql);
+        _hasUnprepared |= prepared?.Add(sql) == true;
         _commands.Add(new NpgsqlBatchCommand(sql));
         return _commands[^1];
     }
@@ -65,6 +69,13 @@ internal sealed class PendingStatements(NpgsqlConnection connection, HashSet<str
         await using var batch = new NpgsqlBatch(connection);
         _commands.ForEach(batch.BatchCommands.Add);
         _commands.Clear();
+        var lockLimit = _hasUnprepared ? LockLimit : null;
+        _hasUnprepared = false;
+        if (lockLimit is not null)
+        {
+            await using var limiting = new NpgsqlCommand(lockLimit, connection);
+            await limiting.ExecuteNonQueryAsync(cancellation);
+        }
         if (IsPrepared)
             await batch.PrepareAsync(cancellation); // It takes a round trip only for a statement that is new.
         await batch.ExecuteNonQueryAsync(cancellation);

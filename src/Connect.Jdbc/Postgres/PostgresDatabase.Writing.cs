@@ -130,7 +130,10 @@ internal sealed partial class PostgresDatabase
             await KeepNetSettingsAsync(cancellation);
         var settings = _hasNetSettings ? null : SettingsOfNetChanges;
         var net = _net ??= new NetStatements(_dialect);
-        var pending = new PendingStatements(Connection, _keepsState ? _prepared : null);
+        var pending = new PendingStatements(Connection, _keepsState ? _prepared : null)
+        {
+            LockLimit = IsInTransaction ? $"SET LOCAL lock_timeout = '{LockTimeout}'" : null,
+        };
         try
         {
             var isOwner = await TransactAsync(pending, settings, fence, WriteAsync, cancellation);
@@ -172,11 +175,10 @@ internal sealed partial class PostgresDatabase
         var fence = offsets is null ? null : AddFence(offsets, pending);
         try
         {
-            // Preparing a statement locks its table, so the limit on that wait goes ahead of it.
-            if (IsInTransaction && (fence is not null || pending.IsPrepared))
+            if (IsInTransaction && fence is not null)
             {
                 await pending.SendAsync(cancellation);
-                if (fence is not null && fence.RecordsAffected != offsets?.Rows)
+                if (fence.RecordsAffected != offsets?.Rows)
                     return false;
             }
             await write();

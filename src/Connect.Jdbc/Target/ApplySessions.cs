@@ -27,7 +27,6 @@ internal sealed class ApplySessions(TargetSessions sessions, FoldingWriter foldi
     /// </summary>
     private const string LockTimeout = "2s";
 
-    private readonly int _count = new PipelineSettings(context.Config.Given).ApplySessions;
     private readonly List<PostgresDatabase> _open = [];
 
     /// <summary>The sessions share their tables' bindings, so their code runs one piece at a time.</summary>
@@ -35,13 +34,15 @@ internal sealed class ApplySessions(TargetSessions sessions, FoldingWriter foldi
 
     private long _pausedUntil;
 
+    public int Count { get; } = new PipelineSettings(context.Config.Given).ApplySessions;
+
     /// <summary>Commits batches from the beginning of some changes, and returns the last change of each.</summary>
     /// <param name="changes">Whole source transactions that have only rows.</param>
     /// <param name="fenceOf">The fence of a batch, by its index and its end.</param>
     public async Task<List<ChangeEntry>> CommitAsync(
         List<ChangeEntry> changes, Func<int, JournalPosition, OffsetUpdate> fenceOf, CancellationToken cancellation)
     {
-        var count = Math.Min(_count, changes.Count / MinBatchChanges);
+        var count = Math.Min(Count, changes.Count / MinBatchChanges);
         if (count < 2 || Environment.TickCount64 < _pausedUntil)
             return [];
         var batches = await FoldAsync(Split(changes, count), cancellation);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
@@ -9,13 +10,13 @@ namespace Millrace.Connect.Jdbc.Target;
 
 /// <summary>
 /// Says which changes may be folded: those of a table that has exactly the source's rows, on which nothing in the
-/// target depends. Owned by one session.
+/// target depends. Owned by one session, but what needs no query is thread-safe.
 /// </summary>
 internal sealed class FoldingRules(Database database, ConnectorConfig capture)
 {
     private readonly JdbcSettings _settings = database.Settings;
     private readonly TargetCatalog _catalog = new(database);
-    private readonly Dictionary<string, bool> _hasAllRows = [];
+    private readonly ConcurrentDictionary<string, bool> _hasAllRows = [];
     private HashSet<string>? _cascading;
     private IReadOnlyList<KeyValuePair<string, byte[]?>>? _plainHeaders;
 

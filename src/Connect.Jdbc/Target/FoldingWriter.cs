@@ -23,6 +23,9 @@ internal sealed class FoldingWriter(Database database, Tables tables, RowWriter 
     /// <summary>Whether changes may repeat what a copy has seen, so that a missing row means nothing.</summary>
     public bool MayRepeatChanges { get; set; }
 
+    /// <summary>What <see cref="FoldAhead"/> has made of the changes that come next.</summary>
+    public FoldedBatch? Ahead { get; set; }
+
     public MissingRows Missing { get; } = new(database, context);
 
     /// <summary>Called after DDL.</summary>
@@ -32,17 +35,21 @@ internal sealed class FoldingWriter(Database database, Tables tables, RowWriter 
         _rules.Forget();
     }
 
+    /// <summary>Does the part of the folding that needs no session. It may run beside any other method.</summary>
+    public FoldedBatch? FoldAhead(IReadOnlyList<ChangeEntry> changes) =>
+        changes.All(change => change is { Table: not null, Migration: null }) ? new(changes, _rules) : null;
+
     /// <summary>Returns the net changes of the tables that can be folded.</summary>
     /// <param name="changes">Changes of rows and truncates.</param>
     public async Task<List<FoldedChanges>> FoldAsync(List<ChangeEntry> changes, CancellationToken cancellation)
     {
         var folded = new List<FoldedChanges>();
-        foreach (var (first, net) in _rules.AllowsAny ? FoldByTable(changes) : [])
+        var batch = Ahead?.IsOf(changes) == true ? Ahead : new FoldedBatch(changes, _rules);
+        Ahead = null;
+        foreach (var (first, net) in batch.Tables)
         {
-            if (first.Table is not { } source || await BindAsync(source, first, cancellation) is not { } table)
-                continue;
-            net.Complete();
-            folded.Add(new FoldedChanges(source, table, net));
+            if (first.Table is { } source && await BindAsync(source, first, cancellation) is { } table)
+                folded.Add(new FoldedChanges(source, table, net));
         }
         return folded;
     }
@@ -88,20 +95,6 @@ internal sealed class FoldingWriter(Database database, Tables tables, RowWriter 
         }
         var inserts = net.Inserts.ConvertAll(row => table.RowOf(row) with { Layout = table.Whole });
         yield return new Step(Operation.Insert, table.Whole, inserts);
-    }
-
-    private IEnumerable<(ChangeEntry First, NetChanges Net)> FoldByTable(List<ChangeEntry> changes)
-    {
-        var byTable = new Dictionary<string, Fold>();
-        foreach (var change in changes)
-        {
-            var source = change.Table!;
-            if (!byTable.TryGetValue(source.FullName, out var fold))
-                byTable[source.FullName] = fold = new Fold(change) { Net = _rules.Allows(source) ? new() : null };
-            if (fold.Net is { } net && !(_rules.Allows(change) && fold.HasDefinitionOf(change) && net.TryAdd(change)))
-                fold.Net = null;
-        }
-        return byTable.Values.Where(fold => fold.Net is not null).Select(fold => (fold.First, fold.Net!));
     }
 
     /// <summary>The tables are asked each time, because any write may have made them describe one again.</summary>
@@ -170,23 +163,4 @@ internal sealed class FoldingWriter(Database database, Tables tables, RowWriter 
 
     /// <param name="Table">Null if the target's table must not be folded.</param>
     private sealed record Binding(RowDefinition Definition, SinkRecord Sample, Layout Layout, FoldedTable? Table);
-
-    /// <summary>One table's changes so far.</summary>
-    private sealed class Fold(ChangeEntry first)
-    {
-        private RowDefinition? _definition = first.Row?.Definition;
-
-        public ChangeEntry First => first;
-
-        /// <summary>Null once a change has shown that the table cannot be folded.</summary>
-        public NetChanges? Net { get; set; }
-
-        /// <summary>Each checkpoint repeats a definition, and the same instance is the quickest to compare.</summary>
-        public bool HasDefinitionOf(ChangeEntry change)
-        {
-            var isSame = _definition == change.Row?.Definition;
-            _definition = change.Row?.Definition;
-            return isSame;
-        }
-    }
 }

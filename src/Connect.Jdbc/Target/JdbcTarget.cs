@@ -13,6 +13,10 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 {
     private readonly TargetObjects _objects = new(target);
     private readonly Rehearsal _rehearsal = new(target.Database);
+    private readonly CancellationTokenSource _disposed = new();
+
+    /// <summary>The write that was only begun. It has the session to itself until it ends.</summary>
+    private Task _writing = Task.CompletedTask;
 
     public JournalPosition? Durable => target.Durable;
 
@@ -21,6 +25,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     public bool ComparesRows => true;
 
     public bool RollsBack => true;
+
+    public bool WritesAhead => target.Database is PostgresDatabase && !target.HasSeveralSessions;
 
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
@@ -44,15 +50,23 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         sessions.GetAsync(target.ClaimAsync, cancellation);
 
     public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
-        ApplyAsync(token => _objects.WriteAsync(changes, target.WriteAsync(changes, token), token), cancellation);
+        ApplyAsync(changes, token => WriteInSessionAsync(changes, token), cancellation);
+
+    public async Task BeginWriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        await AwaitTurnAsync(changes, cancellation);
+        _writing = RunAsync(token => WriteInSessionAsync(changes, token), _disposed.Token);
+        if (changes.Any(change => change.Migration is not null))
+            await _writing.WaitAsync(cancellation); // It changes what NeedsRows reads.
+    }
 
     public Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>
-        ApplyAsync(async token =>
+        ApplyAsync(changes, async token =>
         {
             if (_rehearsal.IsOpen)
             {
-                await _objects.WriteAsync(changes, target.WriteAsync(changes, token), token);
+                await WriteInSessionAsync(changes, token);
 
                 // A new table may still await its copy, which other sessions write.
                 await _rehearsal.SaveAsync(addsTables: state is null && !_objects.IsCopying, token);
@@ -62,8 +76,11 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
             await _objects.AfterCommitAsync(position, token);
         }, cancellation);
 
-    public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
-        sessions.GetAsync(_rehearsal.TryBeginAsync, cancellation);
+    public async Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation)
+    {
+        await _writing.WaitAsync(cancellation);
+        return await sessions.GetAsync(_rehearsal.TryBeginAsync, cancellation);
+    }
 
     public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
 
@@ -99,14 +116,34 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         }
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
+        await _disposed.CancelAsync();
+        await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _objects.Dispose();
-        return sessions.CloseAsync(sessions.All);
+        await sessions.CloseAsync(sessions.All);
+    }
+
+    private Task WriteInSessionAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        _objects.WriteAsync(changes, target.WriteAsync(changes, cancellation), cancellation);
+
+    private async Task ApplyAsync(
+        IReadOnlyList<ChangeEntry> changes, Func<CancellationToken, Task> write, CancellationToken cancellation)
+    {
+        await AwaitTurnAsync(changes, cancellation);
+        await RunAsync(write, cancellation);
+    }
+
+    /// <summary>Folds the next changes while the server writes the previous ones.</summary>
+    private async Task AwaitTurnAsync(IReadOnlyList<ChangeEntry> next, CancellationToken cancellation)
+    {
+        var ahead = _writing.IsCompleted ? null : target.Folding.FoldAhead(next);
+        await _writing.WaitAsync(cancellation);
+        target.Folding.Ahead = ahead;
     }
 
     /// <summary>The source's log does not mark a change of a type, so a row can precede that migration.</summary>
-    private async Task ApplyAsync(Func<CancellationToken, Task> write, CancellationToken cancellation)
+    private async Task RunAsync(Func<CancellationToken, Task> write, CancellationToken cancellation)
     {
         try
         {

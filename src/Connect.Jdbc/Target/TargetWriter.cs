@@ -77,6 +77,8 @@ internal sealed class TargetWriter
 
     public JournalPosition? Durable => _stored.Position;
 
+    public bool HasSeveralSessions => _several.Count > 1;
+
     public static async Task<Checkpoint?> ReadCheckpointAsync(Database database, CancellationToken cancellation)
     {
         var store = new PipelineStore(database);

@@ -23,7 +23,7 @@ internal sealed class ViewReader(SnapshotContext context, string id, HeldSnapsho
     /// <summary>The lock timeout is below the default deadlock_timeout, so a migration never loses a deadlock to us.
     /// </summary>
     private const string Settings = $"{ViewSessions.IdleLimit}; SET lock_timeout = '500ms'; "
-        + "SET synchronize_seqscans = off; SET jit = off; ";
+        + "SET synchronize_seqscans = off; SET max_parallel_workers_per_gather = 0; SET jit = off; ";
 
     /// <summary>For each locked table: its OID, its name, whether it has changed, and whether policies apply.</summary>
     private const string LockedSql = """

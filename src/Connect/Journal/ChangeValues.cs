@@ -19,7 +19,8 @@ internal sealed class ChangeValues(JsonRecords keys, JsonRecords values)
     private readonly Dictionary<ChannelName, Blocks> _blocks = [];
 
     /// <summary>Reads null as null, whatever the fields' defaults.</summary>
-    public ChangeValues() : this(new(withSchemas: true, replaceNull: false), new(withSchemas: true, replaceNull: false))
+    public ChangeValues() : this(new(withSchemas: true, replaceNull: false),
+        new(withSchemas: true, replaceNull: false) { AllowsLostValues = true })
     {
     }
 

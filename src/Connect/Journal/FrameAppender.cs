@@ -45,6 +45,7 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
     private FrameHeader _next;
     private long _opening;
     private long _nextCheckpoint;
+    private bool _batchHasRows;
 
     public bool IsFull => _plain.SizeInBytes >= FullBatchBytes;
 
@@ -86,7 +87,8 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
     {
         if (kind == FrameKind.Commit)
             _next = _next with { Commit = _next.Offset, Checkpoint = _nextCheckpoint };
-        var value = _seal.Seal(_next with { Kind = kind }, body);
+        var value = _seal.Seal(_next with { Kind = kind }, body, followsRows: _batchHasRows);
+        _batchHasRows = _seal.Version == FrameSeal.RowsVersion;
         _plain.Append(new Record
         {
             OffsetDelta = _plain.Count,
@@ -124,6 +126,7 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
         var landed = await _producer.AppendAsync(_partition, Build(), cancellation);
         _plain.Clear();
         _compressed.Clear();
+        _batchHasRows = false;
         return landed;
     }
 

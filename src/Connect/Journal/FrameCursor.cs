@@ -24,11 +24,15 @@ internal sealed class FrameCursor(RequestRouter router, ConnectorConfig config) 
     private IEnumerator<ReadRecord>? _records;
     private OffsetRange _range;
     private uint? _link;
+    private long _seenEnd;
 
     public string Topic { get; } = config[JournalProperties.Topic];
 
     /// <summary>Receives each record that does not count, and its frame if that is authentic.</summary>
     public Action<ReadRecord, JournalFrame?>? Passed { get; init; }
+
+    /// <summary>The topic's end at the last fetch; 0 before the first. Thread-safe.</summary>
+    public long SeenEnd => Volatile.Read(ref _seenEnd);
 
     /// <summary>The topic's offsets; null if it does not exist.</summary>
     public async Task<OffsetRange?> RangeAsync(CancellationToken cancellation) =>
@@ -84,14 +88,20 @@ internal sealed class FrameCursor(RequestRouter router, ConnectorConfig config) 
     public async Task<bool> FetchAsync(CancellationToken cancellation)
     {
         // Another client's open transaction must not hold a reader up.
-        var fetches = _fetches ??= new(router, IsolationLevel.ReadUncommitted) { MaxPartitionBytes = FetchBytes };
+        var fetches = _fetches ??= new(router, IsolationLevel.ReadUncommitted)
+        {
+            MaxPartitionBytes = FetchBytes,
+            ReusesMemory = true,
+        };
+        var partition = new TopicPartition(Topic, 0);
         try
         {
             fetches.Add(Topic, new() { [0] = _range });
             var fetched = await fetches.NextAsync(cancellation) ?? [];
             if (fetches.IsFailing && await RangeAsync(cancellation) is null)
                 throw new JournalLostException(Topic, "has been deleted");
-            Seek(_range with { Next = fetches.PositionOf(new TopicPartition(Topic, 0)) }, _link);
+            Seek(_range with { Next = fetches.PositionOf(partition) }, _link);
+            Volatile.Write(ref _seenEnd, fetches.StableOffsetOf(partition) ?? 0);
             _records = fetched.SelectMany(data => data.Records).GetEnumerator();
             return fetched.Count > 0;
         }

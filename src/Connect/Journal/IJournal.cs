@@ -43,6 +43,9 @@ internal enum JournalContent
 /// <summary>Reads committed transactions in their order. Owned by one task.</summary>
 internal interface IJournalReader : IDisposable
 {
+    /// <summary>An offset that the journal is known to have reached. Thread-safe.</summary>
+    long SeenEnd => 0;
+
     /// <summary>
     /// Returns the next entries: a few megabytes at most, or one larger row. They may end within a transaction, but
     /// only one that the source has committed. Returns none after half a second at the journal's end.

@@ -50,6 +50,8 @@ internal sealed class JournalReader(
     /// <inheritdoc cref="IJournal.ReadEarlyAfter"/>
     public bool PrecedesCommits { get; init; }
 
+    public long SeenEnd => _cursor.SeenEnd;
+
     private bool IsLarge => _begunBytes > MaxHeldBytes;
 
     public async Task<IReadOnlyList<JournalEntry>> ReadAsync(CancellationToken cancellation)

@@ -25,6 +25,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool RollsBack => target.RollsBack;
 
+    public bool WritesAhead => target.WritesAhead;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;
@@ -35,6 +37,9 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
         WatchAsync(target.WriteAsync(Apply(changes), cancellation));
+
+    public Task BeginWriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        WatchAsync(target.BeginWriteAsync(Apply(changes), cancellation));
 
     public Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation) =>

@@ -259,7 +259,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation)
     {
         await foreach (var rows in RowsAsync(from, to, includes, cancellation))
-            await cursor.WriteAsync(rows, cancellation);
+            await cursor.WriteAsync(rows, mayOverlap: false, cancellation);
     }
 
     private IAsyncEnumerable<List<ChangeEntry>> RowsAsync(

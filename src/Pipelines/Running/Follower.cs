@@ -12,6 +12,13 @@ namespace Millrace.Pipelines.Running;
 /// </summary>
 internal sealed class Follower(TargetCursor cursor)
 {
+    /// <summary>So many unread frames make a backlog.</summary>
+    private const int MinBacklogFrames = 200;
+
+    /// <summary>How long a backlog's transactions share a commit, if the target <see cref="ITarget.WritesAhead"/>.
+    /// </summary>
+    private static readonly TimeSpan BacklogCommitInterval = TimeSpan.FromMilliseconds(800);
+
     private static readonly TimeSpan RepairsInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CutoverInterval = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan LostInterval = TimeSpan.FromSeconds(5);
@@ -23,6 +30,10 @@ internal sealed class Follower(TargetCursor cursor)
     private readonly List<CopyEntry> _orders = [];
     private List<ChangeEntry> _changes = [];
     private bool _isWithinTransaction;
+
+    /// <summary>Since when whole transactions have waited for their commit; null if none do.</summary>
+    private long? _deferredAt;
+
     private long _repairsAt;
     private long _cutoverAt;
     private long _lostAt = cursor.Progress.Time.GetTimestamp();
@@ -63,7 +74,7 @@ internal sealed class Follower(TargetCursor cursor)
             {
                 cursor.Progress.Await("the journal");
                 var entries = await journal.NextAsync();
-                var applying = ApplyAsync(entries, cancellation);
+                var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
                 await journal.DuringAsync(applying);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
@@ -92,8 +103,12 @@ internal sealed class Follower(TargetCursor cursor)
         && cursor.Stored?.Tables.GetValueOrDefault(refused.Table)?.IsDue != true;
 
     /// <summary>Returns whether the run has ended.</summary>
-    private async Task<bool> ApplyAsync(IReadOnlyList<JournalEntry> entries, CancellationToken cancellation)
+    /// <param name="journalEnd">An offset that the journal has reached.</param>
+    private async Task<bool> ApplyAsync(
+        IReadOnlyList<JournalEntry> entries, long journalEnd, CancellationToken cancellation)
     {
+        if (_deferredAt is not null && !IsPlainTransaction(entries, 0))
+            await CommitAsync(cancellation);
         for (var i = 0; i < entries.Count; i++)
         {
             while (!_isWithinTransaction && !IsAtomic
@@ -115,15 +130,24 @@ internal sealed class Follower(TargetCursor cursor)
             cursor.RequireSameEra(commit.Position);
             await cursor.MoveAsync(commit.Position, commit.HasNewState, cancellation);
             var (isEnd, isChanged) = (EndsAt(commit.Position), !ReferenceEquals(cursor.State, cursor.Stored));
-            if (!isEnd && !isChanged && IsPlainTransaction(entries, i + 1))
+            var isLast = i == entries.Count - 1;
+            if (!isEnd && !isChanged && (isLast ? TryDefer(journalEnd) : IsPlainTransaction(entries, i + 1)))
                 continue;
-            await (IsAtomic ? cursor.WriteAsync(TakeChanges(), cancellation) : CommitAsync(cancellation));
+            await (IsAtomic ? WriteAsync(cancellation) : CommitAsync(cancellation));
             if (isEnd || (isChanged && EndsIn(cursor.State)) || await LookAroundAsync(cancellation))
                 return true;
         }
 
-        await cursor.WriteAsync(TakeChanges(), cancellation);
+        await WriteAsync(cancellation);
         return false;
+    }
+
+    /// <summary>Leaves a commit to the next read, which is then prepared while the target writes this one.</summary>
+    private bool TryDefer(long journalEnd)
+    {
+        var isBacklog = journalEnd - cursor.Position.Offset >= MinBacklogFrames && _changes.Count > 0;
+        return isBacklog && ReadsEarly && _target.WritesAhead
+            && _time.GetElapsedTime(_deferredAt ??= _time.GetTimestamp()) < BacklogCommitInterval;
     }
 
     private void Take(JournalEntry entry)
@@ -180,9 +204,13 @@ internal sealed class Follower(TargetCursor cursor)
         return taken;
     }
 
+    private Task WriteAsync(CancellationToken cancellation) =>
+        cursor.WriteAsync(TakeChanges(), mayOverlap: ReadsEarly, cancellation);
+
     private async Task CommitAsync(CancellationToken cancellation)
     {
         await cursor.CommitAsync(TakeChanges(), cancellation);
+        _deferredAt = null;
         if (cursor.Progress.Summary.Phase is RunPhase.Starting or RunPhase.Retrying)
             cursor.Progress.Enter(cursor.State.NeedsCopy ? RunPhase.Copying : RunPhase.Following);
     }

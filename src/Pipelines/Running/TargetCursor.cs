@@ -66,13 +66,15 @@ internal sealed class TargetCursor(
         return !ReferenceEquals(before, State);
     }
 
-    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    /// <param name="mayOverlap">See <see cref="ITarget.BeginWriteAsync"/>.</param>
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, bool mayOverlap, CancellationToken cancellation)
     {
         if (changes.Count == 0)
             return;
         await RequireWritableAsync(changes, cancellation);
         progress.Await("the target to take changes");
-        await parts.Target.WriteAsync(changes, cancellation);
+        await (mayOverlap ? parts.Target.BeginWriteAsync(changes, cancellation)
+            : parts.Target.WriteAsync(changes, cancellation));
         progress.Count(changes);
     }
 

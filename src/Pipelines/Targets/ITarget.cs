@@ -36,6 +36,10 @@ internal interface ITarget : IAsyncDisposable
     /// </summary>
     bool RollsBack => false;
 
+    /// <summary>Whether a backlog is best written as several reads in one commit, by <see cref="BeginWriteAsync"/>.
+    /// </summary>
+    bool WritesAhead => false;
+
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
 
@@ -47,6 +51,13 @@ internal interface ITarget : IAsyncDisposable
 
     /// <summary>Applies rows and migrations in the open transaction, or in a new one, and leaves it open.</summary>
     Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation);
+
+    /// <summary>
+    /// The same, but it may return while the server still works, and leave its error to the next call. Only writes
+    /// follow it until a commit.
+    /// </summary>
+    Task BeginWriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
+        WriteAsync(changes, cancellation);
 
     /// <summary>
     /// Applies the last changes, if any, and commits with the position. Called at least each second while the source

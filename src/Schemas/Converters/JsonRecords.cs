@@ -27,6 +27,12 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
     private CompactJson? _usual;
     private int _cachedBytes;
 
+    /// <summary>
+    /// Whether a required field may be null. A source writes that for a value which the field's type does not hold,
+    /// such as NaN in a decimal, and gives its text in a header.
+    /// </summary>
+    public bool AllowsLostValues { get; set; }
+
     private static ReadOnlySpan<byte> EndOfPrefix => "},\"payload\":"u8;
 
     /// <summary>Returns the bytes before the payload if an earlier record had the same; otherwise null.</summary>
@@ -49,7 +55,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         {
             var reader = new Utf8JsonReader(json.Span);
             reader.Read();
-            return new TypedJson(json, replaceNull).Read(field.Schema, field.Name, ref reader);
+            return Typed(json).Read(field.Schema, field.Name, ref reader);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -113,6 +119,9 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
             _byArray.Add(prefix, frame);
         return frame;
     }
+
+    private TypedJson Typed(ReadOnlyMemory<byte> json) =>
+        new(json, replaceNull) { AllowsLostValues = AllowsLostValues };
 
     private Frame? FrameOf(ReadOnlySpan<byte> json)
     {
@@ -207,7 +216,7 @@ internal sealed class JsonRecords(bool withSchemas, bool replaceNull)
         reader.Read();
         var value = reader.TokenType == JsonTokenType.Null ? default
             : schema is null ? _inferred.Read(json, ref reader, out schema)
-            : new TypedJson(json, replaceNull).Read(schema, null, ref reader);
+            : Typed(json).Read(schema, null, ref reader);
         reader.Read(); // Throws if anything follows.
         return (schema, value);
     }

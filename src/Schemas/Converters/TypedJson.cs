@@ -23,11 +23,16 @@ public sealed class FieldException(string? field, string reason) : FormatExcepti
 /// <param name="replaceNull">Whether null in an optional field becomes the field's default.</param>
 internal readonly struct TypedJson(ReadOnlyMemory<byte> json, bool replaceNull)
 {
+    /// <inheritdoc cref="JsonRecords.AllowsLostValues"/>
+    public bool AllowsLostValues { get; init; }
+
     /// <exception cref="FieldException">The value does not match the schema.</exception>
     public Value Read(Schema schema, string? field, ref Utf8JsonReader reader)
     {
         switch (reader.TokenType)
         {
+            case JsonTokenType.Null when AllowsLostValues && schema.Default is null:
+                return default;
             case JsonTokenType.Null:
                 return schema.Optional && !replaceNull ? default : Absent(schema, field);
             case JsonTokenType.StartObject when schema.Fields is not null:

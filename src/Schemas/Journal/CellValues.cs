@@ -43,9 +43,6 @@ internal static class CellValues
             && TryReadInteger(cell.Bytes.Span, out var number) => Value.Of(number),
         CellKind.Hex => Value.OfBytes(cell.FromHex()),
         CellKind.Row => ReadRow(cell.Bytes, field.Schema, literals),
-        // A value that its event type does not hold, such as NaN in a decimal, has its text in a header.
-        _ when field.Schema is { Optional: false, Default: null } && cell.Literal.Span.SequenceEqual(NullLiteral) =>
-            default,
         _ => literals.ReadLiteral(field, cell.Literal),
     };
 

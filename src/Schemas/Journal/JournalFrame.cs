@@ -38,11 +38,21 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
     /// <summary>The version of frames that may have rows.</summary>
     public const int RowsVersion = 2;
 
-    private const int TagBytes = 12;
+    /// <summary>
+    /// The same with a nonce, and a tag of AES-GMAC, which takes a third of the time. Release 0.5.0 would take such a
+    /// frame for a stranger's, so each batch begins with one that it can refuse.
+    /// </summary>
+    private const int QuickVersion = 3;
+
+    private const int TagBytes = 12, NonceBytes = 12, GmacBytes = 16;
+    private const int NonceAt = TagBytes + 1;
 
     private readonly WireOutput _record = new();
-    private readonly IncrementalHash _hmac = IncrementalHash.CreateHMAC(
-        HashAlgorithmName.SHA256, HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(topic)));
+    private readonly IncrementalHash _hmac = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, KeyOf(secret, topic));
+    private readonly AesGcm _gmac = new(KeyOf(secret, $"{topic} gmac"), GmacBytes);
+
+    /// <summary>Counts up from a random value, so that no two writers use the same.</summary>
+    private readonly byte[] _nonce = RandomNumberGenerator.GetBytes(NonceBytes);
 
     /// <summary>The version of the frames that are sealed.</summary>
     public int Version { get; set; } = EventsVersion;
@@ -50,10 +60,17 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
     public static uint NameOf(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt32LittleEndian(record);
 
     /// <summary>Returns a record's value, which is valid until the next call.</summary>
-    public ReadOnlySpan<byte> Seal(in FrameHeader header, ReadOnlySpan<byte> body)
+    /// <param name="followsRows">Whether its batch has an earlier frame of <see cref="RowsVersion"/>.</param>
+    public ReadOnlySpan<byte> Seal(in FrameHeader header, ReadOnlySpan<byte> body, bool followsRows = false)
     {
         _record.Length = TagBytes;
-        _record.Varint((ulong)Version);
+        _record.Varint((ulong)(followsRows ? QuickVersion : Version));
+        if (followsRows)
+        {
+            BinaryPrimitives.WriteUInt64LittleEndian(
+                _nonce, unchecked(BinaryPrimitives.ReadUInt64LittleEndian(_nonce) + 1));
+            _record.Raw(_nonce);
+        }
         _record.Varint((ulong)header.Kind);
         _record.Varint((ulong)header.Offset);
         _record.Fixed32(header.Link);
@@ -74,7 +91,10 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
             || !CryptographicOperations.FixedTimeEquals(TagOf(record.Span, hash), record.Span[..TagBytes]))
             return null;
         var input = new PayloadReader(record[TagBytes..]);
-        if (input.Varint() is not (EventsVersion or RowsVersion) and var version)
+        var version = input.Varint();
+        if (version == QuickVersion)
+            input.Take(NonceBytes);
+        else if (version is not (EventsVersion or RowsVersion))
             throw new NotSupportedException($"the journal {topic} has format {version}, which needs a later release");
         var kind = (FrameKind)input.Varint();
         var offset = (long)input.Varint();
@@ -84,12 +104,26 @@ internal sealed class FrameSeal(string secret, string topic) : IDisposable
         return new JournalFrame(new(kind, offset, link, commit, checkpoint), NameOf(record.Span), time, input.Rest);
     }
 
-    public void Dispose() => _hmac.Dispose();
+    public void Dispose()
+    {
+        _hmac.Dispose();
+        _gmac.Dispose();
+    }
+
+    private static byte[] KeyOf(string secret, string purpose) =>
+        HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(purpose));
 
     private Span<byte> TagOf(ReadOnlySpan<byte> record, Span<byte> hash)
     {
-        _hmac.AppendData(record[TagBytes..]);
-        _hmac.GetHashAndReset(hash);
+        if (record[TagBytes] == QuickVersion && record.Length > NonceAt + NonceBytes)
+        {
+            _gmac.Encrypt(record.Slice(NonceAt, NonceBytes), [], [], hash[..GmacBytes], record[TagBytes..]);
+        }
+        else
+        {
+            _hmac.AppendData(record[TagBytes..]);
+            _hmac.GetHashAndReset(hash);
+        }
         return hash[..TagBytes];
     }
 }

@@ -29,11 +29,15 @@ public sealed class JournalParserTests : IEntryVisitor
         Assert.InRange(accepted, 1, Inputs - 1);
     }
 
-    [Fact]
-    public void NoMutatedRecordIsAuthentic()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void NoMutatedRecordIsAuthentic(bool followsRows)
     {
         using var seal = new FrameSeal("secret", "shop-journal");
-        var record = seal.Seal(new FrameHeader(FrameKind.Commit, 7, 1, 7, 2), Body("1")).ToArray();
+        var record = seal.Seal(new FrameHeader(FrameKind.Commit, 7, 1, 7, 2), Body("1"), followsRows).ToArray();
+        using var otherTopic = new FrameSeal("secret", "other-journal");
+        Assert.Null(otherTopic.Open(record, default));
         new ParserTarget([record], input =>
         {
             Assert.Equal(input.SequenceEqual(record), seal.Open(input, default) is not null);

@@ -101,8 +101,10 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
         Assert.Equal(["on"], await pipeline.Target.LinesAsync("SELECT DISTINCT scans FROM own.seen"));
     }
 
-    [Fact]
-    public async Task NaNReachesARequiredDecimalColumn()
+    [Theory]
+    [InlineData("--no-topics")]
+    [InlineData("--where", "t:id > 0")]
+    public async Task NaNReachesARequiredDecimalColumn(params string[] options)
     {
         await using var pipeline = await NewAsync(Postgres, Postgres);
         await pipeline.Source.RunAsync("""
@@ -110,7 +112,7 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
             ALTER TABLE t REPLICA IDENTITY FULL;
             INSERT INTO t VALUES (1, 'NaN', 'Infinity'), (2, 1, 1)
             """);
-        await pipeline.ReplicateAsync();
+        await pipeline.ReplicateAsync(options);
 
         await pipeline.Source.RunAsync("INSERT INTO t VALUES (3, 'NaN', 'NaN'), (4, 'NaN', 4)",
             "UPDATE t SET n = CASE id WHEN 1 THEN 1 ELSE 'NaN'::numeric END", "DELETE FROM t WHERE id = 4");
@@ -119,9 +121,11 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task SeveralSessionsCommitWholeTransactionsInOrder(bool movesUniqueValue)
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(4, false)]
+    [InlineData(4, true)]
+    public async Task ABacklogIsCommittedAsWholeTransactionsInOrder(int sessions, bool movesUniqueValue)
     {
         await using var pipeline = await NewAsync(Postgres, Postgres);
         await pipeline.Source.RunAsync("""
@@ -129,8 +133,9 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
             CREATE TABLE transfers (id int PRIMARY KEY);
             INSERT INTO accounts SELECT id, 0 FROM generate_series(0, 19999) id
             """);
-        await pipeline.ReplicateAsync("--no-topics", "--apply-sessions", "4");
-        await pipeline.Target.RunAsync("ALTER TABLE transfers ADD writer int DEFAULT pg_backend_pid()");
+        await pipeline.ReplicateAsync("--no-topics", "--apply-sessions", $"{sessions}");
+        await pipeline.Target.RunAsync(
+            "ALTER TABLE transfers ADD writer int DEFAULT pg_backend_pid(), ADD xid bigint DEFAULT txid_current()");
         await pipeline.CommandAsync(0, "pause");
         await pipeline.Source.RunAsync($"""
             DO $$ BEGIN FOR n IN 1..10000 LOOP
@@ -152,7 +157,11 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
         const string Accounts = "SELECT id, balance, token FROM accounts";
         Assert.Equal(await pipeline.Source.LinesAsync(Accounts), await pipeline.Target.LinesAsync(Accounts));
         var writers = await pipeline.Target.LinesAsync("SELECT DISTINCT writer FROM transfers");
-        Assert.True(movesUniqueValue || writers.Count >= 4, $"{writers.Count} sessions have written");
+        Assert.True(movesUniqueValue || writers.Count >= sessions, $"{writers.Count} sessions have written");
+        // One read of the journal has about 1,200 of these transactions.
+        var ofSeveralReads =
+            await pipeline.Target.LinesAsync("SELECT xid FROM transfers GROUP BY xid HAVING count(*) > 1800");
+        Assert.True(sessions > 1 || ofSeveralReads.Count > 0, "each read has had a commit of its own");
 
         async Task<bool> HasAllTransfersAsync()
         {

@@ -36,6 +36,9 @@ internal sealed class SimJournal(PipelineWorld world) : IJournal
     {
         private readonly Queue<JournalEntry> _read = new();
 
+        /// <summary>Claims a backlog after about every other read.</summary>
+        public long SeenEnd => _read.Count % 2 == 0 ? index + 1000 : 0;
+
         public Task<IReadOnlyList<JournalEntry>> ReadAsync(CancellationToken cancellation) => world.Call(Read);
 
         public void Dispose()

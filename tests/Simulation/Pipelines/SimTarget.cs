@@ -15,17 +15,35 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
     private SimDisk _claimed = world.Disk;
     private ImmutableSortedDictionary<string, long> _open = world.Disk.Tables;
 
+    /// <summary>The last write that was only begun, whose error the next call gets; null after a commit.</summary>
+    private Task? _begun;
+
+    public bool RollsBack => true;
+
+    public bool WritesAhead => true;
+
     public JournalPosition? Durable => _claimed.Checkpoint?.Position;
 
     public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => world.Call(() => _claimed.Checkpoint);
 
-    public Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>
-        world.Call(() => _open = changes.Aggregate(_open, Apply));
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        await (_begun ?? Task.CompletedTask);
+        await world.Call(() => _open = changes.Aggregate(_open, Apply));
+    }
+
+    public async Task BeginWriteAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        await (_begun ?? Task.CompletedTask);
+        _begun = WriteAsync(changes, cancellation);
+        await Task.WhenAny(_begun);
+    }
 
     public async Task CommitAsync(
         IReadOnlyList<ChangeEntry> changes, JournalPosition position, string? state, CancellationToken cancellation)
     {
         await WriteAsync(changes, cancellation);
+        _begun = null;
         if (world.Bug == PipelineBug.PositionCommitsLater && _claimed.Checkpoint is not null)
             await StoreAsync(_claimed with { Tables = _open });
         await StoreAsync(new(_open, new(position, state ?? _claimed.Checkpoint!.State)));
@@ -36,6 +54,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
     /// <summary>Like a real target, it commits its DDL before it loads rows.</summary>
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        Assert.Null(_begun);
         var names = order.Tables.Select(table => table.Table.Names.FullName).ToList();
         var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before!.FullName);
         _open = _open.RemoveRange(renamed.Except(order.Current).Concat(order.Dropped.Select(it => it.FullName)))

@@ -21,7 +21,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private const long MicrosFrom1970To2000 = 946_684_800_000_000;
     private const long LateMicros = 250_000;
     private const int MinReadBytes = 16 * 1024;
-    private static readonly TimeSpan GatherDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan GatherDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ConfirmTick = TimeSpan.FromMilliseconds(500);
 
     private readonly ReplicationConnection _connection;

@@ -105,10 +105,11 @@ internal sealed class SinkPipeline(
     /// <param name="offset">Replaces the change's own.</param>
     public SinkItem Convert(TopicPartition partition, ChangeEntry change, long? offset = null)
     {
+        (_values as JsonConverter)?.Reader.AllowsLostValues = true;
         if (change.Row is not null && !_toleratesErrors && (_changes ??= NewChangeValues()) is not null
             && ItemOf(partition, At(change.Outline()), change, out _) is { Failure: null } item)
             return item;
-        return Convert(partition, At(change.Record));
+        return ItemOf(partition, At(change.Record), stored: null, out _);
 
         ReadRecord At(ReadRecord record) => offset is { } other ? record with { Offset = other } : record;
     }
@@ -143,11 +144,14 @@ internal sealed class SinkPipeline(
 
     /// <param name="read">The value before the transforms.</param>
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
-    public SinkItem Convert(TopicPartition partition, ReadRecord raw, out Struct? read) =>
-        ItemOf(partition, raw, stored: null, out read) with
+    public SinkItem Convert(TopicPartition partition, ReadRecord raw, out Struct? read)
+    {
+        (_values as JsonConverter)?.Reader.AllowsLostValues = raw.Header(ChangeReader.VerbatimHeader) is not null;
+        return ItemOf(partition, raw, stored: null, out read) with
         {
             Buffer = BatchBuffer.Of(raw.ValueBytes.Own) ?? BatchBuffer.Of(raw.KeyBytes.Own),
         };
+    }
 
     /// <summary>Returns null for converters that must read events.</summary>
     private ChangeValues? NewChangeValues() =>
