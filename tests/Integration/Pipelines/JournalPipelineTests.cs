@@ -50,8 +50,7 @@ public sealed class JournalPipelineTests(PipelineServers servers, BinlogServers 
         const string Digest = "SELECT count(*), sum(hashtext(id || v)) FROM t";
         await using var server = await MillraceServer.Start();
         var (source, target) = await DatabasesAsync("postgresql");
-        await using var pipeline = new TestPipeline(server, _name, source, target);
-        await pipeline.ReplicateAsync("--no-topics");
+        await server.RunAsync(0, "replicate", source.Url, target.Url, "--no-topics");
 
         // The target's session stops at a row in the middle, until the server is dead.
         var postgres = await servers.PostgresAsync();
@@ -70,6 +69,7 @@ public sealed class JournalPipelineTests(PipelineServers servers, BinlogServers 
         await Poll.Until(
             async () => await target.LinesAsync("SELECT count(*) FROM t") is not ["1"], () => server.Errors);
         Assert.Equal(await source.LinesAsync(Digest), await target.LinesAsync(Digest));
+        await server.RunAsync(0, "pipeline", "delete", _name);
     }
 
     [Fact]
