@@ -22,7 +22,6 @@ internal sealed class NetStatements(PostgresDialect dialect)
     /// <summary>So many rows keep the server busy while the next table's statements are made.</summary>
     private const int MinEarlyRows = 200;
 
-
     private readonly Dictionary<(Layout, Operation, bool TakesArrays), string> _statements = [];
     private readonly List<ReadOnlyMemory<byte>> _texts = [];
     private readonly List<(FoldedChanges Table, NpgsqlBatchCommand Command, int Rows)> _deletes = [];

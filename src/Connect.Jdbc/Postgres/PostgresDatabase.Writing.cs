@@ -34,7 +34,6 @@ internal sealed partial class PostgresDatabase
     /// <summary>Whether the session keeps what it prepares and sets, which a pooler's does not.</summary>
     private bool _keepsState;
 
-
     /// <summary>Whether the session has the <see cref="NetSettings"/>. No transaction is left open with them.</summary>
     private bool _hasNetSettings;
 

@@ -30,7 +30,6 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
     /// <summary>With one more frame, a batch is still below Kafka's default limit.</summary>
     private const int FullBatchBytes = 640 << 10;
 
-
     /// <summary>
     /// Only the frames of large transactions repay their compression. Small ones mostly have a batch each, and in a
     /// backlog it would take a sixth of the pipeline's CPU time.

@@ -66,7 +66,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     /// <summary>
     /// Whether the kernel keeps quiet about bytes that arrive. .NET wakes two threads for each packet, even if no read
-    /// waits. A read that finds no bytes must not wait in this state. Linux before 4.18 is never quiet.
+    /// waits. A read that finds no bytes must not wait in this state.
     /// </summary>
     public bool IsMuted
     {
