@@ -1,3 +1,4 @@
+using Millrace.Connect;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines;
@@ -5,10 +6,11 @@ namespace Millrace.Pipelines;
 /// <summary>A request about a pipeline that cannot be carried out in its present state.</summary>
 public sealed class PipelineException(ConnectorRefusal refusal) : Exception(refusal.Message)
 {
-    internal PipelineException(RefusalKind kind, string problem, string remedy)
-        : this(new ConnectorRefusal(kind, $"{problem}\n  Fix: {remedy}"))
-    {
-    }
+    internal PipelineException(RefusalKind kind, string problem, Remedy remedy)
+        : this(new ConnectorRefusal(kind, $"{problem}\n  Fix: {remedy}")) => Commands = remedy.Commands;
+
+    /// <summary>The commands in its message.</summary>
+    public IReadOnlyList<RemedyCommand> Commands { get; } = [];
 
     public ConnectorRefusal Refusal => refusal;
 

@@ -8,12 +8,13 @@ using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
+using Millrace.Protocol.Records;
 
 namespace Millrace.Admin.Connectors;
 
 /// <summary>
 /// Stores the connectors created at run time in a compacted topic, in Kafka Connect's format: the key connector-NAME
-/// has the properties, target-state-NAME the target state.
+/// has the properties, target-state-NAME the target state. The key capture-NAME has a capture's record.
 /// </summary>
 /// <param name="cluster">The cluster that has the topic.</param>
 /// <param name="secrets">Encrypts the secrets; null to store them as they are.</param>
@@ -24,7 +25,11 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
     /// <summary>The time of a capture's restore. It is beside the properties, which only a server can seal.</summary>
     internal const string RestoredAt = "restored_at_ms";
     private const string Target = "target-state-";
+    private const string Capture = "capture-";
     private const int CompactionLagMs = 100;
+
+    /// <summary>A larger batch is compressed, because its connectors and its record repeat their lists.</summary>
+    private const int MaxPlainBatchBytes = 256 << 10;
 
     private readonly StoredSecrets _secrets = secrets ?? new StoredSecrets(null, _ => { });
 
@@ -40,6 +45,7 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
     {
         var values = new Dictionary<string, byte[]>(StringComparer.Ordinal);
         var targets = new Dictionary<string, TargetState>(StringComparer.Ordinal);
+        var records = new Dictionary<string, byte[]?>(StringComparer.Ordinal);
         var outdated = new HashSet<string>(StringComparer.Ordinal);
         var exists = await new TableScan(cluster.Router, Topic).ReadAsync(record =>
         {
@@ -51,6 +57,10 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
                     values[connector] = record.Value;
                 if (Only is null && secrets?.IsOutdated(record.Value) == true)
                     outdated.Add(connector);
+            }
+            else if (Name(key, Capture) is { } capture)
+            {
+                records[capture] = record.Value;
             }
             else if (Name(key, Target) is { } target)
             {
@@ -76,6 +86,7 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
                 {
                     IsFromOlderVersion = !value.RootElement.TryGetProperty(StoredConnector.ResolvesReferences, out _),
                     Unreadable = unreadable.GetValueOrDefault(name),
+                    Record = records.GetValueOrDefault(name) is { } record ? CaptureOf(name, record) : null,
                 };
         }
 
@@ -87,6 +98,26 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         await EnsureTopicAsync();
         await AppendAsync(Connector + name, _secrets.Encrypt(name, connector.ToJson()));
         await WriteAsync(name, connector.Target);
+    }
+
+    /// <summary>Writes all in one record batch, which a log has whole or not at all.</summary>
+    public async Task WriteAsync(
+        string capture, StoredCapture record, IReadOnlyDictionary<string, StoredConnector> connectors)
+    {
+        await EnsureTopicAsync();
+        var value = JsonSerializer.SerializeToUtf8Bytes(
+            new CaptureValue(record, record.Former ?? new Dictionary<string, string>()), JsonSerializerOptions.Web);
+        List<(string Key, byte[] Value)> rows =
+        [
+            (Capture + capture, _secrets.Encrypt(capture, value)),
+            .. connectors.Select(it => (Connector + it.Key, _secrets.Encrypt(it.Key, it.Value.ToJson()))),
+            .. connectors.Select(it => RecordOf(it.Key, it.Value.Target)),
+        ];
+        var isLarge = rows.Sum(row => row.Value.Length) > MaxPlainBatchBytes;
+        using var batch = new RecordBatchBuilder { Compression = isLarge ? CompressionType.Gzip : default };
+        var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        rows.ForEach(row => batch.Append(now, System.Text.Encoding.UTF8.GetBytes(row.Key), row.Value));
+        await cluster.Records.AppendAsync(new TopicPartition(Topic, 0), batch.BuildMemory());
     }
 
     public Task WriteAsync(string name, TargetState target)
@@ -107,6 +138,25 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
     {
         await AppendAsync(Connector + name, null);
         await AppendAsync(Target + name, null);
+        await AppendAsync(Capture + name, null);
+    }
+
+    /// <summary>Without its key, the record lacks only the former login.</summary>
+    private StoredCapture? CaptureOf(string name, byte[] json)
+    {
+        try
+        {
+            return Parse(_secrets.Decrypt(name, json)) is { } value
+                ? value.Record with { Former = value.Properties.Count == 0 ? null : value.Properties }
+                : null;
+        }
+        catch (CryptographicException)
+        {
+            return Parse(json)?.Record;
+        }
+
+        static CaptureValue? Parse(byte[] json) =>
+            JsonSerializer.Deserialize<CaptureValue>(json, JsonSerializerOptions.Web);
     }
 
     private (Dictionary<string, byte[]> Plain, Dictionary<string, MissingKey> Unreadable) Decrypt(
@@ -200,4 +250,8 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
             await cluster.Topics.DescribeAsync(Topic); // Kafka checks the right to create even if the topic exists.
         }
     }
+
+    /// <param name="Properties">The former login, where a connector has its secrets, so that it is encrypted too.
+    /// </param>
+    private sealed record CaptureValue(StoredCapture Record, IReadOnlyDictionary<string, string> Properties);
 }

@@ -139,7 +139,7 @@ internal sealed class PipelineTables(
             { Severity = Severity.Hint });
         if (hasPolicies == true)
             throw new ConnectorException($"table {name} must get other columns, and would lose its row access policies",
-                $"drop the table, run 'millrace pipeline resume {context.Name}', and create the policies again");
+                "drop the table, run " + Remedy.Resume(context.Name) + ", and create the policies again");
     }
 
     private sealed class Load(SinkContext context, TableName staged, Func<CancellationToken, Task> swap) : ITableLoad

@@ -129,7 +129,7 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         if (hasPolicies ?? await MayBeMaskedAsync(present, replaced, cancellation))
             throw new ConnectorException($"table {present.Qualified} may have policies that its new columns would lack",
                 $"run {string.Join("; ", statements)}. Then set the policies, and run "
-                + $"'millrace pipeline resume {context.Name}'");
+                + Remedy.Resume(context.Name));
         if (hasPolicies is null)
             context.Found?.Invoke(PoliciesUnseen(present, added));
         foreach (var statement in statements)

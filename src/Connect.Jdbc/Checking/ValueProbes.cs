@@ -13,7 +13,7 @@ namespace Millrace.Connect.Jdbc.Checking;
 /// <param name="Values">Names the kind.</param>
 /// <param name="Condition">Finds such a value, in the source's SQL.</param>
 /// <param name="Option">The --cast with which the column takes it; null if there is none.</param>
-internal sealed record ValueProbe(string Values, string Condition, string? Option);
+internal sealed record ValueProbe(string Values, string Condition, CommandOption? Option);
 
 /// <summary>Has a source look for the values beyond the limits by which Fit judges a target's column. Pure.</summary>
 /// <param name="from">The source's dialect.</param>

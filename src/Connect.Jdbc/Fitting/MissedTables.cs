@@ -91,7 +91,7 @@ internal sealed class MissedTables(
                     $"table {before.FullName} is renamed to {after.FullName}, but the target's {to} has rows already")
                 {
                     Remedy = "rename or drop that table in the target, and "
-                        + $"run 'millrace pipeline resume {database.Settings.Connector}'",
+                        + "run " + Remedy.Resume(database.Settings.Connector),
                 };
             return;
         }

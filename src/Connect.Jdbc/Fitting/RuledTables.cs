@@ -90,7 +90,7 @@ internal sealed class RuledTables(Database database, SchemaEditor editor, Follow
                 table.FullName, $"the target's table {from} cannot be renamed, because {table.Name} exists")
             {
                 Remedy = $"rename or drop {table.Name}, and "
-                    + $"run 'millrace pipeline resume {database.Settings.Connector}'",
+                    + "run " + Remedy.Resume(database.Settings.Connector),
             };
 
         // MySQL commits each step, so the new name is claimed first.

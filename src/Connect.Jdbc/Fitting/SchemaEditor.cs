@@ -55,7 +55,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
                 throw _runner.StopAtCode(table, step.Sql);
             if (!step.IsOptional)
                 throw _runner.Stop(table, $"table {table} cannot be copied: {StepRunner.Refusal(step, refusal)}",
-                    $"remove the cause, and run {_runner.Command("resync", $"--tables {NameList.Argument(table)}")}",
+                    "remove the cause, and run " + Remedy.Resync(database.Settings.Connector, table),
                     refusal);
             if (!StepRunner.IsDuplicate(refusal))
                 _runner.Warn(step, refusal);
@@ -78,7 +78,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
             if (!mayLackIt)
                 throw _runner.Stop(table, $"table {table} has its rows, but {StepRunner.Refusal(step, refusal)}",
                     "remove the cause and resume. To continue without what the target refuses, run "
-                    + _runner.Command("alter", $"--skip-migration {Indexes}"), refusal);
+                    + Remedy.Alter(database.Settings.Connector, "--skip-migration", Indexes), refusal);
             _runner.Warn(step, refusal);
         }
     }
@@ -89,7 +89,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
         if (findings.ToList() is [_, ..] all)
             throw _runner.Stop(table, string.Join("; ", all.Select(it => it.Problem)),
                 $"{string.Join("; ", all.Select(it => it.Cure).Distinct())}. Then run "
-                + $"'millrace pipeline resume {database.Settings.Connector}'");
+                + Remedy.Resume(database.Settings.Connector));
     }
 
     public void ReportDisplaced(TableName name, IEnumerable<string> definitions)
@@ -102,15 +102,15 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     }
 
     /// <param name="advice">What precedes the command.</param>
-    /// <param name="options">Those of <c>pipeline alter</c>.</param>
-    public Exception Refused(string table, string problem, string advice, string options) =>
-        _runner.Stop(table, problem, $"{advice} run {_runner.Command("alter", options)}");
+    /// <param name="option">One of <c>pipeline alter</c>.</param>
+    public Exception Refused(string table, string problem, string advice, string option, string? value = null) =>
+        _runner.Stop(table, problem, $"{advice} run " + Remedy.Alter(database.Settings.Connector, option, value));
 
     public async Task<Exception> RefusedArchiveAsync(string table, TableName name, CancellationToken cancellation) =>
         _runner.Stop(table, $"the copy of {table} must rebuild the target's {name}, but its rows "
             + $"({await database.CountRowsAsync(name, cancellation)}) may include some that only the target has",
             "copy the rows to another table, empty this one, and "
-            + $"run 'millrace pipeline resume {database.Settings.Connector}'");
+            + "run " + Remedy.Resume(database.Settings.Connector));
 
     private static bool RemovesRows(MigrationStep step) =>
         step.Drops is not null && step.Sql.Split(' ') is ["DELETE", ..] or ["DROP", "TABLE", ..];

@@ -48,7 +48,7 @@ internal sealed class TargetSchema(
             database, [.. order.Tables, .. await OthersAsync(order, cancellation)], nameOf, cancellation);
         if (wanted.Collision(database.IgnoresCaseOfTables) is var (second, problem))
             throw _editor.Refused(second, problem, "give one another name with --rename, or",
-                $"--exclude {NameList.Argument(second)}");
+                "--exclude", CommandOption.PatternOf(second));
         new LaterDefinitions(database, _editor, context).Check(order, wanted);
         var ruled = new RuledTables(database, _editor, Followed);
         await FollowMissedAsync(await ruled.RenameAsync(order, wanted, cancellation), cancellation);

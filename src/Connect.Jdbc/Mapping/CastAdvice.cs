@@ -1,4 +1,3 @@
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Pipelines.Casts;
 using Millrace.Schemas.Data;
@@ -17,15 +16,15 @@ internal sealed class CastAdvice(string table, Column column, ColumnOrigin origi
     /// <summary>Whether a function is advised for all columns of the type, unless this one has a rule.</summary>
     public bool PrefersType { get; init; }
 
-    public string? AllowingNull => isKey ? null : ForColumn(Present with { DropsNotNull = true });
+    public CommandOption? AllowingNull => isKey ? null : ForColumn(Present with { DropsNotNull = true });
 
     /// <summary>The usual type holds more than a chosen one, and text holds any number or date.</summary>
-    public string? Widening => column.Declared != origin.UsualType ? To(origin.UsualType)
+    public CommandOption? Widening => column.Declared != origin.UsualType ? To(origin.UsualType)
         : column.Kind == LogicalKind.Decimal || Conversions.HasDate(column.Logical) ? To(Text) : null;
 
     private string Text => isKey ? "varchar(255)" : "text";
 
-    public string? Using(CastFunction function)
+    public CommandOption? Using(CastFunction function)
     {
         if (isKey)
             return function == CastFunction.ZeroDatesToNull ? To(Text) : Widening;
@@ -37,7 +36,7 @@ internal sealed class CastAdvice(string table, Column column, ColumnOrigin origi
     /// <summary>For a value that the column's type does not hold.</summary>
     /// <param name="from">Its type in the event.</param>
     /// <param name="isForPostgres">Whether the target is PostgreSQL.</param>
-    public string? For(DataType from, Value value, bool isForPostgres)
+    public CommandOption? For(DataType from, Value value, bool isForPostgres)
     {
         CastFunction[] functions = column.Kind == LogicalKind.Boolean ? [CastFunction.TinyintToBoolean]
             : isForPostgres ? [CastFunction.ZeroDatesToNull, CastFunction.RemoveNullCharacters]
@@ -47,13 +46,13 @@ internal sealed class CastAdvice(string table, Column column, ColumnOrigin origi
         return function == CastFunction.None ? Widening : Using(function);
     }
 
-    private static string Option(string selector, ColumnCast cast) =>
-        $"--cast \"{selector}{CastRule.OptionsOf(cast)}\"";
+    private static CommandOption Option(string selector, ColumnCast cast) =>
+        new("--cast", selector + CastRule.OptionsOf(cast));
 
     /// <summary>A rule cannot have the labels of an enum.</summary>
-    private string To(string type) =>
+    private CommandOption To(string type) =>
         ForColumn(Present with { Type = type.Contains('\'', StringComparison.Ordinal) ? Text : type });
 
-    private string ForColumn(ColumnCast cast) =>
-        Option($"column {NameList.Argument($"{table}.{column.Name}").Trim('"')}", cast);
+    private CommandOption ForColumn(ColumnCast cast) =>
+        Option($"column {CommandOption.PatternOf($"{table}.{column.Name}")}", cast);
 }

@@ -275,9 +275,13 @@ internal sealed class Migrator(
     private Exception Stopped(Run run, string problem, string fix)
     {
         var (table, id) = (run.Migration.Table.FullName, run.Record.Id);
-        var skip = pipeline is not null ? $"run {_runner.Command("alter", $"--skip-migration {id}")}"
-            : $"add {id} to {JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}";
-        return _runner.Stop(table, $"a migration of {table} cannot be followed: {problem}", $"{fix}, and then {skip}");
+        var command = Remedy.Alter(database.Settings.Connector, "--skip-migration", id);
+        // A pipeline of release 0.3.0 stops as a plain sink does, and also takes the command.
+        var skip = pipeline is not null ? "run " + command : command with
+        {
+            Text = $"add {id} to {JdbcProperties.MigrationsSkip.Name} of connector {database.Settings.Connector}",
+        };
+        return _runner.Stop(table, $"a migration of {table} cannot be followed: {problem}", $"{fix}, and then " + skip);
     }
 
     private sealed record Run(SinkRecord Record, Migration Migration, TableName Former, TableName Name);

@@ -44,10 +44,6 @@ internal sealed class StepRunner(
             ? $"DO {database.Dialect.Literal($"BEGIN EXECUTE {database.Dialect.Literal(sql)}; END")}"
             : sql;
 
-    /// <summary>A command for this pipeline, as a message names it.</summary>
-    public string Command(string verb, string options) =>
-        $"'millrace pipeline {verb} {database.Settings.Connector} {options}'";
-
     /// <summary>Opens a transaction for DDL, or sets the open one up. It does nothing in MySQL.</summary>
     public async Task BeginAsync(CancellationToken cancellation)
     {
@@ -131,12 +127,13 @@ internal sealed class StepRunner(
             "its rows are not affected. Remove the cause, and run that statement in the target")
         { Severity = Severity.Hint });
 
-    public Exception Stop(string table, string problem, string remedy, Exception? cause = null) => altered is null
+    public Exception Stop(string table, string problem, Remedy remedy, Exception? cause = null) => altered is null
         ? new ConnectorException(problem, remedy, cause)
         : new TableRefusedException(table, problem, cause) { Remedy = remedy };
 
-    private string Allow(string option, string property) =>
-        altered is null ? $"set {property}=true in the sink" : $"run {Command("alter", option)}";
+    private Remedy Allow(string option, string property) => altered is null
+        ? $"set {property}=true in the sink"
+        : "run " + Remedy.Alter(database.Settings.Connector, option);
 
     /// <summary>The data that a step removes although the source has not, and that no copy brings back.</summary>
     private string? IrreplaceableOf(MigrationStep step) => step switch
@@ -169,7 +166,7 @@ internal sealed class StepRunner(
         if (!SourceCode.IsFunction(sql))
             found?.Invoke(new Finding("source_code_left_out", $"a statement is left out, because {CodeProblem(sql)}",
                 "the rows are not affected. The cutover runs it if the target has a user who is no superuser, or after "
-                + Command("alter", "--allow-source-code"))
+                + Remedy.Alter(database.Settings.Connector, "--allow-source-code"))
             { Severity = Severity.Hint });
     }
 

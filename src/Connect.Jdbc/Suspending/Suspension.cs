@@ -38,7 +38,7 @@ internal sealed class Suspension(Database database, IEnumerable<TableName> table
             return false;
         if (live.Where(it => !it.IsAllowed).Select(Forbidden).FirstOrDefault() is { } forbidden)
             throw new ConnectorException(forbidden.Problem,
-                $"{forbidden.Cure}. Then run 'millrace pipeline resume {database.Settings.Connector}'");
+                forbidden.Remedy + ". Then run " + Remedy.Resume(database.Settings.Connector));
         foreach (var known in await SuspendedAsync("NULL", cancellation))
         {
             if (known.IsObsolete || known.AwaitsValidation)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Folding;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Pipelines.Targets;
@@ -50,10 +49,11 @@ internal sealed class MissingRows(Database database, TargetContext context)
         foreach (var table in _unreported)
         {
             Withdraw(table);
-            context.Found(new Finding(FindingName,
+            context.Found(Finding.Wrong(FindingName, table,
                 $"{_counts[table]} of the updates and deletes of {table} since {_since:u} found no row in the target, "
-                + "which may lack further rows. The updated rows were inserted", RemedyOf(table))
-            { Severity = Severity.Hint });
+                + "which may lack further rows. The updated rows were inserted",
+                "run " + Remedy.Resync(database.Settings.Connector, table)
+                + ", and keep others from changing the target's rows"));
         }
         _unreported.Clear();
         _reportedAt = Environment.TickCount64;
@@ -68,8 +68,5 @@ internal sealed class MissingRows(Database database, TargetContext context)
     }
 
     private void Withdraw(string table) =>
-        context.Withdraw(finding => finding.Name == FindingName && finding.Cure == RemedyOf(table));
-
-    private string RemedyOf(string table) => $"run 'millrace pipeline resync {database.Settings.Connector} --tables "
-        + $"{NameList.Argument(table)}', and keep others from changing the target's rows";
+        context.Withdraw(finding => finding.Name == FindingName && finding.Table == table);
 }

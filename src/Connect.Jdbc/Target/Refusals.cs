@@ -1,7 +1,6 @@
 using System.Data.Common;
 using System.Text;
 using System.Text.Json;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
@@ -25,6 +24,8 @@ internal sealed class Refusals(Database database, bool isCopying)
     private const int MaxShownChars = 500;
     private const string ChangeEither = "change the table in the target or the row in the source";
 
+    private string Pipeline => database.Settings.Connector;
+
     /// <summary>No transaction may be open.</summary>
     public async Task<TableRefusedException> OfAsync(
         JournalTable table, SinkRecord record, SinkRecordException refusal, CancellationToken cancellation)
@@ -40,12 +41,12 @@ internal sealed class Refusals(Database database, bool isCopying)
         if (refusal.InnerException is TooLargeException)
             return new(table.FullName, problem, refusal)
             {
-                Remedy = "shorten the value in the source and resync the table, or run 'millrace pipeline alter "
-                    + $"{database.Settings.Connector} --exclude-columns {NameList.Argument($"{table.Name}.{column}")}'",
+                Remedy = "shorten the value in the source and resync the table, or run " + Remedy.Alter(
+                    Pipeline, "--exclude-columns", CommandOption.PatternOf($"{table.Name}.{column}")),
             };
         if (drift is null && await CastAsync(table, record, column, refusal, cancellation) is { } option)
             return new(table.FullName, problem, refusal)
-            { Remedy = $"run 'millrace pipeline alter {database.Settings.Connector} {option}'" };
+            { Remedy = "run " + Remedy.Command(RemedyCommand.Alter, Pipeline, option) };
         var needsOnlyCopy = !isCopying && (drift is not null || failure is { ViolatesUniqueKey: true });
         return new(table.FullName, problem, refusal) { Remedy = needsOnlyCopy ? null : ThenCopy(ChangeEither, table) };
     }
@@ -61,7 +62,7 @@ internal sealed class Refusals(Database database, bool isCopying)
         ? Of(only, key: null, column: null, error.Problem, error)
         : new ConnectorException(
             $"the target refuses a row of {string.Join(" or ", tables.Select(it => it.FullName))}: {error.Problem}",
-            $"{ChangeEither}, and run 'millrace pipeline resync {database.Settings.Connector}'", error);
+            $"{ChangeEither}, and run " + Remedy.Resync(Pipeline), error);
 
     private static string Problem(JournalTable table, string? key, string? column, string reason) =>
         $"the target refuses {(key is null ? "a row" : $"the row with key {Shortened(key)}")} of table {table.FullName}"
@@ -90,17 +91,16 @@ internal sealed class Refusals(Database database, bool isCopying)
         }
     }
 
-    private string ThenCopy(string change, JournalTable table) =>
-        $"{change}, and run 'millrace pipeline resync {database.Settings.Connector} "
-        + $"--tables {NameList.Argument(table.FullName)}'";
+    private Remedy ThenCopy(string change, JournalTable table) =>
+        $"{change}, and run " + Remedy.Resync(Pipeline, table.FullName);
 
     /// <summary>The option with which a column of another product takes a refused value; null if none does.</summary>
-    private async Task<string?> CastAsync(
+    private async Task<CommandOption?> CastAsync(
         JournalTable table, SinkRecord record, string? name, Exception refusal, CancellationToken cancellation)
     {
         var failure = database.FailureOf(refusal);
         if (refusal.InnerException is ConversionException { Loss: Loss.Rounding } && CanCutDigit(record, name))
-            return "--time-digits 6";
+            return new("--time-digits", "6");
         var isOfConstraint = refusal.InnerException is DbException { SqlState: ['2', '3', ..] };
         if (name is null || (isOfConstraint && failure?.ViolatesNotNull != true) || record.Row is not { } row
             || CastColumns.SourceOf(database) is null)

@@ -89,7 +89,7 @@ internal sealed class TableClaims(Database database, TargetContext context)
         foreach (var table in tables)
         {
             if (_others.ConflictOf(table, exists: true) is { } conflict)
-                throw new TableRefusedException(table.FullName, conflict.Problem) { Remedy = conflict.Cure };
+                throw new TableRefusedException(table.FullName, conflict.Problem) { Remedy = conflict.Remedy };
         }
     }
 

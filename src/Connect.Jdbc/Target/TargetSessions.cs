@@ -94,5 +94,5 @@ internal sealed class TargetSessions(Func<Database> create)
 
     private static ConnectorException Denied(ConnectorException error, string pipeline) => new(error.Problem,
         "let the user read, write, create, alter and drop tables in the target; "
-        + $"then run 'millrace pipeline resume {pipeline}'", error);
+        + "then run " + Remedy.Resume(pipeline), error);
 }

@@ -47,7 +47,7 @@ internal sealed class TimeSeriesStep(DatabasePair databases) : ICutoverStep
             {
                 await Context.Notes.WriteAsync(NoteOf(pair), $"{later}", cancellation);
                 throw new ConnectorException($"time series {pair.FullName} is still being written",
-                    $"stop its writers, and run 'millrace pipeline cutover {Context.Config.Name}'");
+                    "stop its writers, and run " + Remedy.Command(RemedyCommand.Cutover, Context.Config.Name));
             }
             databases.Context.Report($"copied time series {pair.FullName}: {count} documents");
         }

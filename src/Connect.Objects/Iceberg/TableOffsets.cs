@@ -55,7 +55,7 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
         if (record.Version < mark.Next && record.Raw.Timestamp.ToUnixTimeMilliseconds() > mark.Time)
             throw new ConnectorException(
                 $"table {table?.Name} has a later offset than {record.Id}, but cannot have that record, which is newer",
-                IsOfPipeline ? $"run 'millrace pipeline resync {connector}'"
+                IsOfPipeline ? "run " + Remedy.Resync(connector)
                     : "if the topic was created again, raise version.epoch");
         mark.Seen = Math.Max(mark.Seen, record.Raw.Timestamp.ToUnixTimeMilliseconds());
         return record.Version < mark.Next;

@@ -115,7 +115,7 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
             .ToList();
         var known = PublicationPlanner.HasOldRows(planner.Wanted) ? tables.Select(t => t.Oid).ToHashSet() : [];
         var described = exposed.Where(t => t.Columns.Count > 0 && !t.Ancestors.Append(t.Oid).Any(known.Contains));
-        foreach (var finding in TableChecks.OfIdentity(described))
+        foreach (var finding in TableChecks.OfIdentity(described, config))
             yield return known.Count > 0 ? finding : finding with { Cure = $"{finding.Cure}; or {OwnPublication}" };
         if (!plan.After.Generated && exposed.FindAll(t => t.NeedsGeneratedColumns) is { Count: > 0 } generated)
             yield return new Finding("replica_identity",

@@ -57,7 +57,7 @@ internal static class TableChecks
 
     /// <summary>Publishing a table without usable replica identity makes the server refuse the application's UPDATE
     /// and DELETE.</summary>
-    public static IEnumerable<Finding> OfIdentity(IEnumerable<TableDescription> published)
+    public static IEnumerable<Finding> OfIdentity(IEnumerable<TableDescription> published, ConnectorConfig config)
     {
         var without = published.Where(t => !t.HasUsableIdentity).ToList();
         if (without.Count == 0)
@@ -68,8 +68,11 @@ internal static class TableChecks
         yield return new Finding("replica_identity",
             "without a replica identity PostgreSQL would refuse every UPDATE and DELETE on "
             + $"{Names(without.Select(t => t.FullName))} once published",
-            string.Join(' ', remedies) + " or add a primary key, or leave the table out with table.exclude.list, or "
-            + "capture inserts only with skipped.operations=u,d,t");
+            JournalProperties.HasJournal(config.Given)
+                ? $"run {string.Join(' ', remedies)} or give --set-replica-identity, which does that, also for later "
+                    + "tables; or leave the tables out with --exclude"
+                : string.Join(' ', remedies) + " or add a primary key, or leave the table out with table.exclude.list, "
+                    + "or capture inserts only with skipped.operations=u,d,t");
     }
 
     public static string Names(IEnumerable<string> names) => NameList.Of(names);

@@ -50,7 +50,7 @@ internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config
     /// <param name="obstacles">Those of all these tables; at least one.</param>
     public IEnumerable<Finding> HintsOf(IEnumerable<TableDescription> postponed, List<Finding> obstacles)
     {
-        var command = $"'millrace pipeline alter {config[CaptureProperties.TopicPrefix]} --set-replica-identity'";
+        var command = Remedy.Alter(config[CaptureProperties.TopicPrefix], "--set-replica-identity");
         foreach (var table in postponed)
         {
             var own = obstacles.Find(it => it.Problem.Contains(table.FullName, StringComparison.Ordinal))
@@ -59,7 +59,7 @@ internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config
                 ? UnfollowedTables.Of(table.FullName, own.Problem, own.Cure)
                 : UnfollowedTables.Of(table.FullName,
                     "it has no replica identity, so PostgreSQL would refuse its UPDATE and DELETE once published",
-                    $"in the source, run {KeyChecks.SetFull(table.WithoutIdentity)} or run {command}");
+                    $"in the source, run {KeyChecks.SetFull(table.WithoutIdentity)} or run " + command);
         }
     }
 }

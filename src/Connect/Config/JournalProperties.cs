@@ -43,6 +43,9 @@ internal static class JournalProperties
     public static readonly StringSetting Repairs = new(All, "journal.repairs", "",
         "Set by a pipeline: the latest requests to copy tables again");
 
+    public static readonly StringSetting Readers = new(All, "journal.readers", "",
+        "Set by a pipeline: the tables and masks of the readers that take less than the capture has");
+
     public static readonly StringSetting StartPosition = new(All, "journal.start.position", "",
         "Set by a pipeline: the position of a target, at which an empty journal begins");
 

@@ -61,7 +61,7 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
         var (plugin, user) = (Of(properties), ConnectorLogin.UserOf(properties));
         properties = Defaults?.AddTo(properties, plugin.Properties) ?? properties;
         var config = plugin.Validate(
-            user is null ? properties : properties.Where(p => p.Key != ConnectorLogin.Property).ToDictionary());
+            properties.Keys.Any(IsOfWorker) ? properties.Where(p => !IsOfWorker(p.Key)).ToDictionary() : properties);
         if (Context.Hosts.IsRestricted)
         {
             foreach (var (key, host) in NamedHosts.Of(config).Concat(plugin.Hosts(config).Select(KeyOf)))
@@ -70,6 +70,9 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
 
         config = Login is null && user is null ? config : config.As(Login, user);
         return (Defaults?.WithLogin(config, user) ?? config).In(Context);
+
+        bool IsOfWorker(string key) =>
+            key == Finding.AcceptedProperty || (key == ConnectorLogin.Property && user is not null);
 
         (string, string) KeyOf(string host) => (properties.FirstOrDefault(
             p => p.Value.Contains(host, StringComparison.OrdinalIgnoreCase)).Key ?? Property, host);

@@ -1,7 +1,12 @@
 namespace Millrace.Connect.Runtime;
 
 /// <summary>Why the worker did not carry out a request.</summary>
-public sealed record ConnectorRefusal(RefusalKind Kind, string Message);
+public sealed record ConnectorRefusal(RefusalKind Kind, string Message)
+{
+    /// <summary>Whether another change has come first, so that the request may succeed if it is planned again.
+    /// </summary>
+    public bool IsOutdated { get; init; }
+}
 
 public enum RefusalKind
 {

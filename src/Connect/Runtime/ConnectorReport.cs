@@ -26,6 +26,9 @@ public sealed record ConnectorReport(string Name, string State, string? Trace)
     /// <summary>The address of the stand-alone worker that runs the connector.</summary>
     public string? Worker { get; init; }
 
+    /// <summary>The record of a failed source's <see cref="Trace"/>; null if there is only that text.</summary>
+    public Finding? Failure { get; init; }
+
     /// <summary>What a pipeline reports besides, in a form that only its status reads.</summary>
     public string? Detail { get; init; }
 

@@ -15,6 +15,7 @@ public static class ConnectorReports
         return new ConnectorReport(name, state, status.Message.Length == 0 ? null : status.Message)
         {
             Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,
+            Failure = status.Failure,
             Detail = status.Detail,
             Reached = status.Reached,
             Moved = status.Moved,

@@ -23,6 +23,9 @@ public sealed record ConnectorStatus(
     ConnectorState State, string Message, long ChangesCaptured, long Transactions, string Position,
     DateTimeOffset? LastCommitTime)
 {
+    /// <inheritdoc cref="ConnectorReport.Failure"/>
+    public Finding? Failure { get; init; }
+
     /// <inheritdoc cref="ConnectorReport.Detail"/>
     public string? Detail { get; init; }
 

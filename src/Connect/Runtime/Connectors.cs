@@ -10,7 +10,7 @@ namespace Millrace.Connect.Runtime;
 /// A connector that fails reports the cause and stays failed; the broker and the others keep running.
 /// Changes are applied one at a time.
 /// </summary>
-public sealed class Connectors : IConnectors, IAsyncDisposable
+public sealed partial class Connectors : IConnectors, IAsyncDisposable
 {
     private const int MaxNameLength = 255;
     private const string UnreadableProblem = "connector_secrets_unreadable";
@@ -59,7 +59,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     internal IEnumerable<string> Names => _all.Keys;
 
     /// <summary>An object that changes whenever a connector's properties do.</summary>
-    internal object Version => _all;
+    internal object Version => (_all, _recordChanges);
 
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
         _all.GetValueOrDefault(connector)?.Shown;
@@ -86,26 +86,30 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     public Task<ConnectorRefusal?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
         IReadOnlyList<string> warnings) => ChangeAsync(async () =>
+        _all.GetValueOrDefault(connector)?.Properties is { } before
+            ? await StoreAsync(connector, Patched(before, changes), null, warnings)
+            : NotFound(connector));
+
+    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) => _providers.Resolve(properties);
+
+    private static Dictionary<string, string> Patched(
+        IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string?> changes)
     {
-        if (_all.GetValueOrDefault(connector)?.Properties is not { } before)
-            return NotFound(connector);
         var removed = changes.Where(change => change.Value is null).Select(change => change.Key).ToHashSet();
         var given = before.Where(p => !removed.Contains(p.Key) && !removed.Contains(Secrets.ShownKey(p.Key)))
             .ToDictionary();
         var changed = changes.Where(change => change.Value is not null).ToDictionary(c => c.Key, c => c.Value!);
-
         // Pipelines that share a capture may each give it a journal, whose records the first secret has signed.
         if (JournalProperties.HasJournal(before) && JournalProperties.HasJournal(changed))
             changed.Remove(JournalProperties.Secret.Name);
         foreach (var (key, value) in Secrets.Restore(before, changed))
             given[key] = key == JournalProperties.Repairs.Name ? RepairRequest.Append(before, value) : value;
-        return await StoreAsync(connector, given, null, warnings);
-    });
+        return given;
+    }
 
-    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) => _providers.Resolve(properties);
-
-    private async Task<ConnectorRefusal?> StoreAsync(
-        string connector, Dictionary<string, string> given, TargetState? target, IReadOnlyList<string> warnings)
+    /// <summary>Checks a connector's new properties, and adds its name to them.</summary>
+    /// <exception cref="ConfigException">A property is wrong.</exception>
+    private ConnectorRefusal? Admit(string connector, Dictionary<string, string> given)
     {
         var before = _all.GetValueOrDefault(connector);
         if (before is null && (connector.Length > MaxNameLength || connector.Any(char.IsControl)))
@@ -123,18 +127,40 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
             return new(RefusalKind.TooLarge,
                 $"The configuration as stored is larger than the limit of {StoredConnector.MaxBytes} bytes");
         _ = Resolve(given);
-        var after = new HostedConnector(connector, given, _host)
+        return null;
+    }
+
+    /// <summary>The connector that takes the place of any other of its name. It has not started.</summary>
+    private HostedConnector Successor(string connector, Dictionary<string, string> given, TargetState? target)
+    {
+        var before = _all.GetValueOrDefault(connector);
+        return new HostedConnector(connector, given, _host)
         {
             Providers = _providers,
             Target = target ?? before?.Target ?? TargetState.Started,
+            Record = before?.Record,
+            Obstacle = before?.Obstacle,
         };
+    }
+
+    private void NoteStored(string connector, bool isNew)
+    {
+        _host.NodeLog.Resolve(UnreadableProblem, connector);
+        _log(Notice.Audit($"connector {connector.As("connector")} was {(isNew ? "created" : "changed")}"));
+    }
+
+    private async Task<ConnectorRefusal?> StoreAsync(
+        string connector, Dictionary<string, string> given, TargetState? target, IReadOnlyList<string> warnings)
+    {
+        if (Admit(connector, given) is { } refusal)
+            return refusal;
+        var (before, after) = (_all.GetValueOrDefault(connector), Successor(connector, given, target));
         await _store.WriteAsync(connector, new StoredConnector(given, after.Target));
         if (before is not null)
             await before.StopAsync();
         _all = _all.SetItem(connector, after);
-        _host.NodeLog.Resolve(UnreadableProblem, connector);
         after.Start();
-        _log(Notice.Audit($"connector {connector.As("connector")} was {(before is null ? "created" : "changed")}"));
+        NoteStored(connector, isNew: before is null);
         foreach (var warning in warnings)
             _log($"connector {connector.As("connector")}, request body, {warning.As("warning")}");
         return null;
@@ -195,6 +221,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         if (_all.GetValueOrDefault(connector) is not { } found)
             return NotFound(connector);
         await found.StopAsync();
+        if (found.Obstacle is not null)
+            await RunPendingAsync();
         found.Start();
         return null;
     });
@@ -381,6 +409,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
         // All appear at once, because a pipeline without its capture counts as failed.
         _all = _all.AddRange(read);
+        await RunPendingAsync();
         foreach (var connector in read.Values)
             connector.Start();
         return null;

@@ -51,6 +51,12 @@ internal sealed class HostedConnector(
 
     public TargetState Target { get; set; }
 
+    /// <inheritdoc cref="StoredConnector.Record"/>
+    public StoredCapture? Record { get; set; }
+
+    /// <summary>Why a step of its capture's change has not run, before which it must not start; or null.</summary>
+    public string? Obstacle { get; set; }
+
     /// <summary>Whether the last start could not resolve or validate the properties.</summary>
     public bool HasConfigError => _configError is not null;
 
@@ -74,8 +80,8 @@ internal sealed class HostedConnector(
                 Type = host.Plugins.TypeOf(_config?.Given ?? Properties),
                 IsStored = IsStored,
                 Trace = state.Trace is null ? null : Redact(state.Trace),
-                Findings = [.. state.Findings.Select(
-                    f => f with { Problem = Redact(f.Problem), Cure = Redact(f.Cure) })],
+                Failure = state.Failure?.Redacted(Redact),
+                Findings = [.. state.Findings.Select(finding => finding.Redacted(Redact).Accepting(Accepted))],
             }).With([.. _tasks.Select((slot, id) => slot.Local is { } local ? Redact(local.Report)
                 : new TaskReport(id, Target == TargetState.Paused ? "PAUSED" : "UNASSIGNED") { Run = slot.Run })]);
         }
@@ -93,6 +99,7 @@ internal sealed class HostedConnector(
             IsFromOlderVersion = stored.IsFromOlderVersion,
             Unreadable = stored.Unreadable,
             Target = stored.Target,
+        Record = stored.Record,
         };
 
     /// <summary>
@@ -101,7 +108,9 @@ internal sealed class HostedConnector(
     public void Start()
     {
         Invariant.That(_shared is null);
-        _configError = null;
+        _configError = Obstacle;
+        if (Obstacle is not null)
+            return;
         try
         {
             if (IsShared())
@@ -221,6 +230,9 @@ internal sealed class HostedConnector(
     /// <summary>What runs the connector's task if it is a pipeline's sink; otherwise null.</summary>
     public IPipelineHost? Pipeline =>
         _config is { } config && host.Pipelines?.IsPipeline(config) == true ? host.Pipelines : null;
+
+    private IEnumerable<string> Accepted =>
+        ConnectorConfig.Split(Properties.GetValueOrDefault(Finding.AcceptedProperty, ""));
 
     private ConnectorConfig WithResyncs(ConnectorConfig config) =>
         host.Pipelines is { } pipelines ? config.In(config.Context with { Resyncs = pipelines.Resyncs }) : config;

@@ -12,6 +12,9 @@ public interface IConnectorStore
 
     Task WriteAsync(string name, TargetState target);
 
+    /// <summary>Writes a capture's record and some connectors, so that a crash leaves all of them or none.</summary>
+    Task WriteAsync(string capture, StoredCapture record, IReadOnlyDictionary<string, StoredConnector> connectors);
+
     Task DeleteAsync(string name);
 }
 
@@ -31,6 +34,9 @@ public sealed record StoredConnector(IReadOnlyDictionary<string, string> Propert
 
     /// <summary>Set if its secrets cannot be decrypted, so that the properties have them masked.</summary>
     public MissingKey? Unreadable { get; init; }
+
+    /// <summary>Set if it is a capture that has a record.</summary>
+    public StoredCapture? Record { get; init; }
 
     /// <summary>The value of the connector's record, in Kafka Connect's format.</summary>
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(

@@ -56,6 +56,12 @@ public interface IConnectors
     Task<ConnectorRefusal?> PatchAsync(
         string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings);
 
+    /// <summary>Returns null if the capture does not exist.</summary>
+    CaptureRows? RowsOf(string capture);
+
+    /// <summary>Changes a capture's record and its connectors, all or none of them.</summary>
+    Task<ConnectorRefusal?> ChangeAsync(CaptureChange change);
+
     /// <summary>Checks only the rights that <see cref="Resolve"/> needs. Returns null if the caller has them.</summary>
     ConnectorRefusal? Authorize(IReadOnlyDictionary<string, string> properties) => null;
 

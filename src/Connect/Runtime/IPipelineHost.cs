@@ -30,6 +30,10 @@ public interface IPipelineHost
     /// <summary>Returns what runs in the place of a plugin's connector, and owns that; it may be the same.</summary>
     IConnector Wrap(IConnector plain, ConnectorConfig config, IConnectorLease? lease, ConnectorOutput output);
 
+    /// <summary>Runs a step of a capture's change that acts on its notes or on a database.</summary>
+    /// <param name="capture">For the former source, the capture's former configuration.</param>
+    Task RunAsync(CaptureStep action, ConnectorConfig capture, CancellationToken cancellation);
+
     IConnectorTask CreateTask(ConnectorConfig config, ConnectorOutput output);
 
     /// <summary>Compares a pipeline's target with its source. Returns the number of differences.</summary>
@@ -37,4 +41,8 @@ public interface IPipelineHost
 }
 
 /// <param name="Redact">Removes the connector's secrets from a text. The log does that itself.</param>
-public sealed record ConnectorOutput(Action<Notice> Log, Func<string, string> Redact);
+public sealed record ConnectorOutput(Action<Notice> Log, Func<string, string> Redact)
+{
+    /// <summary>Writes a command in the form that the connector's user types.</summary>
+    public Func<RemedyCommand, string> Render { get; init; } = command => command.Quoted();
+}

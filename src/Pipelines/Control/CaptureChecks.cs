@@ -82,14 +82,8 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
 
     private Finding Reworded(Finding finding)
     {
-        if (finding.Cure.Split(" or add a primary key, ") is [var statements, _])
-            return finding with
-            {
-                Cure = $"run {statements} or give --set-replica-identity, which does that, also for later tables; or "
-                    + "leave the tables out with --exclude",
-            };
         if (finding.Name == CascadeFinding && !IgnoresCascades)
-            return finding with { Severity = Severity.Error, Cure = Reader.CascadeRemedy };
+            return finding.With(Reader.CascadeRemedy) with { Severity = Severity.Error };
         return connectors.Plugins.SourceOf(capture).RemedyForLeftover(finding, capture) is { } remedy
             ? finding with { Cure = $"{Reader.RenameRemedy}. {remedy}" }
             : finding;

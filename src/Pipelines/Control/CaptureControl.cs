@@ -128,6 +128,8 @@ internal sealed class CaptureControl(IConnectors connectors)
         if (isRead)
         {
             await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null });
+            if (connectors.Properties(capture) is { } kept && ReaderLists.ReadersIn(kept).Any())
+                await new PipelineRemoval(connectors).NarrowAsync(await connectors.ConfigAsync(capture, default));
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);

@@ -65,7 +65,7 @@ internal sealed class CaptureSetup(
     }
 
     private bool HasSelection(IReadOnlyDictionary<string, string> capture) =>
-        SourceProperties.TablesIn(capture) is var (tables, excluded)
+        !ReaderLists.ReadersIn(capture).Any() && SourceProperties.TablesIn(capture) is var (tables, excluded)
         && PipelineDefinition.AreSame(tables, request.Tables is ["*"] ? [] : request.Tables)
         && PipelineDefinition.AreSame(excluded, request.Exclude)
         && PipelineDefinition.AreSame(SourceProperties.ColumnsIn(capture, TableSelection.MaskProperty), request.Mask)

@@ -9,8 +9,8 @@ namespace Millrace.Pipelines.Control;
 /// <summary>Changes of one connector, which can be checked before they are stored. Other properties stay.</summary>
 /// <param name="before">The stored properties, with their secrets and their references.</param>
 /// <param name="resolved">The same with the references' values.</param>
-internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictionary<string, string> before,
-    IReadOnlyDictionary<string, string> resolved)
+internal sealed class ConnectorDraft(
+    IConnectors connectors, Dictionary<string, string> before, IReadOnlyDictionary<string, string> resolved)
 {
     public Dictionary<string, string> Properties { get; set; } = new(before);
 
@@ -18,6 +18,9 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
     public Dictionary<string, string?> Changes => before.Keys.Union(Properties.Keys)
         .Where(key => before.GetValueOrDefault(key) != Properties.GetValueOrDefault(key))
         .ToDictionary(key => key, string? (key) => Properties.GetValueOrDefault(key));
+
+    /// <summary>The same with an empty value for a removed property.</summary>
+    public Dictionary<string, string> Changed => Changes.ToDictionary(it => it.Key, it => it.Value ?? "");
 
     public static async Task<ConnectorDraft> OfAsync(
         IConnectors connectors, string name, CancellationToken cancellation)
@@ -34,7 +37,7 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
         }
         var stored = shown.ToDictionary(it => it.Key, it => it.Value.Contains(Secrets.Hidden, StringComparison.Ordinal)
             ? resolved.GetValueOrDefault(it.Key, it.Value) : it.Value);
-        return new ConnectorDraft(connectors, name, stored, resolved);
+        return new ConnectorDraft(connectors, stored, resolved);
     }
 
     /// <summary>A reference that has the wanted value stays. Returns whether anything changes.</summary>
@@ -68,17 +71,6 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
         }
     }
 
-    /// <summary>Changes the named items of a list of columns, and keeps the expressions that a user has written.
-    /// </summary>
-    public bool SetColumns(string property, IReadOnlyList<string> names)
-    {
-        var items = ConnectorConfig.Split(before.GetValueOrDefault(property, ""))
-            .ToLookup(item => TableSelection.NameOf(item, TableSelection.ColumnParts));
-        var wanted = items[null].Concat(names.Select(it => TableSelection.Expression(it, TableSelection.ColumnParts)));
-        return !PipelineDefinition.AreSame(items.Select(it => it.Key).OfType<string>(), names)
-            && Set([new(property, ConnectorConfig.Join(property, wanted))]);
-    }
-
     /// <summary>Checks the caller's rights and the properties.</summary>
     public ConnectorConfig Resolve()
     {
@@ -86,9 +78,10 @@ internal sealed class ConnectorDraft(IConnectors connectors, string name, Dictio
         return connectors.Resolve(Properties).Config;
     }
 
-    public async Task StoreAsync()
+    /// <summary>The same for a capture, as one of its readers sees it.</summary>
+    public ConnectorConfig ResolveFor(string reader)
     {
-        if (Changes is { Count: > 0 } changes)
-            PipelineException.ThrowIf(await connectors.PatchAsync(name, changes, []));
+        PipelineException.ThrowIf(connectors.Authorize(Properties));
+        return connectors.Resolve(ReaderLists.PropertiesFor(Properties, reader)).Config;
     }
 }

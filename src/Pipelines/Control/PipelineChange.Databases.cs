@@ -1,10 +1,7 @@
 using Millrace.Connect;
-using Millrace.Connect.Cdc.Plugins;
-using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Control;
 
@@ -12,8 +9,6 @@ namespace Millrace.Pipelines.Control;
 internal sealed partial class PipelineChange
 {
     private const string LoginRemedy = "check the URL, and give the right password, or none to use the stored one";
-    private static readonly TimeSpan OldSourceTimeout = TimeSpan.FromSeconds(10);
-
     private DatabaseIdentities Identities => new(connectors, cancellation);
 
     /// <summary>Returns whether the capture gets another login.</summary>
@@ -58,7 +53,8 @@ internal sealed partial class PipelineChange
             throw new PipelineException(RefusalKind.Conflict,
                 $"{url} is another database than the source of pipeline {stored.Name}, {stored.Status.Source}",
                 "to replace the target's rows with this database's, run "
-                + $"'millrace pipeline alter {stored.Name} --source {url.WithoutSecrets} --overwrite-target'");
+                + Remedy.Command(RemedyCommand.Alter, stored.Name,
+                    new CommandOption("--source", url.WithoutSecrets), new CommandOption("--overwrite-target")));
         _hasOtherSource = true;
         if (_source.RetainsLog)
             _found.Add(new Finding("old_source",
@@ -90,7 +86,7 @@ internal sealed partial class PipelineChange
                 throw new PipelineException(RefusalKind.Conflict,
                     $"pipeline {stored.Name} has its position in {known.Address}, and none in {url}",
                     "give another --name for a second copy. To move the pipeline, run "
-                    + $"'millrace pipeline alter {stored.Name} --target {url.WithoutSecrets}'");
+                    + Remedy.Alter(stored.Name, "--target", url.WithoutSecrets));
             if (DatabaseIdentities.HaveOneLogin(_wanted.Source, url))
                 throw DatabaseIdentities.AreOne;
             if (hasMoved || $"{url}" == _wanted.Source.Address)
@@ -102,38 +98,6 @@ internal sealed partial class PipelineChange
             _changes.Add(ChangeOf("target", known, url, isSame: !_hasOtherTarget));
         }
         sink.Properties = new PasswordFile(url, request.TargetPasswordFile).Refer(connectors, sink.Properties, _found);
-    }
-
-    /// <summary>The notes may be the old target's checkpoint, which must not be taken for the new one's.</summary>
-    private Task MoveSinkAsync(ConnectorDraft sink) => WhileStoppedAsync(stored.Name, async () =>
-    {
-        var capture = await connectors.ConfigAsync(stored.Status.Capture, CancellationToken.None);
-        using var notes = new StateTopic(capture, connectors.BootstrapServers);
-        await notes.ForgetAsync(stored.Name, CancellationToken.None);
-        await sink.StoreAsync();
-    });
-
-    /// <summary>The old slot would retain its log for ever, and on the same server it has the new one's name.</summary>
-    private Task MoveCaptureAsync(ConnectorDraft capture) => WhileStoppedAsync(stored.Status.Capture, async () =>
-    {
-        var old = await connectors.ConfigAsync(stored.Status.Capture, CancellationToken.None);
-        await capture.StoreAsync();
-        using var timeout = new CancellationTokenSource(OldSourceTimeout);
-        var run = ((CapturePlugin)connectors.Plugins.Of(old.Given)).Kind.NewRun(old, new SourceProgress(), _ => { });
-        var removal = _source.RemoveAsync(old, isRehearsal: false, timeout.Token);
-        await Task.WhenAll(removal, run.ForgetAsync(timeout.Token))
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    });
-
-    private async Task WhileStoppedAsync(string connector, Func<Task> change)
-    {
-        var isPaused = connectors.States.Any(it => it.Name == connector && it.State is "PAUSED" or "STOPPED");
-        PipelineException.ThrowIf(await connectors.TargetAsync(connector, TargetState.Stopped));
-        var changing = change();
-        await changing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var refusal = await connectors.TargetAsync(connector, isPaused ? TargetState.Paused : TargetState.Started);
-        await changing;
-        PipelineException.ThrowIf(refusal);
     }
 
     /// <summary>A property that only the earlier URL has named returns to its default.</summary>

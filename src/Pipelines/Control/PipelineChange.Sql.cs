@@ -21,7 +21,7 @@ internal sealed partial class PipelineChange
         ChangeCapturePolicies(capture);
         var hasOtherLogin = await ChangeSourceAsync(capture);
         var hasOtherRules = await TakeRulesAsync(capture);
-        var config = capture.Resolve();
+        var config = capture.ResolveFor(stored.Name);
         var plan = new PipelinePlan(stored.Name, Exists: true);
         if (hasOtherSelection || hasOtherRules || hasOtherLogin || Surveyed is not null)
             plan = await PlanSqlTablesAsync(plan, config);
@@ -31,12 +31,10 @@ internal sealed partial class PipelineChange
             return plan;
 
         // The row filters come first, because they apply to the copies that the capture then orders.
-        OrderCopies(capture);
         await store((_wanted with { Source = stored.Definition.Source }).Encode());
-        await (_hasOtherSource ? MoveCaptureAsync(capture) : capture.StoreAsync());
+        await StoreAsync(capture, sink: null);
         await PipelineRepairs.RestartFailedCaptureAsync(connectors, stored.Status.Capture);
         await store(_wanted.Encode());
-        await NoteSourceAsync(stored.Siblings);
         return plan;
     }
 

@@ -1,8 +1,8 @@
-using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
@@ -25,7 +25,7 @@ internal sealed partial class PipelineChange(
     /// <summary>The followed tables that leave the selection, or get other columns or masks.</summary>
     private readonly List<string> _reselected = [];
     private PipelineDefinition _wanted = stored.Definition;
-    private bool _hasOtherSource, _hasOtherTarget, _addsTables;
+    private bool _hasOtherSource, _hasOtherTarget, _hasOtherTables, _addsTables;
 
     /// <summary>Whether the request is one for a pipeline, which turns out to exist. That is no consent to replace a
     /// database.</summary>
@@ -35,6 +35,14 @@ internal sealed partial class PipelineChange(
     public Func<string, CancellationToken, Task<string?>>? SqlReaderOf { get; init; }
 
     private TargetProperties Pair => stored.Pair;
+
+    /// <summary>The capture's record when the change began.</summary>
+    private CaptureRecord Before => stored.Record;
+
+    /// <summary>The reader's name in that record. A source in SQL has one of its own only beside other sources.
+    /// </summary>
+    private string Reader => stored is { IsOfSql: true, HasSqlSibling: false }
+        && !Before.Readers.ContainsKey(stored.Name) ? ReaderLists.Sql : stored.Name;
 
     public async Task<PipelinePlan> RunAsync(bool isDryRun)
     {
@@ -49,7 +57,7 @@ internal sealed partial class PipelineChange(
         var hasOtherRules = await ChangeRulesAsync(capture, sink);
         var plan = new PipelinePlan(stored.Name, Exists: true);
         if (hasOtherSelection || hasOtherRules || _hasOtherSource || _hasOtherTarget)
-            plan = await PlanTablesAsync(plan, capture.Resolve(), sink.Resolve());
+            plan = await PlanTablesAsync(plan, capture.ResolveFor(stored.Name), sink.Resolve());
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
                 .Where(finding => finding.Name != CaptureChecks.CascadeFinding));
@@ -79,10 +87,18 @@ internal sealed partial class PipelineChange(
     {
         request.Check();
         RequireKnownMigrations();
-        _found.AddRange(_wanted.IdleRemovalsOf(request));
+        _found.AddRange(_wanted.IdleRemovalsOf(request).Concat(IdleAcceptances()));
         _wanted = _wanted.With(request);
         _wanted.Check();
     }
+
+    /// <summary>A name may be accepted before its finding comes, but a misspelt one would never take effect.</summary>
+    private IEnumerable<Finding> IdleAcceptances() =>
+        from name in request.Accept.Except(stored.Definition.Accept)
+        where !stored.IsOfSql && !stored.Status.Findings.Any(it => it.IsWrong && it.IsNamedBy(name))
+        select new Finding("option_without_effect", $"the pipeline has no wrong result named {name} now",
+            "none is needed if you expect it later. Otherwise give the name that the status shows")
+        { Severity = Severity.Hint };
 
     private async Task CheckEventTriggerAsync(ConnectorDraft capture)
     {
@@ -100,35 +116,58 @@ internal sealed partial class PipelineChange(
     /// <summary>Only a stop shows a migration's id, so any other would skip nothing, or the wrong one.</summary>
     private void RequireKnownMigrations()
     {
-        var status = stored.Status;
-        var named = status.History.Select(it => it.Text).Concat(status.Tables.Select(table => table.Fix))
-            .Append(status.Problem).SelectMany(text => NamedMigration().Matches(text ?? "")).Select(id => id.Value);
+        var named = NamedValues(stored.Status.History.Select(it => it.Commands), "--skip-migration");
         var known = named.Concat(stored.Definition.SkipMigrations).Append("indexes");
         if (request.SkipMigrations.Except(known).FirstOrDefault() is { } unknown)
             throw new ConnectorException($"no migration with the id {unknown} has stopped pipeline {stored.Name}",
                 $"give the id that 'millrace pipeline status {stored.Name}' names");
     }
 
-    [GeneratedRegex(@"(?<=--skip-migration )[^\s']+|(?<=add )\S+(?= to migrations\.skip)")]
-    private static partial Regex NamedMigration();
+    /// <summary>The values that the present findings, and further commands, give to an option.</summary>
+    private IEnumerable<string> NamedValues(IEnumerable<IReadOnlyList<RemedyCommand>?> further, string option) =>
+        stored.Status.Findings.Select(it => it.Commands).Concat(further).SelectMany(commands => commands ?? [])
+            .SelectMany(command => command.Options).Where(it => it.Name == option).Select(it => it.Value)
+            .OfType<string>();
 
+    /// <summary>Returns whether this reader's tables or columns change. The capture gets what any reader wants.
+    /// </summary>
     private bool ChangeSelection(ConnectorDraft capture)
     {
         var property = TableSelection.PropertyOf(_source);
-        var list = SourceProperties.OfSelection(_source, _wanted)[property];
-        var isHandWritten = SourceProperties.TablesIn(stored.Capture) is null;
-        var hasOtherTables = !PipelineDefinition.AreSame(stored.Definition.Tables, _wanted.Tables)
-            || !PipelineDefinition.AreSame(stored.Definition.Exclude, _wanted.Exclude)
+        _ = SourceProperties.OfSelection(_source, _wanted);
+        var (old, isHandWritten) = (stored.Definition, SourceProperties.TablesIn(stored.Capture) is null);
+        _hasOtherTables = !PipelineDefinition.AreSame(old.Tables, _wanted.Tables)
+            || !PipelineDefinition.AreSame(old.Exclude, _wanted.Exclude)
             || (isHandWritten && !IsRepeated && request.Tables.Count > 0);
-        if (hasOtherTables && isHandWritten && request.Tables.Count == 0)
+        var changes = _hasOtherTables || !PipelineDefinition.AreSame(old.Mask, _wanted.Mask)
+            || !PipelineDefinition.AreSame(old.ExcludeColumns, _wanted.ExcludeColumns);
+        if (changes && isHandWritten)
+            RequireOwnCapture("tables or columns");
+        if (_hasOtherTables && isHandWritten && request.Tables.Count == 0)
             throw new PipelineException(RefusalKind.Conflict,
                 $"{property} of connector {stored.Status.Capture} was set by hand", "give --tables to replace it");
-        var changes = hasOtherTables && capture.Set([new(property, list)]);
-        changes |= capture.SetColumns(TableSelection.MaskProperty, _wanted.Mask);
-        changes |= capture.SetColumns(TableSelection.ColumnsProperty, _wanted.ExcludeColumns);
         if (changes)
-            RequireOwnCapture("tables or columns");
+            capture.Set(CapturePlanner.DifferenceOf(Before.Name, Before, WithLists(Before)));
         return changes;
+    }
+
+    /// <summary>A record in which this reader has its new lists, and all else is as it was.</summary>
+    private CaptureRecord WithLists(CaptureRecord record) => WithDefinition(record, stored.Definition with
+    {
+        Tables = _wanted.Tables,
+        Exclude = _wanted.Exclude,
+        Mask = _wanted.Mask,
+        ExcludeColumns = _wanted.ExcludeColumns,
+    });
+
+    private CaptureRecord WithDefinition(CaptureRecord record, PipelineDefinition definition)
+    {
+        var reader = new ReaderRecord(definition, stored.IsOfSql ? null : Pair.Target)
+        {
+            IsReleased = !stored.IsOfSql && ReleasedPipelines.IsReleased(stored.Sink) && !_hasOtherTarget,
+        };
+        var changed = record.With(Reader, reader);
+        return _hasOtherTables ? changed.Resetting(record.Name, [TableSelection.PropertyOf(_source)]) : changed;
     }
 
     private void ChangeCapturePolicies(ConnectorDraft capture)
@@ -254,7 +293,7 @@ internal sealed partial class PipelineChange(
     /// <summary>A stop's command names a column of the log, which the source may have renamed or dropped since.
     /// </summary>
     private bool MustExist(string column) =>
-        stored.Status.Problem?.Contains($" {NameList.Argument(column)}'", StringComparison.Ordinal) != true;
+        !NamedValues([], "--mask").Concat(NamedValues([], "--exclude-columns")).Contains(column);
 
     private async Task<SchemaPlan> PlanAddedAsync(
         ConnectorConfig capture, ConnectorConfig sink, List<SurveyedTable> added, List<SurveyedTable> all)
@@ -290,33 +329,39 @@ internal sealed partial class PipelineChange(
         return schema;
     }
 
-    /// <summary>If this is interrupted, the same request completes it.</summary>
-    private async Task StoreAsync(ConnectorDraft capture, ConnectorDraft sink)
+    /// <summary>Stores the record and all connectors at once.</summary>
+    /// <param name="sink">Null for SQL.</param>
+    private async Task StoreAsync(ConnectorDraft capture, ConnectorDraft? sink)
     {
-        var isReleased = ReleasedPipelines.IsReleased(stored.Sink) && !_hasOtherTarget;
-        sink.Set([new(ReleasedPipelines.Mark, isReleased ? "true" : "")]);
-        sink.Set(TargetProperties.OfDefinition(_wanted with { Source = stored.Definition.Source }));
-        OrderCopies(capture);
-        _ = sink.Resolve();
-        if (capture.Changes.Count > 0)
-            _ = capture.Resolve();
+        var after = WithDefinition(Before, _wanted).Setting(Before.Name, capture.Changed);
+        var facts = new CaptureFacts(Guid.NewGuid())
+        {
+            HasOtherSource = _hasOtherSource,
+            MovedReader = _hasOtherTarget ? stored.Name : null,
+        };
+        facts = facts with { Edits = facts.Edits.Add(Before.Name, capture.Changes) };
+        if (sink is not null)
+        {
+            after = after.Setting(stored.Name, sink.Changed)
+                .Resetting(stored.Name, TargetProperties.OfDefinition(_wanted).Keys);
+            facts = facts with { Edits = facts.Edits.Add(stored.Name, sink.Changes) };
+        }
 
-        // The sink comes first, because its policies apply to the copies that the capture then orders.
-        await (_hasOtherTarget ? MoveSinkAsync(sink) : sink.StoreAsync());
-        await (_hasOtherSource ? MoveCaptureAsync(capture) : capture.StoreAsync());
-        await NoteSourceAsync(stored.Siblings.Prepend(stored.Name));
+        if (RepairOf(capture) is { } repair)
+            after = after with { Repairs = after.Repairs.Add(repair) };
+        await new CaptureStore(connectors, Before.Name, _source).ChangeAsync(Before, after, facts);
     }
 
-    private void OrderCopies(ConnectorDraft capture)
+    /// <summary>The copies that neither the capture nor the reader orders by itself; null for none.</summary>
+    private RepairRequest? RepairOf(ConnectorDraft capture)
     {
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         if (_hasOtherSource)
-            capture.Properties[JournalProperties.Repairs.Name] =
-                PipelineRepairs.Encode(stored.Name, tables: null, overwritesTarget: true);
-        else if (ChangesTimes(capture))
-            capture.Properties[JournalProperties.Repairs.Name] =
-                PipelineRepairs.Encode(stored.Status.Capture, tables: null, overwritesTarget: false);
-        else
-            SkipBacklog(capture);
+            return new(nowMs, stored.Name, Tables: null) { OverwritesTarget = true };
+        // A request in the pipeline's name would also be consent to replace rows that it has not written.
+        if (ChangesTimes(capture))
+            return new(nowMs, stored.Status.Capture, Tables: null);
+        return MustSkipBacklog() ? new(nowMs, stored.Status.Capture, _reselected) : null;
     }
 
     private bool ChangesTimes(ConnectorDraft capture) =>
@@ -326,30 +371,6 @@ internal sealed partial class PipelineChange(
     /// The capture's own order comes after the target's backlog, which may have a refused row or clear values. A
     /// request comes before it. A failed capture gets none, because it would take that as consent to a gap.
     /// </summary>
-    private void SkipBacklog(ConnectorDraft capture)
-    {
-        var hasCaptureFailed = connectors.States.Any(it => it.Name == stored.Status.Capture && it.State == "FAILED");
-        if (_reselected.Count == 0 || stored.Status.State == PipelineStatus.Following || hasCaptureFailed)
-            return;
-
-        // A request in the pipeline's name would also be consent to replace rows that it has not written.
-        capture.Properties[JournalProperties.Repairs.Name] =
-            PipelineRepairs.Encode(stored.Status.Capture, _reselected, overwritesTarget: false);
-    }
-
-    /// <summary>Once the capture has its new URL, each of its pipelines shows it.</summary>
-    private async Task NoteSourceAsync(IEnumerable<string> pipelines)
-    {
-        if (_wanted.Source == stored.Definition.Source)
-            return;
-        foreach (var name in pipelines.ToList())
-        {
-            var sink = await ConnectorDraft.OfAsync(connectors, name, CancellationToken.None);
-            var definition = name == stored.Name ? _wanted : new StoredPipeline(connectors, name).Definition;
-            if (name != stored.Name && ReleasedPipelines.IsReleased(sink.Properties))
-                sink.Set([new(ReleasedPipelines.Mark, "true")]);
-            sink.Set(TargetProperties.OfDefinition(definition with { Source = _wanted.Source }));
-            await sink.StoreAsync();
-        }
-    }
+    private bool MustSkipBacklog() => _reselected.Count > 0 && stored.Status.State != PipelineStatus.Following
+        && !connectors.States.Any(it => it.Name == stored.Status.Capture && it.State == "FAILED");
 }

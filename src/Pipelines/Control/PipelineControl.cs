@@ -37,7 +37,7 @@ public sealed class PipelineControl(IConnectors connectors)
             throw new ConnectorException("a password has no effect without its URL", "give --source or --target too");
         if (request is { Source: null, OverwriteTarget: true })
             throw new ConnectorException("--overwrite-target has no effect without --source",
-                $"run 'millrace pipeline resync {name} --overwrite-target'");
+                "run " + Remedy.OverwriteTarget(name));
         if (connectors.Properties(name) is null
             && connectors.Properties(SourceProperties.NameOf(name))?.ContainsKey(CaptureProperties.UsedBySql) == true)
             throw new PipelineException(RefusalKind.NotFound, $"{name} is no pipeline, but a source in SQL",
@@ -120,8 +120,7 @@ public sealed class PipelineControl(IConnectors connectors)
     /// connector, its topics and what the source keeps for it. The target keeps its tables.
     /// </summary>
     /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
-    /// <returns>A warning for each thing that stays in a database.</returns>
-    public async Task<IReadOnlyList<string>> DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
+    public async Task<RemovalOutcome> DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
     {
         var stored = new StoredPipeline(connectors, name);
         var capture = stored.Status.Capture;
@@ -129,7 +128,7 @@ public sealed class PipelineControl(IConnectors connectors)
         if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
             await removal.DeleteReaderAsync(name, capture);
-            return removal.Warnings;
+            return removal.Outcome;
         }
         if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
             throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
@@ -138,7 +137,7 @@ public sealed class PipelineControl(IConnectors connectors)
             throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
                 "drop it first, or give --keep-capture");
         await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name);
-        return removal.Warnings;
+        return removal.Outcome;
     }
 
     /// <summary>Copies the tables of a source in SQL again.</summary>

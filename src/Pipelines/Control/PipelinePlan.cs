@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Millrace.Connect;
 
 namespace Millrace.Pipelines.Control;
@@ -37,13 +38,22 @@ public sealed record PipelinePlan(string Name, bool Exists)
     internal void RequireNoError()
     {
         if (Findings.Where(it => it.IsError).ToList() is [_, ..] errors)
-            throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Fix)));
+            throw new ConnectorException(errors.ConvertAll(it => new Finding(it.Name, it.Problem, it.Remedy)));
     }
 }
 
 /// <summary>A <see cref="Finding"/> as the API shows it. After an error nothing is changed.</summary>
 public sealed record PipelineFinding(string Name, bool IsError, string Problem, string Fix)
 {
+    /// <summary>The commands in its fix.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<RemedyCommand>? Commands { get; init; }
+
+    internal Remedy Remedy => new(Fix, Commands ?? []);
+
     internal static PipelineFinding Of(Finding finding) =>
-        new(finding.Name, finding.Severity != Severity.Hint, finding.Problem, finding.Cure);
+        new(finding.Name, finding.Severity != Severity.Hint, finding.Problem, finding.Cure)
+        {
+            Commands = finding.Commands,
+        };
 }

@@ -2,6 +2,8 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Captures;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Sinks;
@@ -14,15 +16,15 @@ namespace Millrace.Pipelines.Control;
 /// </summary>
 internal sealed class PipelineRemoval(IConnectors connectors)
 {
-    private const string WithoutCutover = "the target has had no cutover, so it lacks";
-
     private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>How many of the warnings are about no work of the deletion.</summary>
+    private int _advice;
 
     /// <summary>What stays in the databases.</summary>
     public List<string> Warnings { get; } = [];
 
-    /// <summary>Whether a warning says that the deletion has left some of its work undone.</summary>
-    public static bool IsLeftover(string warning) => !warning.StartsWith(WithoutCutover, StringComparison.Ordinal);
+    public RemovalOutcome Outcome => new(Warnings, LeavesWork: Warnings.Count > _advice);
 
     /// <summary>Deletes a pipeline whose capture stays.</summary>
     public async Task DeleteReaderAsync(string pipeline, string capture)
@@ -33,6 +35,21 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             return;
         using var notes = new StateTopic(config, connectors.BootstrapServers);
         await notes.ForgetAsync(pipeline, CancellationToken.None);
+        await NarrowAsync(config);
+    }
+
+    /// <summary>A capture whose readers have their own lists drops what only a deleted one has wanted.</summary>
+    /// <param name="gone">A reader in SQL that the record may still have.</param>
+    public async Task NarrowAsync(ConnectorConfig capture, string? gone = null)
+    {
+        if (!ReaderLists.ReadersIn(capture.Given).Any())
+            return;
+        var scheme = connectors.Plugins.SourceOf(capture);
+        string[] lists =
+            [TableSelection.PropertyOf(scheme), .. DerivedProperties.ColumnLists, JournalProperties.Readers.Name];
+        await new CaptureStore(connectors, capture.Name, scheme).ChangeAsync(
+            record => (gone is null ? record : record.With(gone, reader: null)).Resetting(capture.Name, lists),
+            new CaptureFacts(Guid.NewGuid()));
     }
 
     /// <summary>
@@ -123,7 +140,9 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         {
             var release = await target.ReleaseAsync(sink, cancellation);
             Warnings.AddRange(release.Refusals);
-            var problem = release.StaysPassive ? "the target stays passive, so it lacks" : WithoutCutover;
+            var problem = release.StaysPassive ? "the target stays passive, so it lacks"
+                : "the target has had no cutover, so it lacks";
+            _advice += release is { StaysPassive: false, Withheld: not null } ? 1 : 0;
             if (release.Withheld is { } withheld)
                 Warnings.Add($"{problem}: {withheld}. Before an application writes to it, "
                     + "add those, or repeat replicate with --adopt and run a cutover");
@@ -140,3 +159,7 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             await plugin.AlterOffsetsAsync(sink, connectors.BootstrapServers, offsets: null, cancellation);
     }
 }
+
+/// <param name="Warnings">One for each thing that stays in a database.</param>
+/// <param name="LeavesWork">Whether a warning says that the deletion has left some of its work undone.</param>
+public sealed record RemovalOutcome(IReadOnlyList<string> Warnings, bool LeavesWork);

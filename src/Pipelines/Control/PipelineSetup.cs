@@ -6,6 +6,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -119,15 +120,23 @@ internal sealed partial class PipelineSetup(
         if (isDryRun || plan.Findings.Any(finding => finding.IsError))
             return plan;
 
-        // Each step can be repeated, and the sink, which makes the pipeline exist, comes last.
-        if (shared is null)
-            PipelineException.ThrowIf(
-                await connectors.PutAsync(capture.Name, source.With(StartAt(checkpoint)), TargetState.Started));
-        else
+        if (shared is not null)
             await ReleasedPipelines.AddJournalAsync(connectors, shared.Name, CancellationToken.None);
-        var state = IsWayBack ? TargetState.Paused : TargetState.Started;
-        PipelineException.ThrowIf(await connectors.PutAsync(name, sink, state));
+        await StoreAsync(capture.Name, shared is null ? source.With(StartAt(checkpoint)) : null, name, sink);
         return plan;
+    }
+
+    /// <summary>Stores the record and the new connectors at once.</summary>
+    /// <param name="source">Null if the capture exists.</param>
+    private Task StoreAsync(
+        string capture, Dictionary<string, string>? source, string name, Dictionary<string, string> sink)
+    {
+        var facts = new CaptureFacts(Guid.NewGuid())
+            .Creating(name, sink, IsWayBack ? TargetState.Paused : TargetState.Started);
+        if (source is not null)
+            facts = facts.Creating(capture, source, TargetState.Started);
+        var reader = new ReaderRecord(PipelineDefinition.Parse(sink[PipelineDefinition.Property]), Pair.Target);
+        return new CaptureStore(connectors, capture, Pair.Source).ChangeAsync(record => record.With(name, reader), facts);
     }
 
     /// <summary>Has a new journal begin where a target stands whose pipeline was lost with its server's data.</summary>

@@ -1,5 +1,7 @@
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
@@ -11,6 +13,7 @@ namespace Millrace.Pipelines.Control;
 internal sealed class StoredPipeline
 {
     private readonly IConnectors _connectors;
+    private readonly CaptureRows? _rows;
 
     /// <exception cref="PipelineException">There is no such pipeline.</exception>
     public StoredPipeline(IConnectors connectors, string name)
@@ -21,9 +24,10 @@ internal sealed class StoredPipeline
     public StoredPipeline(IConnectors connectors, PipelineStatus status)
     {
         _connectors = connectors;
+        _rows = connectors.RowsOf(status.Capture);
         Status = status;
         Sink = connectors.Properties(status.Name) ?? new Dictionary<string, string>();
-        Capture = connectors.Properties(Status.Capture) ?? new Dictionary<string, string>();
+        Capture = CaptureOf(status.Name);
     }
 
     /// <param name="tables">The full names of its tables.</param>
@@ -31,15 +35,18 @@ internal sealed class StoredPipeline
     public StoredPipeline(IConnectors connectors, SqlSource source, IEnumerable<string> tables, string? problem)
     {
         _connectors = connectors;
+        _rows = connectors.RowsOf(source.Capture);
         IsOfSql = true;
         Sink = source.AsSink();
-        Capture = connectors.Properties(source.Capture) ?? new Dictionary<string, string>();
+        Capture = CaptureOf(source.Reader);
         var state = problem is null ? PipelineStatus.Following : PipelineStatus.Failed;
         var address = PipelineDefinition.Of(Sink, Capture).Source.Address;
         Status = new PipelineStatus(source.Reader, state, address, Target: "", source.Capture)
         {
             Tables = [.. tables.Select(name => new PipelineTable(name, Topic: null))],
             Problem = problem,
+            Findings = [.. connectors.States.Where(it => it.Name == source.Capture)
+                .SelectMany(it => it.Findings.Prepend(it.Failure)).OfType<Finding>()],
         };
     }
 
@@ -55,10 +62,14 @@ internal sealed class StoredPipeline
     /// <summary>The sink's properties, with their secrets masked; none if it has just been deleted.</summary>
     public IReadOnlyDictionary<string, string> Sink { get; }
 
-    /// <summary>The same of the capture; none if it has been deleted.</summary>
+    /// <summary>The same of the capture, with this reader's own tables and masks; none if it has been deleted.</summary>
     public IReadOnlyDictionary<string, string> Capture { get; }
 
     public PipelineDefinition Definition => field ??= PipelineDefinition.Of(Sink, Capture);
+
+    /// <summary>The record of its capture.</summary>
+    public CaptureRecord Record => field ??= CaptureStore.RecordOf(
+        _connectors.Plugins, Status.Capture, _connectors.Plugins.SourceOf(Status.Source), _rows);
 
     public TargetProperties Pair =>
         new(_connectors.Plugins.SourceOf(Status.Source), _connectors.Plugins.TargetOf(Status.Target));
@@ -71,4 +82,7 @@ internal sealed class StoredPipeline
     public string? OtherReader =>
         (IsOfSql ? HasSqlSibling : Capture.ContainsKey(CaptureProperties.UsedBySql.Name)) ? "a source in SQL"
         : Siblings.Select(name => $"pipeline {name}").FirstOrDefault();
+
+    private IReadOnlyDictionary<string, string> CaptureOf(string reader) =>
+        _rows is null ? new Dictionary<string, string>() : ReaderLists.PropertiesFor(_rows.Capture, reader);
 }

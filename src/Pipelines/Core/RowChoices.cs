@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Connect;
 using Millrace.Pipelines.Casts;
 
 namespace Millrace.Pipelines.Core;
@@ -20,14 +21,18 @@ internal sealed partial record RowChoices(
     public static RowChoices? Of(TargetState state) =>
         state.Lists is { } lists ? new(lists, state.Rules, state.Casts ?? []) : null;
 
-    public string Digest() =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(OptionsAfter(Defaults))), 0, 16);
+    /// <summary>Reports store it, so its text must not change.</summary>
+    public string Digest()
+    {
+        var text = string.Join(' ', OptionsAfter(Defaults).Select(it => $"{it.Name} {Quoted(it.Value ?? "")}"));
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 16);
+    }
 
     /// <summary>The options with which 'pipeline alter' turns earlier choices into these; empty if they are equal.
     /// </summary>
-    public string OptionsAfter(RowChoices earlier)
+    public List<CommandOption> OptionsAfter(RowChoices earlier)
     {
-        var options = new List<string>();
+        var options = new List<CommandOption>();
         if (!Lists.Tables.ToHashSet().SetEquals(earlier.Lists.Tables))
             AddList("--tables", Lists.Tables.DefaultIfEmpty("*"));
         AddList("--exclude", Lists.Excluded.Except(earlier.Lists.Excluded));
@@ -43,9 +48,9 @@ internal sealed partial record RowChoices(
 
         foreach (var rule in Casts.SequenceEqual(earlier.Casts) ? [] : Casts.Prepend(CastRules.None))
             Add("--cast", rule);
-        return string.Join(' ', options);
+        return options;
 
-        void Add(string option, string value) => options.Add($"{option} {Quoted(value)}");
+        void Add(string option, string value) => options.Add(new(option, value));
 
         void AddList(string option, IEnumerable<string> names)
         {

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Millrace.Connect;
 using Millrace.Connect.Journal;
 
 namespace Millrace.Pipelines.Core;
@@ -42,6 +43,12 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>What the user must do for a table that is set aside; null if a copy is enough.</summary>
     public string? Remedy { get; init; }
 
+    /// <summary>The commands in <see cref="Remedy"/>; null if release 0.5.0 has stored it.</summary>
+    public IReadOnlyList<RemedyCommand>? Commands { get; init; }
+
+    [JsonIgnore]
+    public Remedy? Fix => Remedy is null ? null : new(Remedy, Commands ?? []);
+
     /// <summary>Why it is not followed.</summary>
     public string? Reason { get; init; }
 
@@ -71,4 +78,6 @@ internal sealed record TableProgress(TablePhase Phase)
 
     [JsonIgnore]
     public bool TakesChanges => Phase is TablePhase.Following or TablePhase.Stale;
+
+    public TableProgress With(Remedy? fix) => this with { Remedy = fix?.Text, Commands = fix?.Commands };
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
@@ -159,12 +159,11 @@ internal sealed record TargetState
         bool MayReplace(TableProgress table) => overwrites || (isOwn && tables is not null && table.Remedy is null);
     }
 
-    public TargetState SetAside(IEnumerable<string> tables, string problem, string? remedy) =>
-        Change(tables, table => table with
+    public TargetState SetAside(IEnumerable<string> tables, string problem, Remedy? remedy) =>
+        Change(tables, table => table.With(remedy) with
         {
             Phase = TablePhase.SetAside,
             Reason = problem,
-            Remedy = remedy,
             KeepsUsersRows = false,
         });
 
@@ -223,19 +222,21 @@ internal sealed record TargetState
 
         // A copy that has followed the rename already may have been refused under the new name.
         if (Tables.GetValueOrDefault(names.FullName) is { Phase: TablePhase.SetAside } refused)
-            moved = moved with { Phase = refused.Phase, Reason = refused.Reason, Remedy = refused.Remedy };
+            moved = moved.With(refused.Fix) with { Phase = refused.Phase, Reason = refused.Reason };
         var isOwnName = Tables.GetValueOrDefault(names.FullName) is { IsOwned: true, HasNewName: false };
         moved = moved with { Names = names, HasNewName = !isOwnName, KeepsUsersRows = false };
         var renamed = this with { Tables = Tables.Remove(old).SetItem(names.FullName, moved) };
         return renamed.RenameInRemedies(old, names.FullName);
     }
 
-    /// <summary>A remedy ends with a command, which takes only a table's present name.</summary>
-    private TargetState RenameInRemedies(string old, string name) => Change(
-        Tables.Where(it => it.Value.Remedy is not null).Select(it => it.Key),
-        table => table with
-        {
-            Remedy = table.Remedy?.Replace($"--tables {NameList.Argument(old)}'",
-                $"--tables {NameList.Argument(name)}'", StringComparison.Ordinal),
-        });
+    /// <summary>A command takes only a table's present name.</summary>
+    private TargetState RenameInRemedies(string old, string name)
+    {
+        var former = new CommandOption("--tables", CommandOption.PatternOf(old));
+        var present = former with { Value = CommandOption.PatternOf(name) };
+        return Change(
+            Tables.Where(it => it.Value.Remedy is not null).Select(it => it.Key),
+            table => table.With(table.Fix?.Map(command =>
+                command with { Options = [.. command.Options.Select(it => it == former ? present : it)] })));
+    }
 }

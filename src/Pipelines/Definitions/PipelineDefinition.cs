@@ -55,15 +55,31 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             Exclude = tables?.Excluded ?? stored.Exclude,
             Mask = [.. SourceProperties.ColumnsIn(capture, TableSelection.MaskProperty).OfType<string>()],
             ExcludeColumns = [.. SourceProperties.ColumnsIn(capture, TableSelection.ColumnsProperty).OfType<string>()],
+            Accept = sink.ContainsKey(PipelineSettings.CaptureProperty)
+                ? [.. ConnectorConfig.Split(sink.GetValueOrDefault(Finding.AcceptedProperty, ""))]
+                : stored.Accept,
             SkipMigrations = [.. ConnectorConfig.Split(sink.GetValueOrDefault(TargetProperties.Skip, ""))],
         };
+    }
+
+    public static PipelineDefinition Parse(string json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<PipelineDefinition>(json, Json) ?? throw new JsonException("It is null.");
+        }
+        catch (JsonException wrong)
+        {
+            throw new ConnectorException($"{Property} of a pipeline's sink cannot be read: {wrong.Message}",
+                "remove the property, so that the definition is derived from the connectors", wrong);
+        }
     }
 
     public static bool AreSame(IEnumerable<string?> names, IEnumerable<string?> others) =>
         names.ToHashSet(Names).SetEquals(others);
 
     /// <summary>The definition with a request's options.</summary>
-    public PipelineDefinition With(PipelineRequest request) => this with
+    public PipelineDefinition With(PipelineRequest request) => WithPoliciesOf(request) with
     {
         Tables = request.Tables switch { [] => Tables, ["*"] => [], var given => given },
         Exclude = Edited(Exclude.Except(request.Tables.Except(Tables, Names), Names),
@@ -73,23 +89,8 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             Edited(ExcludeColumns, request.ExcludeColumns, request.IncludeColumns, TableSelection.ColumnParts),
         Cast = CastRules.Merge(Cast, request.Cast),
         SkipMigrations = [.. SkipMigrations.Union(request.SkipMigrations)],
-        IgnoreCascades = request.IgnoreCascades ?? IgnoreCascades,
-        AllowDrops = request.AllowDrops ?? AllowDrops,
+        Accept = [.. Accept.Except(request.Unaccept).Union(request.Accept)],
         KeepDropped = request.KeepDropped ?? (request.AllowDrops == true ? null : KeepDropped),
-        AllowSourceCode = request.AllowSourceCode ?? AllowSourceCode,
-        EventTrigger = request.EventTrigger ?? EventTrigger,
-        Adopt = request.Adopt ?? Adopt,
-        LowerCaseNames = request.LowerCaseNames ?? LowerCaseNames,
-        NoTopics = request.NoTopics ?? NoTopics,
-        SetReplicaIdentity = request.SetReplicaIdentity ?? SetReplicaIdentity,
-        Jobs = request.Jobs ?? Jobs,
-        ApplySessions = request.ApplySessions ?? ApplySessions,
-        MaxCopyRate = request.MaxCopyRate ?? MaxCopyRate,
-        OnGap = request.OnGap ?? OnGap,
-        OnError = request.OnError ?? OnError,
-        TimeDigits = request.TimeDigits ?? TimeDigits,
-        MaxSourceWalBytes = request.MaxSourceWalBytes ?? MaxSourceWalBytes,
-        VerifyEveryMs = request.VerifyEveryMs ?? VerifyEveryMs,
     };
 
     /// <summary>Warns of the names that a request takes out of lists that lack them. They are no error, because a
@@ -101,6 +102,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             .. Idle("--exclude", Exclude, request.Include, TableSelection.TableParts),
             .. Idle("--mask", Mask, request.Unmask, TableSelection.ColumnParts),
             .. Idle("--exclude-columns", ExcludeColumns, request.IncludeColumns, TableSelection.ColumnParts),
+            .. Idle("--accept", Accept, request.Unaccept, parts: 0),
             .. CastRules.IdleRemovals(Cast, request.Cast),
         ];
 
@@ -130,12 +132,7 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
             value is JsonArray names ? string.Join(", ", names.GetValues<string>().Order(Names)) : $"{value}";
     }
 
-    /// <summary>JSON in which nothing looks like a reference to a secret, or like a secret that is masked.</summary>
-    public string Encode() => JsonSerializer.Serialize(this, Json)
-        .Replace("$", @"\u0024", StringComparison.Ordinal)
-        .Replace("=", @"\u003D", StringComparison.Ordinal)
-        .Replace("://", @":\/\/", StringComparison.Ordinal)
-        .Replace("_key\"", "\\u005Fkey\"", StringComparison.Ordinal);
+    public string Encode() => PropertyLists.JsonOf(this, Json);
 
     private static List<string> Edited(
         IEnumerable<string> names, IReadOnlyList<string> added, IReadOnlyList<string> removed, int parts) =>
@@ -145,16 +142,6 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     private static string[] SpellingsOf(string name, int parts) =>
         name.Split('.').Length == parts ? [name, name.Split('.', 2)[1]] : [name];
 
-    private static PipelineDefinition Parse(string json)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize<PipelineDefinition>(json, Json) ?? throw new JsonException("It is null.");
-        }
-        catch (JsonException wrong)
-        {
-            throw new ConnectorException($"{Property} of a pipeline's sink cannot be read: {wrong.Message}",
-                "remove the property, so that the definition is derived from the connectors", wrong);
-        }
-    }
+    private PipelineDefinition WithPoliciesOf(PipelineRequest request) => PipelineOption.Policies.Aggregate(
+        this, (sofar, policy) => policy.ValueIn(request) is { } given ? policy.With(sofar, given) : sofar);
 }

@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Targets;
 
@@ -11,80 +12,125 @@ public abstract record PipelineOptions
 {
     public const string Stop = "stop", Resync = "resync", SetAside = "set-aside";
 
-    /// <summary>At a lower rate a source would close the connections and cursors that wait.</summary>
-    private const int MinCopyRate = 100;
+    public const string TableList = "TABLE,...", ColumnList = "TABLE.COLUMN,...", FindingList = "FINDING,...";
 
     private const int MaxListItems = 5000;
     private const int MaxItemLength = 500;
     private const string Wildcard = "write * for any text, so that one name stands for several";
 
     /// <summary>Empty for all tables.</summary>
+    [Option(1, "Copy only these tables, each as TABLE or SCHEMA.TABLE, with * for any text.",
+        Value = TableList, InSql = true)]
     public IReadOnlyList<string> Tables { get; init; } = [];
 
+    [Option(2, "Leave these tables out.", Value = TableList, InSql = true)]
     public IReadOnlyList<string> Exclude { get; init; } = [];
 
-    /// <summary>Columns, as TABLE.COLUMN or SCHEMA.TABLE.COLUMN.</summary>
+    [Option(4, "Write *** in place of these text columns, each as TABLE.COLUMN.", Value = ColumnList, InSql = true)]
     public IReadOnlyList<string> Mask { get; init; } = [];
 
-    /// <inheritdoc cref="Mask"/>
+    [Option(3, "Leave these columns out, each as TABLE.COLUMN.", Value = ColumnList, InSql = true)]
     public IReadOnlyList<string> ExcludeColumns { get; init; } = [];
 
-    /// <summary>Rules for types and values between products, such as "type tinyint(1) to boolean".</summary>
+    [Option(15, "Between products: \"type NAME\" or \"column TABLE.COLUMN\", with \"to TYPE\" or \"using FUNCTION\". "
+        + "\"defaults\" converts zero dates, tinyint(1) and NUL for PostgreSQL, and \"none\" removes all rules.",
+        Value = "RULE", Kind = OptionKind.Texts, Label = "Add a cast rule", Example = "type tinyint(1) to boolean")]
     public IReadOnlyList<string> Cast { get; init; } = [];
 
-    /// <summary>The ids of the migrations that the user has made in the target.</summary>
+    [Option(27, "Continue past a migration that has stopped the pipeline, after you have made it in the target.",
+        Name = "--skip-migration", Value = "ID,...", InFile = false)]
     public IReadOnlyList<string> SkipMigrations { get; init; } = [];
 
-    /// <summary>Accepts a source whose foreign keys change rows that its log does not have.</summary>
+    /// <summary>The names of findings; see <see cref="Finding.Id"/>.</summary>
+    [Option(26, "Count these wrong results as healthy, each by the name that the status gives.",
+        Value = FindingList, InSql = true)]
+    public IReadOnlyList<string> Accept { get; init; } = [];
+
+    [Option(8, "Accept a MySQL source with cascading foreign keys, although the copy cannot follow them.",
+        Label = "The foreign keys' actions never run in the source", InSql = true)]
     public bool? IgnoreCascades { get; init; }
 
-    /// <summary>Lets migrations drop tables, columns and partitions in the target.</summary>
+    [Option(17, "Let the source's migrations drop tables, columns and partitions in the target.",
+        Label = "Follow migrations that drop data")]
     public bool? AllowDrops { get; init; }
 
-    /// <summary>Continues past drops, and keeps their data. A later <see cref="AllowDrops"/> ends it.</summary>
+    /// <summary>A later <see cref="AllowDrops"/> ends it.</summary>
+    [Option(18, "Continue past dropped tables, columns and partitions, and keep them in a target that is not "
+        + "relational.", Label = "Keep what the source drops", SinkProperty = PipelineSettings.KeepProperty)]
     public bool? KeepDropped { get; init; }
 
-    /// <summary>Lets the source's functions run in the target with the rights of its login.</summary>
+    [Option(19, "Let the source's functions run in the target, also as its superuser.",
+        Label = "Let the source's functions run as the target's user")]
     public bool? AllowSourceCode { get; init; }
 
-    /// <summary>Has a trigger in the source mark the transactions that have DDL.</summary>
+    [Option(9, "Create an event trigger in a PostgreSQL source, so that migrations arrive within their transactions.",
+        Label = "Mark migrations with a trigger in the source", InSql = true,
+        CaptureProperty = MigrationProperties.EventTrigger)]
     public bool? EventTrigger { get; init; }
 
-    /// <summary>Accepts tables that have rows in the target, and replaces the rows that differ.</summary>
+    [Option(16, "Accept tables that have rows in the target, and replace or delete the rows that differ.",
+        Label = "Replace rows that the target has already", SinkProperty = PipelineSettings.AdoptProperty)]
     public bool? Adopt { get; init; }
 
-    /// <summary>Gives tables, columns, keys and indexes lower-case names in the target.</summary>
+    [Option(20, "Give tables, columns, keys and indexes lower-case names in another product.",
+        Label = "Write identifiers in lower case", SinkProperty = TargetProperties.LowerCaseNames)]
     public bool? LowerCaseNames { get; init; }
 
-    /// <summary>Leaves out the tables' topics.</summary>
+    [Option(21, "Write no topics of change events for the tables.", Label = "Write no topics")]
     public bool? NoTopics { get; init; }
 
-    /// <summary>Lets the capture give a replica identity to the source's tables that lack one.</summary>
+    [Option(10, "Give a replica identity to the tables of a PostgreSQL source that lack one, also to later tables.",
+        Label = "Give the source's keyless tables a replica identity", InSql = true,
+        CaptureProperty = SourceProperties.SetsIdentities)]
     public bool? SetReplicaIdentity { get; init; }
 
-    /// <summary>How many tables or ranges are copied at once.</summary>
+    [Option(13, "How many tables or ranges are copied at once; 4 by default.", Value = "N", Label = "Parallel copies",
+        Default = PipelineSettings.DefaultJobs, Min = 1, Max = PipelineSettings.MaxJobs, InSql = true,
+        SinkProperty = PipelineSettings.JobsProperty)]
     public int? Jobs { get; init; }
 
-    /// <summary>How many sessions of the target write a backlog at once.</summary>
+    [Option(24, "How many sessions of a PostgreSQL target write a backlog at once; 1 by default.", Value = "N",
+        Label = "Sessions for a backlog", Default = 1, Min = 1, Max = PipelineSettings.MaxApplySessions,
+        SinkProperty = PipelineSettings.ApplySessionsProperty)]
     public int? ApplySessions { get; init; }
 
-    /// <summary>The rows that a copy may read each second; 0 for no limit.</summary>
+    /// <summary>At a lower rate a source would close the connections and cursors that wait.</summary>
+    [Option(14, "How many rows a copy may read from the source each second; 0, the default, for no limit.",
+        Value = "ROWS", Label = "Copied rows per second", Example = "no limit", InSql = true, Min = 100,
+        Possible = "at least 100 rows per second, or 0 for no limit", CaptureProperty = "journal.copy.rows.per.second")]
     public long? MaxCopyRate { get; init; }
 
-    /// <summary><see cref="Stop"/> or <see cref="Resync"/>.</summary>
+    [Option(11, "When the source's log lacks changes: stop, which is the default, or copy the tables again.",
+        Choices = $"{Stop}|{Resync}", Label = "Copy again when the source has lost its log", InSql = true,
+        CaptureProperty = "gap.policy")]
     public string? OnGap { get; init; }
 
-    /// <summary><see cref="Stop"/> or <see cref="SetAside"/>.</summary>
+    [Option(12, "When the copy refuses a row: stop, which is the default, or continue without that table.",
+        Choices = $"{Stop}|{SetAside}", Label = "Continue without a table that the target refuses", InSql = true,
+        SinkProperty = PipelineSettings.OnErrorProperty)]
     public string? OnError { get; init; }
 
-    /// <summary>The digits of a second that times keep: 6 or 7.</summary>
+    [Option(22, "From SQL Server: 6 cuts the seventh digit off the seconds of times, and 7 keeps it.", Value = "N",
+        Label = "Digits of a second", Example = "6 or 7", HasDefault = false, Default = 7, Min = 6, Max = 7,
+        Possible = "6 or 7")]
     public int? TimeDigits { get; init; }
 
-    /// <summary>0 for no limit.</summary>
+    [Option(7, "Give up PostgreSQL's slot when it retains this much WAL; 0 for no limit.", Name = "--max-source-wal",
+        Value = "SIZE", Kind = OptionKind.Size, Label = "WAL limit in MiB", Example = "no limit", InSql = true,
+        Possible = "a size, or 0 for no limit", CaptureProperty = "journal.source.wal.max.bytes")]
     public long? MaxSourceWalBytes { get; init; }
 
-    /// <summary>0 for never.</summary>
+    [Option(23, "Also compare the whole target with the source this often; 0s for never.", Name = "--verify-every",
+        Value = "DURATION", Kind = OptionKind.Duration, Label = "Hours between comparisons", Example = "never",
+        Max = 366 * TimeSpan.MillisecondsPerDay, Possible = "up to a year, or 0s for never",
+        SinkProperty = PipelineSettings.VerifyEveryProperty)]
     public long? VerifyEveryMs { get; init; }
+
+    [Option(25, "The steady comparison of rows reports differences, also repairs them, or is off. It reports by "
+        + "default, and is off for targets that charge for queries.", Choices = "report|repair|off",
+        HasDefault = false, Label = "Steady comparison", Example = "report, repair or off",
+        SinkProperty = PipelineSettings.CompareProperty)]
+    public string? Compare { get; init; }
 
     /// <summary>A record would print the passwords of a request.</summary>
     public sealed override string ToString() => GetType().Name;
@@ -92,7 +138,6 @@ public abstract record PipelineOptions
     /// <exception cref="ConnectorException">A value is not possible, or a list is too long.</exception>
     public virtual void Check()
     {
-        const long MaxIntervalMs = 366 * TimeSpan.MillisecondsPerDay;
         CheckList("tables", Tables);
         CheckList("excluded tables", Exclude);
         CheckList("masks", Mask);
@@ -100,22 +145,9 @@ public abstract record PipelineOptions
         CheckList("cast rules", Cast);
         _ = new CastRules(Cast);
         CheckList("migrations to skip", SkipMigrations, "give only the id that the pipeline's status names");
-        Require(Jobs is null or (>= 1 and <= PipelineSettings.MaxJobs), "--jobs", $"1 to {PipelineSettings.MaxJobs}");
-        Require(ApplySessions is null or (>= 1 and <= PipelineSettings.MaxApplySessions), "--apply-sessions",
-            $"1 to {PipelineSettings.MaxApplySessions}");
-        Require(MaxCopyRate is null or 0 or >= MinCopyRate, "--max-copy-rate",
-            $"at least {MinCopyRate} rows per second, or 0 for no limit");
-        Require(OnGap is null or Stop or Resync, "--on-gap", $"{Stop} or {Resync}");
-        Require(OnError is null or Stop or SetAside, "--on-error", $"{Stop} or {SetAside}");
-        Require(TimeDigits is null or 6 or 7, "--time-digits", "6 or 7");
-        Require(MaxSourceWalBytes is not < 0, "--max-source-wal", "a size, or 0 for no limit");
-        Require(VerifyEveryMs is not (< 0 or > MaxIntervalMs), "--verify-every", "up to a year, or 0s for never");
-
-        static void Require(bool isValid, string option, string possible)
-        {
-            if (!isValid)
-                throw new ConnectorException($"the value of {option} is not possible", $"give {possible}");
-        }
+        CheckList("accepted findings", Accept, "give a finding's code alone, which stands for all of its tables");
+        foreach (var policy in PipelineOption.Policies)
+            policy.Check(this);
     }
 
     /// <summary>Warns of the lists' names that a repeated command does not have.</summary>

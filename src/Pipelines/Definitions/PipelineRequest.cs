@@ -22,25 +22,32 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
     /// <summary>The same for the target.</summary>
     public string? TargetPasswordFile { get; init; }
 
-    /// <summary>The names to take out of <see cref="PipelineOptions.Exclude"/>.</summary>
+    [Option(30, "Take these names out of --exclude.", Value = TableList, Removes = nameof(Exclude), InSql = true)]
     public IReadOnlyList<string> Include { get; init; } = [];
 
-    /// <summary>The names to take out of <see cref="PipelineOptions.Mask"/>.</summary>
+    [Option(32, "Take these names out of --mask.", Value = ColumnList, Removes = nameof(Mask), InSql = true)]
     public IReadOnlyList<string> Unmask { get; init; } = [];
 
-    /// <summary>The names to take out of <see cref="PipelineOptions.ExcludeColumns"/>.</summary>
+    [Option(31, "Take these names out of --exclude-columns.",
+        Value = ColumnList, Removes = nameof(ExcludeColumns), InSql = true)]
     public IReadOnlyList<string> IncludeColumns { get; init; } = [];
 
-    /// <summary>Row filters, as TABLE:CONDITION. An empty condition removes a table's filter.</summary>
+    [Option(33, "Take these names out of --accept.", Value = FindingList, Removes = nameof(Accept), InSql = true)]
+    public IReadOnlyList<string> Unaccept { get; init; } = [];
+
+    [Option(5, "Copy only these rows of a table, such as \"orders:shop IN (1, 2) AND paid\". TABLE: alone copies all "
+        + "again.", Value = "TABLE:CONDITION", Kind = OptionKind.Texts, InSql = true)]
     public IReadOnlyList<string> Where { get; init; } = [];
 
-    /// <summary>Names in the target, as TABLE=NAME. An empty name restores the usual one.</summary>
+    [Option(6, "Give tables other names in the target. TABLE= alone restores the usual name.",
+        Value = "TABLE=NAME,...", InSql = true)]
     public IReadOnlyList<string> Rename { get; init; } = [];
 
-    /// <summary>As OLD=NEW: the tables that the source has renamed, and that keep their filter and name.</summary>
+    [Option(34, "Keep --where and --rename for tables that the source has renamed.",
+        Value = "OLD=NEW,...", InSql = true)]
     public IReadOnlyList<string> MoveRules { get; init; } = [];
 
-    /// <summary>Accepts a source that is another database, whose rows then replace the target's.</summary>
+    [Option(29, "Accept a --source that is another database, whose rows replace the target's.", InSql = true)]
     public bool? OverwriteTarget { get; init; }
 
     public override void Check()
@@ -50,5 +57,6 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
         CheckList("tables to include", Include);
         CheckList("masks to remove", Unmask);
         CheckList("columns to include", IncludeColumns);
+        CheckList("findings to accept no longer", Unaccept);
     }
 }

@@ -66,19 +66,18 @@ internal static class SourceProperties
         if (options.SetReplicaIdentity == true && !scheme.OmitsUnchangedValues)
             throw new ConnectorException(
                 "--set-replica-identity has no effect: this source has no replica identities", "remove the option");
-        var policies = new Dictionary<string, string?>
-        {
-            [MigrationProperties.EventTrigger] = PropertyLists.Unless(options.EventTrigger, standard: false),
-            [JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true),
-            [SetsIdentities] = PropertyLists.Unless(options.SetReplicaIdentity, standard: false),
-            [JournalProperties.MaxSourceLogBytes.Name] = PropertyLists.Unless(options.MaxSourceWalBytes, standard: 0),
-            [JournalProperties.CopyRate.Name] = PropertyLists.Unless(options.MaxCopyRate, standard: 0),
-            [SnapshotProperties.GapPolicy.Name] = PropertyLists.Unless(options.OnGap, standard: PipelineOptions.Stop),
-        };
+        if (options.TimeDigits is not null && scheme.TimeDigitsProperty is null)
+            throw new ConnectorException("--time-digits has no effect on this source", "remove the option");
+        return OfCheckedPolicies(scheme, options);
+    }
+
+    /// <summary>The same for options that have passed those checks.</summary>
+    public static Dictionary<string, string?> OfCheckedPolicies(SourceScheme scheme, PipelineOptions options)
+    {
+        var policies = PropertyLists.OfPolicies(options, declared => declared.CaptureProperty);
+        policies[JournalProperties.WritesTopics.Name] = PropertyLists.Unless(!options.NoTopics, standard: true);
         if (scheme.TimeDigitsProperty is { } digits)
             policies[digits] = PropertyLists.Unless(options.TimeDigits, standard: 7);
-        else if (options.TimeDigits is not null)
-            throw new ConnectorException("--time-digits has no effect on this source", "remove the option");
         return policies;
     }
 

@@ -125,26 +125,26 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
-        return new()
-        {
-            [DropsEnabled] = DropsInStore ? null : PropertyLists.Unless(options.AllowDrops, standard: false),
-            [PipelineSettings.DropsProperty] =
-                DropsInStore ? PropertyLists.Unless(options.AllowDrops, standard: null) : null,
-            [PipelineSettings.KeepProperty] =
-                PropertyLists.Unless(options.KeepDropped, standard: false) ?? (options.AllowDrops == true ? "" : null),
-            [CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null),
-            [PipelineSettings.AdoptProperty] = PropertyLists.Unless(options.Adopt, standard: false),
-            [LowerCaseNames] = PropertyLists.Unless(options.LowerCaseNames, standard: false),
-            [PipelineSettings.JobsProperty] = PropertyLists.Unless(options.Jobs, PipelineSettings.DefaultJobs),
-            [PipelineSettings.ApplySessionsProperty] = PropertyLists.Unless(options.ApplySessions, standard: 1),
-            [PipelineSettings.OnErrorProperty] = PropertyLists.Unless(options.OnError, PipelineOptions.Stop),
-            [PipelineSettings.VerifyEveryProperty] = PropertyLists.Unless(options.VerifyEveryMs, standard: 0),
-        };
+        return OfCheckedPolicies(options);
+    }
+
+    /// <summary>The same for options that have passed those checks.</summary>
+    public Dictionary<string, string?> OfCheckedPolicies(PipelineOptions options)
+    {
+        var policies = PropertyLists.OfPolicies(options, declared => declared.SinkProperty);
+        if (DropsInStore)
+            policies[PipelineSettings.DropsProperty] = PropertyLists.Unless(options.AllowDrops, standard: null);
+        else
+            policies[DropsEnabled] = PropertyLists.Unless(options.AllowDrops, standard: false);
+        policies[PipelineSettings.KeepProperty] ??= options.AllowDrops == true ? "" : null;
+        policies[CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null);
+        return policies;
     }
 
     public static Dictionary<string, string> OfDefinition(PipelineDefinition definition) => new()
     {
         [Skip] = string.Join(',', definition.SkipMigrations),
+        [Finding.AcceptedProperty] = string.Join(',', definition.Accept),
         [PipelineSettings.FromProperty] = definition.Source.Address,
         [PipelineSettings.ToProperty] = definition.Target.Address,
         [PipelineDefinition.Property] = definition.Encode(),

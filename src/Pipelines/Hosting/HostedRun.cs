@@ -1,6 +1,5 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
@@ -31,7 +30,11 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private StateTopic? _state;
 
     public RunProgress Progress { get; } =
-        new(TimeProvider.System, LogOf(output, name)) { Redact = output.Redact };
+        new(TimeProvider.System, LogOf(output, name))
+    {
+        Redact = output.Redact,
+        Render = output.Render,
+    };
 
     public CopyPause Pause { get; } = new(new PauseWatch(host, name, capture).IsPaused, TimeProvider.System);
 
@@ -82,7 +85,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         return [.. masks, .. Of("--exclude-columns", TableSelection.ColumnsProperty)];
 
         IEnumerable<string> Of(string option, string property) => SourceProperties.ColumnsIn(source.Given, property)
-            .OfType<string>().Select(column => $"{option} {NameList.Argument(column)}");
+            .OfType<string>().Select(column => HiddenColumn.Of(option, column));
     }
 
     private static SourceName SourceNameOf(TargetContext context)
@@ -215,6 +218,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         {
             Phase = now.Phase,
             Problem = now.Problem,
+            Failure = now.Failure,
             Written = 0,
             Retries = 0,
             EvidenceAtMs = 0,

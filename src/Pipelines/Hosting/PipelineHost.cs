@@ -1,6 +1,9 @@
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
@@ -46,6 +49,21 @@ public sealed class PipelineHost : IPipelineHost
         IsPipeline(config) ? new PipelineConnector(plain, Connectors, config, output.Log)
         : JournalProperties.HasJournal(config.Given) ? new JournalConnector(plain, this, config, lease, output)
         : plain;
+
+    public async Task RunAsync(CaptureStep action, ConnectorConfig capture, CancellationToken cancellation)
+    {
+        if (action.Kind == StepKind.ForgetNotes)
+        {
+            using var notes = new StateTopic(capture, Connectors.BootstrapServers);
+            await notes.ForgetAsync(action.Connector, cancellation);
+            return;
+        }
+
+        var kind = ((CapturePlugin)Connectors.Plugins.Of(capture.Given)).Kind;
+        await Task.WhenAll(
+            Connectors.Plugins.SourceOf(capture).RemoveAsync(capture, isRehearsal: false, cancellation),
+            kind.NewRun(capture, new SourceProgress(), _ => { }).ForgetAsync(cancellation));
+    }
 
     public IConnectorTask CreateTask(ConnectorConfig config, ConnectorOutput output) =>
         new PipelineTask(this, config, output);

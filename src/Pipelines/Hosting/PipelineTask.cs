@@ -92,19 +92,20 @@ internal sealed class PipelineTask : IConnectorTask
 
     private async Task<Finding?> VerifyAsync(CancellationToken cancellation)
     {
-        var command = $"millrace pipeline verify {_policy.Pipeline}";
         try
         {
             var verdict = await new PipelineVerification(_host.Connectors, _policy.Pipeline)
             {
                 TimeShare = VerifyingShare,
             }.RunAsync(repairs: false, cancellation);
-            return verdict.IsEqual ? null : new Finding(PipelineReports.Differs,
-                "a comparison has found that the target differs from the source", $"run '{command} --repair'");
+            return verdict.IsEqual ? null : Finding.Wrong(PipelineReports.Differs, table: null,
+                "a comparison has found that the target differs from the source",
+                "run " + Remedy.Repair(_policy.Pipeline));
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
         {
-            return new Finding(Unverified, $"the comparison in the background failed: {e.Message}", $"run '{command}'");
+            return new Finding(Unverified, $"the comparison in the background failed: {e.Message}",
+                "run " + Remedy.Command(RemedyCommand.Verify, _policy.Pipeline));
         }
     }
 

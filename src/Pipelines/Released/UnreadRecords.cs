@@ -181,5 +181,5 @@ internal sealed class UnreadRecords : IDisposable
 
     private ConnectorException Refusal(IReadOnlyList<RecordFailure> failures) => new($"{failures[0]}",
         $"{failures[0].Remedy ?? "remove the cause in the target"}, and resume the pipeline. Or correct the row in "
-        + $"the source, and run 'millrace pipeline resync {Config.Name}'");
+        + "the source, and run " + Remedy.Resync(Config.Name));
 }

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
@@ -48,7 +47,7 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
     }
 
     public TableRefusedException? CollisionOf(JournalTable table) => rules.CollisionOf(table) is not { } problem ? null
-        : new(table.FullName, problem) { Remedy = Alter($"--rename {Quoted($"{table.FullName}={table.Name}_2")}") };
+        : new(table.FullName, problem) { Remedy = Alter("--rename", $"{table.FullName}={table.Name}_2") };
 
     /// <summary>A rule belongs to a name, and a table must not escape it by taking another.</summary>
     public void RequireKept(string former, string table)
@@ -75,9 +74,6 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
         return found;
     }
 
-    private static string Quoted(string argument) =>
-        PlainArgument().IsMatch(argument) ? argument : $"\"{SpecialInShell().Replace(argument, @"\$0")}\"";
-
     /// <summary>The rules of a name that is in use again cannot move, because its new table would escape them.
     /// </summary>
     private void RequireOwnFilter(string former, string table)
@@ -85,7 +81,7 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
         if (rules.All.GetValueOrDefault(former)?.Where is { } filter && !rules.IsFiltered(table))
             throw new TableRefusedException(table, $"the source has renamed table {former} to {table}, which has no "
                 + $"row filter, and another table is now {former}")
-            { Remedy = Alter($"--where {Quoted($"{table}:{filter}")}") };
+            { Remedy = Alter("--where", $"{table}:{filter}") };
     }
 
     /// <summary>After a gap, nothing tells a renamed table from a dropped and a new one.</summary>
@@ -96,7 +92,7 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
         if (gone is not null && !rules.IsFiltered(table))
             throw new TableRefusedException(
                 table, $"table {gone}, which has a row filter, is gone, and may have been renamed to {table}")
-            { Remedy = $"if it was not, remove its filter with --where {gone}: or else {MoveRules(gone, table)}" };
+            { Remedy = $"if it was not, remove its filter with --where {gone}: or else " + MoveRules(gone, table) };
     }
 
     private string? ConditionOf(DescribedTable table, List<Migration> migrations)
@@ -109,7 +105,7 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
         catch (ConnectorException unfit)
         {
             throw WithRenamedColumns(name, migrations) is { } text
-                ? new(name, unfit.Problem) { Remedy = Alter($"--where {Quoted($"{name}:{text}")}") }
+                ? new(name, unfit.Problem) { Remedy = Alter("--where", $"{name}:{text}") }
                 : Unfit(name, unfit.Problem);
         }
     }
@@ -138,19 +134,13 @@ internal sealed partial class RuleGuard(TableRules rules, string pipeline)
     private TableRefusedException Unfit(string table, string problem) => new(table, problem)
     {
         Remedy = "change or remove the filter with --where. To continue without the table, "
-            + Alter($"--exclude {NameList.Argument(table)}"),
+            + Alter("--exclude", CommandOption.PatternOf(table)),
     };
 
-    private string MoveRules(string former, string table) => Alter($"--move-rules {Quoted($"{former}={table}")}");
+    private Remedy MoveRules(string former, string table) => Alter("--move-rules", $"{former}={table}");
 
-    private string Alter(string options) => $"run 'millrace pipeline alter {pipeline} {options}'";
-
-    [GeneratedRegex(@"\A[\w.=-]+\z")]
-    private static partial Regex PlainArgument();
+    private Remedy Alter(string option, string value) => "run " + Remedy.Alter(pipeline, option, value);
 
     [GeneratedRegex(@"\A[a-z_][a-z0-9_]*\z")]
     private static partial Regex PlainColumn();
-
-    [GeneratedRegex("""["$`\\]""")]
-    private static partial Regex SpecialInShell();
 }

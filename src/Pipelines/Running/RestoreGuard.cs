@@ -24,17 +24,17 @@ internal static class RestoreGuard
             cursor.Progress.Update(report => report with { CutoverId = id });
             throw new ConnectorException("the target has had a cutover, so a copy could undo an application's writes",
                 "if the application has moved to the target, delete the pipeline. Otherwise run "
-                + $"'millrace pipeline cutover {name} --undo'");
+                + Remedy.UndoCutover(name));
         }
 
         if (requests is [.., { IsOfRestore: true }] && state.Hidden?.Except(parts.Hidden).ToList() is [_, ..] lost)
             throw new ConnectorException(
                 "the restored definition would show columns that a later one has hidden from the target",
-                $"run 'millrace pipeline alter {name} {lost[0]}'. To show them, resync the pipeline");
-        if (requests is [.., { IsOfRestore: true }] && LostOptionsOf(cursor) is { Length: > 0 } options)
+                RunAlter(name, [HiddenColumn.OptionOf(lost[0])]) + ". To show them, resync the pipeline");
+        if (requests is [.., { IsOfRestore: true }] && LostOptionsOf(cursor) is [_, ..] options)
             throw new ConnectorException(
                 "the target was last written with other tables or rules than the restored definition has",
-                $"run 'millrace pipeline alter {name} {options}'. To keep the restored ones, resync the pipeline");
+                RunAlter(name, options) + ". To keep the restored ones, resync the pipeline");
         cursor.State = cursor.State with { Hidden = parts.Hidden is [] ? null : parts.Hidden, Lists = parts.Lists };
     }
 
@@ -46,8 +46,11 @@ internal static class RestoreGuard
             cursor.State = cursor.State with { CutoverId = id };
     }
 
+    private static Remedy RunAlter(string pipeline, IReadOnlyList<CommandOption> options) =>
+        "run " + Remedy.Command(RemedyCommand.Alter, pipeline, options);
+
     /// <summary>Choices that the restored report knows of are older than the restored definition.</summary>
-    private static string? LostOptionsOf(TargetCursor cursor) =>
+    private static List<CommandOption>? LostOptionsOf(TargetCursor cursor) =>
         cursor.Parts is { Lists: { } lists } parts && RowChoices.Of(cursor.State) is { } written
         && written.Digest() != cursor.Progress.Summary.Choices
             ? written.OptionsAfter(new RowChoices(lists, parts.Rules, parts.Casts)) : null;

@@ -26,6 +26,9 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     /// <summary>Removes secrets from the texts of the report.</summary>
     public Func<string, string> Redact { get; init; } = text => text;
 
+    /// <summary>Writes a command in the form that the run's user types.</summary>
+    public Func<RemedyCommand, string> Render { get; init; } = command => command.Quoted();
+
     public TimeProvider Time => time;
 
     public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -72,11 +75,14 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     /// <summary>Adds an event to the history and the log, unless it repeats the last one.</summary>
     /// <param name="level">Null if the log has the event already.</param>
-    public void Note(string kind, string text, NoticeLevel? level = NoticeLevel.Info)
+    public void Note(string kind, Remedy message, NoticeLevel? level = NoticeLevel.Info)
     {
-        text = Redact(text);
-        var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)]);
-        if (Summary.History is [.., var last] && last == happened with { Time = last.Time })
+        var text = TextOf(message);
+        var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)])
+        {
+            Commands = message.Commands is [] ? null : message.Commands,
+        };
+        if (Summary.History is [.., var last] && (last.Kind, last.Text) == (kind, happened.Text))
             return;
         Update(report => report with { History = [.. report.History.TakeLast(MaxEvents - 1), happened] });
         if (level is null)
@@ -86,10 +92,14 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     public void Find(Finding finding)
     {
-        finding = finding with { Problem = Redact(finding.Problem), Cure = Redact(finding.Cure) };
+        finding = Worded(finding);
         if (Summary.Findings.Contains(finding))
             return;
-        Update(report => report with { Findings = [.. report.Findings.TakeLast(MaxFindings - 1), finding] });
+        // The limit drops warnings before wrong results, so that no flood of them makes a pipeline healthy.
+        Update(report => report with
+        {
+            Findings = [.. report.Findings.OrderBy(it => it.IsWrong).TakeLast(MaxFindings - 1), finding],
+        });
         log($"{finding.Name.As("finding")}: {finding.Problem.As("problem")}. To fix it: {finding.Cure.As("cure")}");
     }
 
@@ -113,8 +123,28 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         };
     });
 
-    public void Enter(RunPhase phase, string? problem = null) => Update(report =>
-        report with { Phase = phase, Problem = problem is null ? null : Redact(problem), Waiting = null });
+    public void Enter(RunPhase phase, string? problem = null) => Update(report => report with
+    {
+        Phase = phase,
+        Problem = problem is null ? null : Redact(problem),
+        Failure = null,
+        Waiting = null,
+    });
+
+    /// <summary>Reports the error after which the run needs its user.</summary>
+    public void Fail(Exception error)
+    {
+        var failure = ConnectorException.FindingOf(error);
+        var message = failure.Remedy with { Text = error.Message };
+        Note("failure", message, NoticeLevel.Error);
+        Update(report => report with
+        {
+            Phase = RunPhase.Failed,
+            Problem = TextOf(message),
+            Failure = Worded(failure),
+            Waiting = null,
+        });
+    }
 
     public void Count(IReadOnlyList<ChangeEntry> changes) => Update(report =>
     {
@@ -155,6 +185,11 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     public void Index(string table) => ChangeCopy(table, 0, copy => copy with { IsIndexing = true });
 
+    private string TextOf(Remedy message) => Redact(message.Render(Render));
+
+    private Finding Worded(Finding finding) =>
+        (finding with { Cure = finding.Remedy.Render(Render) }).Redacted(Redact);
+
     private void ChangeCopy(string table, long rows, Func<TableCopy, TableCopy> change) => Update(report =>
     {
         _step.Since = time.GetTimestamp();
@@ -182,6 +217,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
             },
             Reason = table.Value.Reason,
             Fix = table.Value.Phase == TablePhase.SetAside ? table.Value.Remedy : null,
+            Commands = table.Value.Phase == TablePhase.SetAside ? table.Value.Commands : null,
             CopiedRows = copy?.Rows,
             EstimatedRows = copy?.EstimatedRows,
             EstimatedEnd = copy is { BeganAtMs: { } began, IsIndexing: false }

@@ -144,12 +144,13 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             return state.OrderAtOnce(table, "the target has refused a row before a further migration");
         var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
-            throw new ConnectorException(refused.Message, remedy, refused);
+            throw new ConnectorException(refused.Message, remedy, refused)
+            { Code = TableRefusedException.Code, Table = table };
 
         // Cascades of a table that stands still would no longer reach the others of its group.
         var groups = await parts.Target.LinkedAsync(state.NamesOf(it => it.TakesChanges), state.Former, cancellation);
         var problem = progress.Redact($"table {table} is set aside: {refused.Message}");
-        progress.Note("set_aside", $"{problem}\n  Fix: {remedy}", NoticeLevel.Warning);
+        progress.Note("set_aside", $"{problem}\n  Fix: " + remedy, NoticeLevel.Warning);
         return state.SetAside(
             groups.FirstOrDefault(group => group.Contains(table)) ?? [table], problem, refused.Remedy);
     }

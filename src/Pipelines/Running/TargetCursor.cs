@@ -31,7 +31,8 @@ internal sealed class TargetCursor(
 
     public ConnectorException Rewound(string reason) => new(
         $"the source has gone back in time ({reason}), so the target may have the only copy of some transactions",
-        $"save what you need from the target, and run 'millrace pipeline resync {policy.Pipeline} --overwrite-target'");
+        "save what you need from the target, and run " + Remedy.OverwriteTarget(policy.Pipeline))
+    { Code = "source_rewound" };
 
     /// <exception cref="ConnectorException">The position is of a source that has gone back in time.</exception>
     public void RequireSameEra(JournalPosition later)

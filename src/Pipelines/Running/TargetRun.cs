@@ -34,8 +34,7 @@ internal sealed class TargetRun(Func<CancellationToken, Task<RunParts>> open, Ru
             catch (Exception e)
                 when (e is ConnectorException or ConfigException && !cancellation.IsCancellationRequested)
             {
-                progress.Note("failure", e.Message, NoticeLevel.Error);
-                progress.Enter(RunPhase.Failed, e.Message);
+                progress.Fail(e);
                 while (LastRequest() <= Math.Max(requested, progress.Summary.RepairId) && !HasChanged(capture))
                     await Task.Delay(Tick, progress.Time, cancellation);
                 progress.Enter(RunPhase.Starting);

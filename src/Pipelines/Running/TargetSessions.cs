@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Status;
@@ -40,10 +41,10 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             _hasStaged = false;
             if (++_lostCopies < MaxLostCopies)
                 throw;
-            throw new Connect.ConnectorException(
+            throw new ConnectorException(
                 $"the source changes more during a copy than the journal keeps: {lost.Message}",
                 $"raise {JournalProperties.MaxBytes.Name} of the source connector, and run "
-                + $"'millrace pipeline resume {policy.Pipeline}'", lost);
+                + Remedy.Resume(policy.Pipeline), lost);
         }
         catch (TableRefusedException refused) when (_hasStarted)
         {
@@ -55,8 +56,9 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
         }
         catch (TableRefusedException refused)
         {
-            throw new Connect.ConnectorException(
-                refused.Message, refused.Remedy ?? $"run 'millrace pipeline resync {policy.Pipeline}'", refused);
+            throw new ConnectorException(
+                refused.Message, refused.Remedy ?? ("run " + Remedy.Resync(policy.Pipeline)), refused)
+            { Code = TableRefusedException.Code, Table = refused.Table };
         }
     }
 

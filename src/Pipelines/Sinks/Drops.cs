@@ -117,12 +117,13 @@ internal sealed class Drops(
     /// <param name="rows">Null if the number is not known.</param>
     public void ReportExtraRows(string table, long? rows)
     {
-        var subject = $"the copy of table {table} has";
-        context.Withdraw(it => it.Name == "rows_kept" && it.Problem.StartsWith(subject, StringComparison.Ordinal));
+        context.Withdraw(it => it.Name == "rows_kept" && (it.Table ?? table) == table);
         if (rows is not <= 0)
-            Warn("rows_kept", $"{subject} kept {TextOf(rows)} that only the target has. Such rows include any that "
-                + "the source has removed in a gap, or by truncating a partition",
-                $"none is needed. 'millrace pipeline verify {context.Config.Name}' names them");
+            context.Found(new Finding("rows_kept",
+                $"the copy of table {table} has kept {TextOf(rows)} that only the target has. Such rows include any "
+                + "that the source has removed in a gap, or by truncating a partition",
+                "none is needed. " + Remedy.Command(RemedyCommand.Verify, context.Config.Name) + " names them")
+            { Severity = Severity.Hint, Table = table });
     }
 
     public void ReportDeletedRows(string table, long rows)
@@ -167,7 +168,7 @@ internal sealed class Drops(
         return new(name, $"a copy of table {name} would replace {TextOf(rows)} in {table.Place}: {reason}")
         {
             Remedy = "rename that table in the target, or save and drop it. Then " + (Kept.Of(name) is null
-                ? $"run 'millrace pipeline resume {context.Config.Name}'" : $"resume. Or {Kept.Consent}"),
+                ? "run " + Remedy.Resume(context.Config.Name) : "resume. Or " + Kept.Consent),
         };
     }
 
@@ -196,8 +197,8 @@ internal sealed class Drops(
         throw new TableRefusedException(table.Name,
             $"a migration of {table.Name} would drop data in the target ({dropped}), from at most {TextOf(rows)}")
         {
-            Remedy = $"save what you need of it, and {Kept.Consent}. To continue and keep the data, run "
-                + $"'millrace pipeline alter {context.Config.Name} --keep-dropped'",
+            Remedy = "save what you need of it, and " + Kept.Consent + ". To continue and keep the data, run "
+                + Remedy.Alter(context.Config.Name, "--keep-dropped"),
         };
     }
 

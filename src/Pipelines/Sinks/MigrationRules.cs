@@ -1,3 +1,4 @@
+using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -139,7 +140,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     {
         var tables = order.Tables.Where(it => it is { Row: not null, Key.Count: 0 } && limits?.TakesKeyless != true)
             .Select(it => it.Table.Names).ToList();
-        var names = string.Join(',', tables.Select(it => NameList.Argument($"{it.Schema}.{it.Name}")));
+        var names = string.Join(',', tables.Select(it => CommandOption.PatternOf($"{it.Schema}.{it.Name}")));
         var seen = await context.Notes.ReadAsync(KeylessNote, cancellation) is { } note
             ? StoredJson.Read<KeylessTables>(note) : new("", default);
         if (seen.Names != names)
@@ -154,7 +155,8 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             throw new SinkUnavailableException(problem);
         throw new TableRefusedException(first, problem)
         {
-            Remedy = $"give it a primary key and resume, or run {Alter($"--exclude {names}")}",
+            Remedy = "give it a primary key and resume, or run "
+                + Remedy.Alter(context.Config.Name, "--exclude", names),
         };
     }
 
@@ -198,8 +200,6 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         else if (isRenamed)
             Drops.ReportRenamed(table, reason: "");
     }
-
-    private string Alter(string option) => $"'millrace pipeline alter {context.Config.Name} {option}'";
 
     private sealed record KeylessTables(string Names, DateTimeOffset Since);
 }

@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -18,7 +19,7 @@ internal sealed partial class SinkTarget
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         if (order.Jobs > MaxLoads && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
-            Warn("jobs_ignored", $"--jobs has no effect above {MaxLoads} for this target", "none is needed");
+            Warn("jobs_ignored", table: null, $"--jobs has no effect above {MaxLoads} for this target", "none is needed");
         if (!KeepsHistory)
         {
             await Rules.RequireKeysAsync(order, cancellation);
@@ -122,13 +123,14 @@ internal sealed partial class SinkTarget
     private void ReportOldRows(string table)
     {
         if (KeepsHistory)
-            Warn("rows_repeated", $"table {table} was copied again, so the target has got its rows once more, with op "
+            Warn("rows_repeated", table,
+                $"table {table} was copied again, so the target has got its rows once more, with op "
                 + "r. It has got no delete for a row that was removed while the table was not followed",
                 "derive the table's present rows from its last copy and the changes after that");
         else
-            Warn("rows_left_behind", $"table {table} was copied again, but the sink's settings do not let it be "
+            Warn("rows_left_behind", table, $"table {table} was copied again, but the sink's settings do not let it be "
                 + "replaced, so the target keeps the rows that only it has",
-                $"empty its table there, and run 'millrace pipeline resync {_context.Config.Name} --tables {table}'");
+                "empty its table there, and run " + Remedy.Resync(_context.Config.Name, table));
     }
 
     private async Task SwapAsync(List<TableLoader> loaders, CopyOrder order, CancellationToken cancellation)

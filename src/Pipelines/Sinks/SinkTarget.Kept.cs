@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
@@ -56,12 +57,11 @@ internal sealed partial class SinkTarget
         const string Name = "own_values_reset";
         if (columns is null || Tables?.MergesColumns == true)
             return;
-        var subject = $"copies keep your own columns of {PlaceOf(table)} (";
-        var problem = $"{subject}{string.Join(", ", columns)}), but an update in the source resets them in its row";
-        _context.Withdraw(it =>
-            it.Name == Name && it.Problem != problem && it.Problem.StartsWith(subject, StringComparison.Ordinal));
+        var problem = $"copies keep your own columns of {PlaceOf(table)} ({string.Join(", ", columns)}), but an update "
+            + "in the source resets them in its row";
+        _context.Withdraw(it => it.Name == Name && it.Table == table.FullName && it.Problem != problem);
         if (columns is not [])
-            Warn(Name, problem, "keep such values in a table of your own");
+            Warn(Name, table.FullName, problem, "keep such values in a table of your own");
     }
 
     private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>
@@ -134,6 +134,6 @@ internal sealed partial class SinkTarget
             refused)
         {
             Remedy = "make the target's table fit, or rename it there to get a new one. Then run "
-                + $"'millrace pipeline resume {_context.Config.Name}'",
+                + Remedy.Resume(_context.Config.Name),
         };
 }

@@ -186,7 +186,8 @@ internal sealed partial class SinkTarget : ITarget
     private async Task<bool> PassesTruncateAsync(JournalTable table, ChangeEntry change, CancellationToken cancellation)
     {
         if (!AppliesTruncates(table))
-            Warn("truncate_skipped", $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
+            Warn("truncate_skipped", table.FullName,
+                $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
                 "delete those rows from the target, and enable truncates in the sink");
         else if (!await _context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
             return false;
@@ -230,6 +231,6 @@ internal sealed partial class SinkTarget : ITarget
         }
     }
 
-    private void Warn(string name, string problem, string cure) =>
-        _context.Found(new Finding(name, problem, cure) { Severity = Severity.Hint });
+    private void Warn(string name, string? table, string problem, Remedy remedy) =>
+        _context.Found(new Finding(name, problem, remedy) { Severity = Severity.Hint, Table = table });
 }

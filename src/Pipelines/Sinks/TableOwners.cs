@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
 
@@ -65,7 +66,8 @@ internal sealed class TableOwners(TargetContext context)
             throw new TableRefusedException(name, $"tables {owner} and {name} would both be copied to {table.Place}")
             {
                 // Only a copy knows whether the other table still exists.
-                Remedy = order is null ? null : $"run 'millrace pipeline alter {context.Config.Name} --exclude {name}'",
+                Remedy = order is null ? null
+                    : "run " + Remedy.Alter(context.Config.Name, "--exclude", CommandOption.PatternOf(name)),
             };
         if (order is null && _tables.TryGetValue(name, out var known))
             table = table with { Fate = known.Fate };

@@ -61,7 +61,7 @@ internal sealed class UsersRows(ISink sink, TargetContext context, RowCounter co
         throw new TableRefusedException(name, $"a migration has changed column {column} of table {name}, so its copy "
             + $"must replace {place.Place}. That would delete {ExtraRowLog.Rows(rows)} that only the target has")
         {
-            Remedy = $"save what you need of those rows, and {PipelineTable.Resync(context.Config.Name, name)}",
+            Remedy = "save what you need of those rows, and " + PipelineTable.Resync(context.Config.Name, name),
         };
     }
 

@@ -28,10 +28,16 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     {
         get
         {
-            var (state, problem) = Judge();
-            problem ??= Tables().Where(it => it.Fix is not null).Select(it => $"{it.Reason}\n  Fix: {it.Fix}")
-                .Concat(Run.Findings.Where(it => it.Name == Differs).Select(it => $"{it.Problem}\n  Fix: {it.Cure}"))
-                .FirstOrDefault();
+            var (state, stop) = Judge();
+            var (tables, noticed) = (Tables().ToList(), Noticed());
+            List<Finding> findings =
+            [
+                .. stop is null ? [] : new[] { stop.Finding },
+                .. tables.Where(it => it.State == PipelineTable.SetAside).Select(SetAsideOf),
+                .. noticed.OrderBy(it => !it.IsUnhealthy),
+            ];
+            var problem = stop?.Text ?? findings.Where(it => it.Name == PipelineTable.SetAside || it.IsUnhealthy)
+                .Select(it => $"{it.Problem}\n  Fix: {it.Cure}").FirstOrDefault();
             var copied = Run.Tables.Where(table => table.CopiedRows is not null).ToList();
             var (rows, estimate) = (copied.Sum(it => it.CopiedRows), copied.Sum(it => it.EstimatedRows));
             var isCopying = state == Copying || (state != Indexing && !Run.HasCopied);
@@ -51,10 +57,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 VerifiedAt = Run.VerifiedAtMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Run.VerifiedAtMs) : null,
                 Snapshot = !Run.HasCopied ? null
                     : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,
-                Tables = [.. Tables()],
-                Warnings = [.. source.Findings.Concat(sink.Findings.Where(it => !IsRenewed(it))).Union(Run.Findings)
-                    .Where(it => !IsHarmless(it))
-                    .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
+                Tables = tables,
+                Warnings = [.. noticed.Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
+                Findings = findings,
                 History = Run.History,
                 HasCopied = Run.HasCopied && Capture.Topics is not { HasCopied: false, CurrentAtMs: > 0 },
             };
@@ -79,44 +84,82 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
 
     private string UrlOf(string property) => SinkProperties.GetValueOrDefault(property, "");
 
-    private (string State, string? Problem) Judge()
+    private (string State, Stop? Stop) Judge()
     {
         ConnectorReport[] both = [source, sink];
-        if (Array.Find(both, it => it.State == "FAILED") is { } failed)
-            return (Failed, WithCommand(WithOwnName(failed.Trace)));
+        if (source.State == "FAILED")
+            return (Failed, FailureOf(source.Trace, source.Failure));
+        if (sink.State == "FAILED")
+            return (Failed, FailureOf(sink.Trace, Run.Failure));
         if (Array.Exists(both, it => it.State is "PAUSED" or "STOPPED"))
             return (Paused, null);
         if (Array.Find(both, it => it.State == "RESTARTING") is { } retrying)
-            return (Retrying, retrying.Trace);
+            return RetryOf(retrying.Trace);
         if (Capture.Topics is { Phase: RunPhase.Failed or RunPhase.Retrying } topics)
         {
             var problem = $"in the tables' topics: {topics.Problem}";
-            return topics.Phase == RunPhase.Failed ? (Failed, WithCommand(problem)) : (Retrying, problem);
+            return topics.Phase == RunPhase.Failed ? (Failed, FailureOf(problem, topics.Failure)) : RetryOf(problem);
         }
+
         if (Run.Phase == RunPhase.Indexing)
             return (Indexing, null);
         if (IsCopying(Run) || (Capture.Topics is { CurrentAtMs: > 0 } written && IsCopying(written)))
             return (Copying, null);
         var isCaptureReady = Capture is { IsStreaming: true, Topics: null or { Phase: RunPhase.Following } };
         if (Run.Phase != RunPhase.Following || Run.EvidenceAtMs == 0 || !isCaptureReady)
-            return (Retrying, Run.Waiting ?? "the pipeline is connecting to its databases");
+            return RetryOf(Run.Waiting ?? "the pipeline is connecting to its databases");
 
         // The journal has no mark within a large transaction, which the capture may take long to read.
         var evidenceAtMs = Math.Max(Run.EvidenceAtMs, Run.Waiting is null ? Capture.ActiveAtMs : 0);
-        return nowMs - evidenceAtMs < MaxEvidenceAgeMs ? (Following, null) : (Retrying, Run.Waiting
+        return nowMs - evidenceAtMs < MaxEvidenceAgeMs ? (Following, null) : RetryOf(Run.Waiting
             ?? "no progress mark arrives: the source does not answer, or the journal cannot be written, as on a "
             + "full disk ('millrace doctor' checks the server)");
     }
 
-    /// <summary>The messages that pipelines share with plain connectors do not say how a pipeline continues.</summary>
-    private string? WithCommand(string? problem) =>
-        problem is null || problem.Contains("'millrace ", StringComparison.Ordinal) ? problem
-        : $"{problem}\n  Then run 'millrace pipeline resume {sink.Name}'";
+    private static (string State, Stop? Stop) RetryOf(string? reason) => (Retrying, reason is null ? null
+        : new Stop(reason, new Finding(Retrying, reason, Cure: "") { Severity = Severity.Wait }));
 
-    /// <summary>A shared capture names its first pipeline, but a consent must be for this one's target.</summary>
-    private string? WithOwnName(string? problem) => problem?.Replace(
-        $"pipeline resync {SourceProperties.GetValueOrDefault(CaptureProperties.TopicPrefix)} --overwrite-target",
-        $"pipeline resync {sink.Name} --overwrite-target", StringComparison.Ordinal);
+    private static Finding SetAsideOf(PipelineTable table) =>
+        new(PipelineTable.SetAside, table.Reason ?? "", table.Fix ?? "")
+        {
+            Table = table.Name,
+            Commands = table.Commands,
+        };
+
+    /// <summary>The messages that pipelines share with plain connectors do not say how a pipeline continues.</summary>
+    /// <param name="failure">Null if the connector has reported only the text.</param>
+    private Stop? FailureOf(string? text, Finding? failure)
+    {
+        if (text is null)
+            return null;
+        failure ??= new Finding(ConnectorException.Failed, text, Cure: "");
+        if (failure.Commands?.Any(command => text.Contains(command.Quoted(), StringComparison.Ordinal)) == true)
+            return new Stop((failure.Remedy with { Text = text }).Map(ForThisPipeline).Text, WithOwnName(failure));
+        var resume = "run " + Remedy.Resume(sink.Name);
+        var remedy = failure.Cure.Length == 0 ? resume : failure.Remedy + ". Then " + resume;
+        return new Stop($"{text}\n  Then {resume}", failure.With(remedy));
+    }
+
+    private Finding WithOwnName(Finding finding) => finding.With(finding.Remedy.Map(ForThisPipeline));
+
+    /// <summary>A shared capture names its first pipeline, but a consent or a mask must be for this one.</summary>
+    private RemedyCommand ForThisPipeline(RemedyCommand command) =>
+        command.Pipeline == SourceProperties.GetValueOrDefault(CaptureProperties.TopicPrefix)
+            ? command with { Pipeline = sink.Name }
+            : command;
+
+    /// <summary>What the connectors and the run have found that concerns this pipeline.</summary>
+    private List<Finding> Noticed()
+    {
+        var accepted = ConnectorConfig.Split(SinkProperties.GetValueOrDefault(Finding.AcceptedProperty, ""));
+        var ofSink = sink.Findings.Select(it => it with { IsAccepted = false }).Where(it => !IsRenewed(it));
+        return
+        [
+            .. source.Findings.Select(WithOwnName).Concat(ofSink).Union(Run.Findings).Where(it => !IsHarmless(it))
+                .Select(it => it.Name == Differs ? it with { IsWrong = true } : it) // As release 0.5.0 has stored it.
+                .Select(it => it.Accepting(accepted)),
+        ];
+    }
 
     private bool IsCopying(RunReport run) =>
         !run.HasCopied || run.Phase is RunPhase.Copying or RunPhase.Indexing || run.RepairId < RequestedRepair;
@@ -125,16 +168,23 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     {
         var lags = sink.Topics.Where(topic => topic.Table is not null).ToLookup(topic => topic.Table);
         var hasTopics = SourceProperties.GetValueOrDefault(JournalProperties.WritesTopics.Name) != "false";
-        var unfollowed = source.Findings.Select(UnfollowedTables.TableOf).OfType<PipelineTable>().ToList();
+        var unfollowed = source.Findings.Select(WithOwnName).Select(UnfollowedTables.TableOf).OfType<PipelineTable>()
+            .ToList();
         return Run.Tables.ExceptBy(unfollowed.Select(it => it.Name), it => it.Name).Select(table => table with
         {
             Topic = hasTopics ? table.Topic : null,
-            Fix = table.State == PipelineTable.SetAside
-                ? table.Fix ?? PipelineTable.Resync(sink.Name, table.Name)
-                : null,
+            Fix = FixOf(table)?.Text,
+            Commands = FixOf(table)?.Commands,
             PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
             LagSeconds = Run.LagSecondsAt(nowMs),
         }).Concat(unfollowed);
+
+        Remedy? FixOf(PipelineTable table) => table switch
+        {
+            { State: not PipelineTable.SetAside } => null,
+            { Fix: { } text } => new(text, table.Commands ?? []),
+            _ => PipelineTable.Resync(sink.Name, table.Name),
+        };
     }
 
     /// <summary>The sink repeats the run's findings a moment later, so it may still have an earlier count.</summary>
@@ -151,4 +201,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         "foreign_key_cascade" => SinkProperties.ContainsKey("cascades.enabled"),
         _ => false,
     };
+
+    /// <summary>Why the pipeline stands still.</summary>
+    /// <param name="Text">The problem and its remedy, as the connector has reported them.</param>
+    private sealed record Stop(string Text, Finding Finding);
 }

@@ -1,5 +1,6 @@
+using System.Text.Json.Serialization;
 using Millrace.Base.Config;
-using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect;
 
 namespace Millrace.Pipelines.Status;
 
@@ -14,7 +15,7 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     public const string Paused = "paused", Retrying = "retrying", Failed = "failed";
 
     /// <summary>
-    /// False if it retries or has failed, a table is set aside, or a comparison has found differences.
+    /// False if it retries or has failed, a table is set aside, or a result is wrong.
     /// </summary>
     public bool IsHealthy { get; init; }
 
@@ -49,6 +50,9 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// <summary>What the connectors have noticed, each with its fix.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The records of its problem, its wrong results and its warnings, in this order.</summary>
+    public IReadOnlyList<Finding> Findings { get; init; } = [];
+
     /// <summary>The latest events, the oldest first.</summary>
     public IReadOnlyList<PipelineEvent> History { get; init; } = [];
 
@@ -79,6 +83,10 @@ public sealed record PipelineTable(string Name, string? Topic)
     /// <summary>What brings back a table that is set aside.</summary>
     public string? Fix { get; init; }
 
+    /// <summary>The commands in <see cref="Fix"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<RemedyCommand>? Commands { get; init; }
+
     /// <summary>During its copy, about the rows that are loaded or were found equal.</summary>
     public long? CopiedRows { get; init; }
 
@@ -95,9 +103,13 @@ public sealed record PipelineTable(string Name, string? Topic)
 
     public double LagSeconds { get; init; }
 
-    internal static string Resync(string pipeline, string table) =>
-        $"run 'millrace pipeline resync {pipeline} --tables {NameList.Argument(table)}'";
+    internal static Remedy Resync(string pipeline, string table) => "run " + Remedy.Resync(pipeline, table);
 }
 
 /// <param name="Kind">copy, copied, ddl, repair, set_aside, retry, failure or verification.</param>
-public sealed record PipelineEvent(DateTimeOffset Time, string Kind, string Text);
+public sealed record PipelineEvent(DateTimeOffset Time, string Kind, string Text)
+{
+    /// <summary>The commands in its text.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<RemedyCommand>? Commands { get; init; }
+}

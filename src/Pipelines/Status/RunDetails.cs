@@ -12,6 +12,7 @@ public static class RunDetails
         return (report with
         {
             Problem = report.Problem is null ? null : replacement,
+            Failure = report.Failure is null ? null : report.Failure with { Problem = replacement },
             Tables = [.. report.Tables.Select(it => it.Reason is null ? it : it with { Reason = replacement })],
             History = [.. report.History.Select(it => it with { Text = replacement })],
         }).Pack();

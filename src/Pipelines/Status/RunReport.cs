@@ -32,6 +32,9 @@ internal sealed record RunReport
 
     public string? Problem { get; init; }
 
+    /// <summary>While it has failed, the record of <see cref="Problem"/>.</summary>
+    public Finding? Failure { get; init; }
+
     /// <summary>What the run has been waiting for, for some seconds.</summary>
     public string? Waiting { get; init; }
 

@@ -6,18 +6,17 @@ namespace Millrace.Pipelines.Status;
 internal static class UnfollowedTables
 {
     private const string Name = "table_new";
-    private const string Opening = "table ", Verdict = " is not followed: ";
 
-    public static Finding Of(string table, string reason, string fix) =>
-        new(Name, Opening + table + Verdict + reason, fix) { Severity = Severity.Hint };
+    public static Finding Of(string table, string reason, Remedy fix) =>
+        Finding.Wrong(Name, table, $"table {table} is not followed: {reason}", fix);
 
     /// <summary>Returns null for any other finding.</summary>
-    public static PipelineTable? TableOf(Finding finding) =>
-        finding.Name != Name || finding.Problem.Split(Verdict, 2) is not [var subject, _] ? null
-            : new PipelineTable(subject[Opening.Length..], Topic: null)
-            {
-                State = PipelineTable.NotFollowed,
-                Reason = finding.Problem,
-                Fix = finding.Cure,
-            };
+    public static PipelineTable? TableOf(Finding finding) => finding is not { Name: Name, Table: { } table } ? null
+        : new PipelineTable(table, Topic: null)
+        {
+            State = PipelineTable.NotFollowed,
+            Reason = finding.Problem,
+            Fix = finding.Cure,
+            Commands = finding.Commands,
+        };
 }

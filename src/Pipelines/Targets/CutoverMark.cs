@@ -45,7 +45,7 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
     public static Finding RehearsalOf(string pipeline) => new(Rehearsed,
         "the source has changed after a cutover. The target stays active, and gets rows until others write it",
         "switch only after a cutover that follows the source's last write. To make the target passive, run "
-        + $"'millrace pipeline cutover {pipeline} --undo'")
+        + Remedy.UndoCutover(pipeline))
     { Severity = Severity.Hint };
 
     /// <summary>Why the pipeline stops when it has something to write.</summary>
@@ -54,5 +54,5 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
             $"use that pipeline. To end this one, run 'millrace pipeline delete {pipeline}'")
         : new("the source has changed after a cutover, whose triggers and constraints in the target would act on the "
             + "change a second time", "if the application has moved to the target, stop what still writes the source. "
-            + $"Otherwise run 'millrace pipeline cutover {pipeline} --undo'");
+            + "Otherwise run " + Remedy.UndoCutover(pipeline));
 }

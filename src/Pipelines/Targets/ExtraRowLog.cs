@@ -2,7 +2,6 @@ using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Schemas.Changes;
@@ -33,9 +32,7 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
 
     private string Topic => Pipeline + RemovedRows.Suffix;
 
-    private string Resync => $"'millrace pipeline resync {Pipeline} --tables {NameList.Argument(table.FullName)}'";
-
-    private string KeptStart => $"the copy of {table.FullName} has kept ";
+    private Remedy Resync => Remedy.Resync(Pipeline, table.FullName);
 
     public static string Rows(long count) => count == 1 ? "1 row" : $"{count} rows";
 
@@ -70,20 +67,20 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     /// <summary>Call it after the copy's commit, also if there were no such rows.</summary>
     public void Report(CopyOrder order, long count)
     {
-        context.Withdraw(it => it.Name == KeptFinding && it.Problem.StartsWith(KeptStart, StringComparison.Ordinal));
+        context.Withdraw(it => it.Name == KeptFinding && (it.Table ?? table.FullName) == table.FullName);
         if (count == 0)
             return;
         var finding = order.KeepsExtraRows(table.FullName) ? Kept(order, count) : Deleted(count);
         context.Noted(finding.Problem);
-        context.Found(finding with { Severity = Severity.Hint });
+        context.Found(finding with { Severity = Severity.Hint, Table = table.FullName });
     }
 
     /// <summary>The stop before a copy deletes the rows of dropped partitions.</summary>
     public TableRefusedException AskAbout(string partition, long count) => new(table.FullName,
         $"the source has removed {partition} of {table.FullName}, which would delete {Rows(count)} in the target")
     {
-        Remedy = $"save what you need of them. To delete them this once, run {Resync}. To follow all such "
-            + $"migrations, run 'millrace pipeline alter {Pipeline} --allow-drops'",
+        Remedy = "save what you need of them. To delete them this once, run " + Resync
+            + ". To follow all such migrations, run " + Remedy.Alter(Pipeline, "--allow-drops"),
     };
 
     /// <summary>
@@ -99,7 +96,7 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
         throw new TableRefusedException(table.FullName,
             $"the copy of {table.FullName} would delete {Rows(deleted)} that only the target has. {SavedOf(deleted)}")
         {
-            Remedy = $"save what you need of them. To delete them, run {Resync}",
+            Remedy = "save what you need of them. To delete them, run " + Resync,
         };
     }
 
@@ -122,9 +119,9 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     }
 
     private Finding Kept(CopyOrder order, long count) => new(KeptFinding,
-        $"{KeptStart}{Rows(count)} that it did not find in the source, with the old values",
+        $"the copy of {table.FullName} has kept {Rows(count)} that it did not find in the source, with the old values",
         order.Archives.Contains(table.FullName) ? "none is needed: the connectors' settings keep such rows"
-            : $"none is needed. To delete such rows, run 'millrace pipeline verify {Pipeline} --repair'");
+            : "none is needed. To delete such rows, run " + Remedy.Repair(Pipeline));
 
     private Finding Deleted(long count) => new("rows_deleted",
         $"the copy of {table.FullName} has deleted {Rows(count)} that only the target had. {SavedOf(count)}",

@@ -1,3 +1,4 @@
+using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
 
@@ -106,10 +107,13 @@ internal interface ITarget : IAsyncDisposable
 internal sealed class TableRefusedException(string table, string problem, Exception? cause = null)
     : Exception(problem, cause)
 {
+    /// <summary>The code of its finding.</summary>
+    public const string Code = "table_refused";
+
     public string Table => table;
 
     /// <summary>What the user must do; null if copying the table again is enough.</summary>
-    public string? Remedy { get; init; }
+    public Remedy? Remedy { get; init; }
 
     /// <summary>Whether the refused transaction itself orders a copy of the table, so that no user is needed.</summary>
     public bool IsExpected { get; init; }

@@ -43,8 +43,8 @@ internal sealed class KeptData(TargetContext context)
     public Dictionary<string, KeptTable> Released => IsReleased ? _tables : [];
 
     /// <summary>The end of a remedy that offers to delete.</summary>
-    public string Consent => $"run 'millrace pipeline alter {context.Config.Name} --allow-drops', which deletes all "
-        + "that the source has dropped so far, and follows later drops";
+    public Remedy Consent => "run " + Remedy.Alter(context.Config.Name, "--allow-drops")
+        + ", which deletes all that the source has dropped so far, and follows later drops";
 
     private bool IsReleased => context.Deletions.Decide(Removal.KeptData) == Verdict.Delete;
 
@@ -124,13 +124,17 @@ internal sealed class KeptData(TargetContext context)
     }
 
     private TableRefusedException Refusal(string table, string problem) =>
-        new(table, problem) { Remedy = $"save what you need of it, and {Consent}" };
+        new(table, problem) { Remedy = "save what you need of it, and " + Consent };
 
     private Finding FindingOf(string table, KeptTable kept)
     {
         var problem = $"the target keeps {kept.Describe(table)}, which the source has dropped"
             + (kept is { IsWhole: false, HasRows: true } ? ". No copy deletes rows of this table" : "")
             + (kept is { IsWhole: false, Columns: not [] } ? ". A row can lose such a value when it is updated" : "");
-        return new(FindingName, problem, $"none is needed. Otherwise {Consent}") { Severity = Severity.Hint };
+        return new(FindingName, problem, "none is needed. Otherwise " + Consent)
+        {
+            Severity = Severity.Hint,
+            Table = table,
+        };
     }
 }

@@ -1,12 +1,13 @@
 using System.Globalization;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Targets;
 
 /// <summary>The properties of a pipeline's sink that steer its run.</summary>
 internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 {
-    public const string CaptureProperty = "pipeline.source";
+    public const string CaptureProperty = CaptureRows.CaptureProperty;
     public const string JobsProperty = "pipeline.jobs";
     public const string ApplySessionsProperty = "pipeline.apply.sessions";
     public const string ObjectsProperty = "pipeline.objects";
@@ -15,6 +16,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string DropsProperty = "pipeline.drops";
     public const string KeepProperty = "pipeline.keep.dropped";
     public const string VerifyEveryProperty = "pipeline.verify.every.ms";
+    public const string CompareProperty = "pipeline.compare";
 
     /// <summary>The value of <see cref="DropsProperty"/> while the user has not chosen.</summary>
     public const string DefaultDrops = "default";

@@ -61,34 +61,39 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public Task<ConnectorRefusal?> PutAsync(string connector, IReadOnlyDictionary<string, string> properties,
         TargetState? target, IReadOnlyList<string>? warnings = null)
     {
-        var (own, isNew) = (WithPrincipal(properties), !ExistsForCaller(connector));
-        var action = isNew ? "CreateConnector" : "AlterConnector";
-        return ChangeAsync(action, connector,
-            (isNew ? Creating(connector) : Steering(AlterConfigs, connector)).Concat(NeedsOf(own)),
-            async () => isNew && Caller.Security.IsRequired && HiddenSecret(own) is { } refusal ? refusal
-                : await RefuseAbsentCaptureAsync(action, own) ?? await all.PutAsync(connector, own, target, warnings),
-            Summary(own));
+        var put = OfPut(connector, properties);
+        return ChangeAsync(put.Action, connector, put.Needs,
+            async () => await RefuseLateAsync(put) ?? await all.PutAsync(connector, put.After, target, warnings),
+            put.Detail);
     }
 
     public Task<ConnectorRefusal?> PatchAsync(
         string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings)
     {
-        // A request to copy tables again changes no setting, so it needs the rights of a signal.
-        if (changes.Count == 1 && changes.GetValueOrDefault(Repairs) is { } request
-            && !ConfigProviders.ReferencesIn(request).Any())
-            return ChangeAsync("RepairPipeline", connector, Steering(Alter, connector),
-                () => all.PatchAsync(connector, changes, warnings), request);
-        var kept = all.Properties(connector)?.Where(property => !changes.ContainsKey(property.Key)) ?? [];
-        var after = WithPrincipal(kept.Concat(changes.Where(change => change.Value is not null)
-            .Select(change => KeyValuePair.Create(change.Key, change.Value!))).ToDictionary());
-        var own = new Dictionary<string, string?>(changes);
-        if (after.TryGetValue(Principal, out var principal))
-            own[Principal] = principal;
-        var definition = changes.GetValueOrDefault(Definition);
-        var action = definition is null ? "AlterConnector" : "AlterPipeline";
-        return ChangeAsync(action, connector, Steering(AlterConfigs, connector).Concat(NeedsOf(after)),
-            async () => await RefuseAbsentCaptureAsync(action, after) ?? await all.PatchAsync(connector, own, warnings),
-            definition is null ? Summary(after) : $"{definition}; {Summary(after)}");
+        var patch = OfPatch(connector, changes);
+        return ChangeAsync(patch.Action, connector, patch.Needs,
+            async () => await RefuseLateAsync(patch) ?? await all.PatchAsync(connector, patch.Changes, warnings),
+            patch.Detail);
+    }
+
+    /// <summary>A plan must keep the tables and masks of the readers that the caller may not see.</summary>
+    public CaptureRows? RowsOf(string capture) => Properties(capture) is null ? null : all.RowsOf(capture);
+
+    public async Task<ConnectorRefusal?> ChangeAsync(CaptureChange change)
+    {
+        var requests = change.Edits.Select(
+            it => it.NewIn is null ? OfPatch(it.Connector, it.Changes) : OfPut(it.Connector, it.Given())).ToList();
+        var isNew = change.Edits.Any(edit => edit.Connector == change.Capture && edit.NewIn is not null);
+        var denied = isNew ? null : Refusal("AlterPipeline", Steering(Alter, change.Capture));
+        foreach (var request in requests)
+            denied ??= Refusal(request.Action, request.Needs) ?? await RefuseLateAsync(request, hasNewCapture: isNew);
+        if (denied is not null)
+            return denied;
+        var edits = change.Edits.Zip(requests, (edit, own) => edit with { Changes = own.Changes });
+        var refusal = await all.ChangeAsync(change with { Edits = [.. edits] });
+        foreach (var (edit, request) in change.Edits.Zip(requests))
+            await AuditAsync(request.Action, edit.Connector, refusal, request.Detail);
+        return refusal;
     }
 
     public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) => ChangeAsync(
@@ -167,6 +172,40 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         {
             return new ConnectorRefusal(RefusalKind.Invalid, hidden.Message);
         }
+    }
+
+    private Request OfPut(string connector, IReadOnlyDictionary<string, string> properties)
+    {
+        var (own, isNew) = (WithPrincipal(properties), !ExistsForCaller(connector));
+        var needs = (isNew ? Creating(connector) : Steering(AlterConfigs, connector)).Concat(NeedsOf(own));
+        var changes = own.ToDictionary(it => it.Key, string? (it) => it.Value);
+        return new(isNew ? "CreateConnector" : "AlterConnector", needs, changes, own, Summary(own)) { IsNew = isNew };
+    }
+
+    private Request OfPatch(string connector, IReadOnlyDictionary<string, string?> changes)
+    {
+        // A request to copy tables again changes no setting, so it needs the rights of a signal.
+        if (changes.Count == 1 && changes.GetValueOrDefault(Repairs) is { } repair
+            && !ConfigProviders.ReferencesIn(repair).Any())
+            return new("RepairPipeline", Steering(Alter, connector), changes, new Dictionary<string, string>(), repair);
+        var kept = all.Properties(connector)?.Where(property => !changes.ContainsKey(property.Key)) ?? [];
+        var after = WithPrincipal(kept.Concat(new ConnectorEdit(connector, changes).Given()).ToDictionary());
+        var own = new Dictionary<string, string?>(changes);
+        if (after.TryGetValue(Principal, out var principal))
+            own[Principal] = principal;
+        var needs = Steering(AlterConfigs, connector).Concat(NeedsOf(after));
+        return changes.GetValueOrDefault(Definition) is { } definition
+            ? new("AlterPipeline", needs, own, after, $"{definition}; {Summary(after)}")
+            : new("AlterConnector", needs, own, after, Summary(after));
+    }
+
+    /// <summary>The checks that follow those of the caller's rights.</summary>
+    /// <param name="hasNewCapture">Whether the same change creates the capture, with the caller's principal.</param>
+    private async Task<ConnectorRefusal?> RefuseLateAsync(Request request, bool hasNewCapture = false)
+    {
+        if (request.IsNew && Caller.Security.IsRequired && HiddenSecret(request.After) is { } refusal)
+            return refusal;
+        return hasNewCapture ? null : await RefuseAbsentCaptureAsync(request.Action, request.After);
     }
 
     /// <summary>Until a sink has found its topics, they are those that it names, or its pipeline's journal.</summary>
@@ -312,10 +351,25 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         if (Refusal(action, needs) is { } denied)
             return denied;
         var refusal = await change();
-        // A change that has failed, by a timeout for example, may still have taken effect.
+        await AuditAsync(action, connector, refusal, detail);
+        return refusal;
+    }
+
+    /// <summary>A change that has failed, by a timeout for example, may still have taken effect.</summary>
+    private async Task AuditAsync(string action, string connector, ConnectorRefusal? refusal, string detail)
+    {
         if (refusal is null or { Kind: RefusalKind.Failed })
             await Caller.AuditChangeAsync(action, Permission.OnConnector(Alter, connector),
                 refusal is null ? detail : $"failed; {detail}");
-        return refusal;
+    }
+
+    /// <summary>A change of one connector's properties.</summary>
+    /// <param name="Changes">With the principal that the connector gets.</param>
+    /// <param name="After">The properties that it then has.</param>
+    /// <param name="Detail">For the audit log.</param>
+    private sealed record Request(string Action, IEnumerable<(string Key, Permission Needed)> Needs,
+        IReadOnlyDictionary<string, string?> Changes, IReadOnlyDictionary<string, string> After, string Detail)
+    {
+        public bool IsNew { get; init; }
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Core.Authorization;
+using Millrace.Pipelines.Definitions;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Syntax;
@@ -13,12 +14,12 @@ namespace Millrace.Web.Manifests;
 /// <summary>The section of SQL's sources. Their changes are made by statements.</summary>
 internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
 {
-    private static readonly Dictionary<string, string> OptionNames = new()
-    {
-        [Source.Name] = "url",
-        [SourcePassword.Name] = "password",
-        [MaxSourceWal.Name] = "max_source_wal",
-    };
+    private static readonly Dictionary<string, string> OptionNames =
+        new(PipelineOption.All.ToDictionary(it => it.Key, it => it.SqlName ?? it.Key))
+        {
+            [Source.Name] = "url",
+            [SourcePassword.Name] = "password",
+        };
 
     private readonly PipelineFields _fields = new(scope);
 

@@ -5,6 +5,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
+using Millrace.Pipelines.Definitions;
 using Millrace.Protocol;
 using Millrace.Streams.Values;
 
@@ -109,8 +110,8 @@ internal sealed partial class ManifestControl
         + (wrong.Hint is null ? "" : $"\n  Fix: {wrong.Hint}"));
 
     /// <summary>Puts the file's keys in the place of the options that a message names outside a command.</summary>
-    private static string WithKeys(Section section, string message) => OptionName().Replace(message,
-        option => section.Find(option.Value[2..].Replace('-', '_')) is { } it ? $"the key {it.Name}" : option.Value);
+    private static string WithKeys(Section section, string message) =>
+        PipelineOption.Respell(message, option => section.Find(option.Key) is { } it ? $"the key {it.Name}" : null);
 
     private Manifest Read(JsonObject json)
     {
@@ -183,9 +184,6 @@ internal sealed partial class ManifestControl
     }
 
     private static ConnectorException Owned(string owner) => new($"it belongs to {owner}", "remove it from the file");
-
-    [GeneratedRegex(@"(?<!'millrace [^']*|\S)--[a-z-]+")]
-    private static partial Regex OptionName();
 
     /// <summary>A syntax error quotes its token, which may be a password.</summary>
     [GeneratedRegex("\"'.*", RegexOptions.Singleline)]

@@ -17,7 +17,10 @@ namespace Millrace.Web.Manifests;
 internal sealed class PipelineFields(ManifestScope scope)
 {
     private static readonly (Field List, string Removal)[] GrowingLists =
-        [(Exclude, "include"), (Mask, "unmask"), (ExcludeColumns, "include_columns")];
+    [
+        .. PipelineOption.All.Where(removal => removal.Declared.Removes is not null)
+            .Select(removal => (Of(removal.Declared.Removes ?? ""), removal.Key)),
+    ];
 
     /// <summary>Returns null for a plan that changes nothing.</summary>
     public static ManifestStep? StepOf(ObjectChange change, PipelinePlan plan, Func<Task> run)
@@ -110,7 +113,7 @@ internal sealed class PipelineFields(ManifestScope scope)
             : throw new ConfigException(hidden.Name, null, "has a hidden secret; write a reference in its place");
     }
 
-    /// <summary>A change stores the definition before the capture, so a crash can leave the two apart.</summary>
+    /// <summary>The capture's own properties count, because a user may have patched them.</summary>
     private static PipelineRequest InEffect(IReadOnlyDictionary<string, string> capture)
     {
         return new()

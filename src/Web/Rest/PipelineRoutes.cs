@@ -19,13 +19,13 @@ namespace Millrace.Web.Rest;
 /// <summary>The routes of pipelines, each of which is a source and a sink that keep a copy of a database.</summary>
 internal static partial class PipelineRoutes
 {
-    private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
-        + "may also have name, source_password, target_password, source_password_file, target_password_file, on_gap, "
-        + "on_error, jobs, max_copy_rate, max_source_wal_bytes, verify_every_ms, apply_sessions, the flags no_topics, "
-        + "adopt, ignore_cascades, set_replica_identity, event_trigger, lower_case_names, keep_dropped, "
-        + "allow_drops and allow_source_code, and the lists tables, exclude, exclude_columns, mask, where, rename, "
-        + "cast and skip_migrations. A change needs no URL, and may also have overwrite_target, and the lists include, "
-        + "include_columns, unmask and move_rules";
+    private static string Form =>
+        "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It may also have name, "
+        + "source_password, target_password, source_password_file, target_password_file, "
+        + $"{KeysOf(it => it is { IsList: false, Kind: not OptionKind.Flag, IsOfChange: false })}, the flags "
+        + $"{KeysOf(it => it is { Kind: OptionKind.Flag, IsOfChange: false })}, and the lists "
+        + $"{KeysOf(it => it is { IsList: true, IsOfChange: false })}. A change needs no URL, and may also have "
+        + KeysOf(it => it.IsOfChange);
 
     public static void Map(IEndpointRouteBuilder routes, IConnectors connectors, WorkerInfo worker)
     {
@@ -51,10 +51,9 @@ internal static partial class PipelineRoutes
         routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
             GuardAsync(async () =>
             {
-                var warnings = await control.DeleteAsync(name, Flag(request, "keep_capture"), aborted);
+                var (warnings, leavesWork) = await control.DeleteAsync(name, Flag(request, "keep_capture"), aborted);
                 var returnsWarnings = Flag(request, "warnings") ? warnings.Count > 0
-                    : connectors.Plugins.Context.Compatibility.DeletionReturnsWarnings
-                        && warnings.Any(PipelineRemoval.IsLeftover);
+                    : connectors.Plugins.Context.Compatibility.DeletionReturnsWarnings && leavesWork;
                 return returnsWarnings ? Json(new { Warnings = warnings }) : Results.NoContent();
             }));
     }
@@ -76,6 +75,9 @@ internal static partial class PipelineRoutes
             return Refused((400, string.Join('\n', errors.Append("Nothing was changed."))));
         return isDryRun || plan.Exists ? Json(plan) : Json(plan, StatusCodes.Status201Created);
     }
+
+    private static string KeysOf(Func<PipelineOption, bool> selects) =>
+        string.Join(", ", PipelineOption.All.Where(selects).Select(option => option.Key));
 
     private static PipelineRequest? RequestOf(JsonObject body)
     {

@@ -24,6 +24,7 @@ internal static class RestBodies
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        Converters = { new JsonStringEnumConverter<Connect.Severity>(JsonNamingPolicy.SnakeCaseLower) },
     };
 
     public static IResult Json(object body, int code = StatusCodes.Status200OK) =>

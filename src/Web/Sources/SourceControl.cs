@@ -106,5 +106,5 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
     }
 
     private string TextOf(PipelineFinding finding) =>
-        SourceOptions.Reword($"{finding.Problem}. Fix: {finding.Fix}", name);
+        SourceOptions.Reword($"{finding.Problem}. Fix: " + finding.Remedy, name);
 }

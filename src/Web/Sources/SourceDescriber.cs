@@ -19,6 +19,8 @@ internal sealed class SourceDescriber(
 {
     private static readonly TimeSpan FactsTimeout = TimeSpan.FromSeconds(10);
 
+    public string Name => source.Entry.Name;
+
     public string Revision => source.Revision;
 
     public bool HasDocuments => scheme.HasDocuments;

@@ -79,7 +79,11 @@ internal sealed class SourceFeed(
     {
         var pipeline = source.Pipeline;
         var output = new ConnectorOutput(notice => engine.Host.Log(notice.From("source", entry.Name)),
-            text => SourceOptions.Reword(Secrets.Redact(text, _secrets), entry.Name));
+            text => SourceOptions.Respell(Secrets.Redact(text, _secrets), entry.Name)
+                .Replace($"pipeline {pipeline.Reader}", $"source {entry.Name}", StringComparison.Ordinal))
+        {
+            Render = command => SourceOptions.StatementOf(command, entry.Name),
+        };
         var run = new HostedRun(new PipelineHost { Connectors = connectors }, pipeline.Reader, pipeline.Capture, output)
         {
             Sql = new SqlReader(pipeline, (context, token) => OpenAsync(source, context, token)),
@@ -110,7 +114,7 @@ internal sealed class SourceFeed(
         var scheme = connectors.Plugins.SourceOf(context.Capture);
         if (scheme.HasDocuments && !context.Capture.All["capture.mode"].Contains("full", StringComparison.Ordinal))
             throw new ConnectorException($"the updates of connector {entry.Connector} lack their documents",
-                $"remove its capture.mode, and run 'millrace pipeline resync {source.Pipeline.Reader}'");
+                "remove its capture.mode, and run " + Remedy.Resync(source.Pipeline.Reader));
         _journal = context.Capture[JournalProperties.Topic];
         await EncryptJournalAsync(_journal, cancellation);
         return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);

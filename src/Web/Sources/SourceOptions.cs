@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Millrace.Connect;
 using Millrace.Pipelines.Definitions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -6,23 +6,18 @@ using Millrace.Streams.Values;
 namespace Millrace.Web.Sources;
 
 /// <summary>The options of a source are those of a pipeline's commands, with underscores.</summary>
-internal static partial class SourceOptions
+internal static class SourceOptions
 {
-    /// <summary>A condition may have commas, so this option is repeated instead.</summary>
-    private const string Filter = "where";
+    private static readonly PipelineOption[] All = [.. PipelineOption.All.Where(it => it.SqlName is not null)];
+    private static readonly PipelineOption Tables = PipelineOption.Of(nameof(PipelineRequest.Tables));
+    private static readonly PipelineOption Overwrite = PipelineOption.Of(nameof(PipelineRequest.OverwriteTarget));
 
-    private static readonly string[] OfAll =
-    [
-        "password", "exclude", "mask", "exclude_columns", Filter, "rename", "ignore_cascades", "event_trigger",
-        "set_replica_identity", "jobs", "max_copy_rate", "on_gap", "on_error", "max_source_wal",
-    ];
-
-    private static readonly string[] OfChanges =
-        ["url", "tables", "include", "unmask", "include_columns", "move_rules", "overwrite_target", "dry_run"];
+    /// <summary>The catalog has a source's names for its tables.</summary>
+    private static readonly PipelineOption Rename = PipelineOption.Of(nameof(PipelineRequest.Rename));
 
     public static PipelineRequest Of(CreateSource statement)
     {
-        var request = Of(statement.Options, OfAll);
+        var request = Of(statement.Options, All.Where(it => !it.IsOfChange && it != Tables), "password");
         return request with
         {
             Source = statement.Url,
@@ -31,72 +26,63 @@ internal static partial class SourceOptions
         };
     }
 
-    public static PipelineRequest Of(AlterSource statement) => Of(statement.Options,
-        statement.Verb == SourceVerb.Resync ? ["tables", "overwrite_target"] : [.. OfAll, .. OfChanges]);
+    public static PipelineRequest Of(AlterSource statement) => statement.Verb == SourceVerb.Resync
+        ? Of(statement.Options, [Tables, Overwrite])
+        : Of(statement.Options, All, "password", "url", "dry_run");
 
-    /// <summary>Replaces the commands and options in a pipeline's message with the statements of a source.</summary>
-    public static string Reword(string text, string source) => CommandOrOption().Replace(text, found =>
+    /// <summary>A pipeline's message with the statements and options of a source.</summary>
+    public static string Reword(Remedy message, string source) =>
+        Respell(message.Render(command => StatementOf(command, source)), source);
+
+    public static string Reword(Finding finding, string source) =>
+        Reword($"{finding.Problem}\n  Fix: " + finding.Remedy, source);
+
+    /// <summary>The same for a text whose commands are statements already.</summary>
+    public static string Respell(string text, string source) =>
+        PipelineOption.Respell(text, option => option.SqlName is { } name ? $"the option {name}" : null)
+            .Replace("resume the pipeline", $"run {Altering(source)} REFRESH;", StringComparison.Ordinal)
+            .Replace(";. ", "; ", StringComparison.Ordinal);
+
+    public static string StatementOf(RemedyCommand command, string source)
     {
-        var name = SqlType.Quote(source);
-        if (found.Groups["reader"].Success)
-            return $"source {name}";
-        if (found.Groups["alone"] is { Success: true, Value: var alone })
-            return OfAll.Concat(OfChanges).Contains(NameOf(alone)) ? $"the option {NameOf(alone)}" : found.Value;
-        var options = string.Join(", ", found.Groups["option"].Captures.Zip(found.Groups["value"].Captures,
-            (option, value) => $"{NameOf(option.Value)} = {LiteralOf(value.Value)}"));
-        return $"ALTER SOURCE {name} " + found.Groups["verb"].Value switch
+        var options = string.Join(", ", command.Options.Select(
+            it => $"{NameOf(it.Name)} = {(it.Value is { } value ? SqlText.Quote(value) : "true")}"));
+        return command.Verb switch
         {
-            "alter" => $"SET ({options});",
-            "resync" => options.Length == 0 ? "RESYNC;" : $"RESYNC WITH ({options});",
-            _ => "REFRESH;",
+            RemedyCommand.Alter => $"{Altering(source)} SET ({options});",
+            RemedyCommand.Resync when options.Length > 0 => $"{Altering(source)} RESYNC WITH ({options});",
+            RemedyCommand.Resync => $"{Altering(source)} RESYNC;",
+            RemedyCommand.Resume => $"{Altering(source)} REFRESH;",
+            _ => command.Quoted(),
         };
-    }).Replace("resume the pipeline", $"run ALTER SOURCE {SqlType.Quote(source)} REFRESH;", StringComparison.Ordinal)
-        .Replace(";. ", "; ", StringComparison.Ordinal);
 
-    private static string NameOf(string option) => option == "source" ? "url" : option.Replace('-', '_');
-
-    private static string LiteralOf(string argument) => argument.Trim() switch
-    {
-        "" => "true",
-        ['"', .. var quoted, '"'] => SqlText.Quote(Escaped().Replace(quoted, "$1")),
-        var plain => SqlText.Quote(plain),
-    };
-
-    private static PipelineRequest Of(IReadOnlyList<Option> given, string[] known)
-    {
-        var isFilter = given.ToLookup(option => option.Name.Text == Filter);
-        var options = new Options(isFilter[false].Concat(isFilter[true].Take(1)), known);
-        return new PipelineRequest(options.Text("url"))
-        {
-            SourcePassword = options.Text("password"),
-            OverwriteTarget = options.Flag("overwrite_target"),
-            Tables = options.List("tables"),
-            Exclude = options.List("exclude"),
-            Include = options.List("include"),
-            Mask = options.List("mask"),
-            Unmask = options.List("unmask"),
-            ExcludeColumns = options.List("exclude_columns"),
-            IncludeColumns = options.List("include_columns"),
-            Where = [.. isFilter[true].Select(option => option.Value)],
-            MoveRules = options.List("move_rules"),
-            IgnoreCascades = options.Flag("ignore_cascades"),
-            EventTrigger = options.Flag("event_trigger"),
-            SetReplicaIdentity = options.Flag("set_replica_identity"),
-            Jobs = (int?)options.Value("jobs", SqlType.Integer)?.Long,
-            MaxCopyRate = options.Value("max_copy_rate", SqlType.Integer)?.Long,
-            OnGap = options.Choice("on_gap", PipelineOptions.Stop, PipelineOptions.Resync),
-            OnError = options.Choice("on_error", PipelineOptions.Stop, PipelineOptions.SetAside),
-            MaxSourceWalBytes = options.Text("max_source_wal") is not { } size ? null
-                : Base.ByteSize.TryParse(size, out var bytes) ? bytes
-                : throw options.Invalid("max_source_wal", "must be a size such as '500M' or '20G'"),
-        };
+        static string NameOf(string option) => option == "--source" ? "url" : option[2..].Replace('-', '_');
     }
 
-    [GeneratedRegex(@"'millrace pipeline (?<verb>alter|resync|resume) [^\s']+"
-        + """( --(?<option>[a-z-]+)(?<value> "(?>\\.|[^"\\])*"| (?!--)[^\s']+|))*'"""
-        + $@"|(?<reader>pipeline {SqlSource.ReaderPrefix}\w+)|(?<!'millrace [^']*|\S)--(?<alone>[a-z-]+)")]
-    private static partial Regex CommandOrOption();
+    private static string Altering(string source) => $"ALTER SOURCE {SqlType.Quote(source)}";
 
-    [GeneratedRegex(@"\\(.)")]
-    private static partial Regex Escaped();
+    private static PipelineRequest Of(
+        IReadOnlyList<Option> given, IEnumerable<PipelineOption> known, params string[] further)
+    {
+        var declared = known.ToDictionary(option => option.SqlName ?? "");
+        var repeated = given.Where(it => declared.GetValueOrDefault(it.Name.Text)?.Kind == OptionKind.Texts)
+            .ToLookup(it => it.Name.Text, it => it.Value);
+        var options = new Options(given.Where(it => !repeated.Contains(it.Name.Text)), [.. further, .. declared.Keys]);
+        var request = new PipelineRequest(options.Text("url")) { SourcePassword = options.Text("password") };
+        return declared.Where(it => it.Value != Rename)
+            .Aggregate(request, (sofar, it) => it.Value.With(sofar, ValueOf(it.Key, it.Value)));
+
+        object? ValueOf(string name, PipelineOption option) => option.Kind switch
+        {
+            OptionKind.Flag => options.Flag(name),
+            OptionKind.Choice => options.Choice(name, [.. option.Choices]),
+            OptionKind.Names => options.List(name),
+            OptionKind.Texts => repeated[name].ToArray(),
+            OptionKind.Size => options.Text(name) is { } size ? BytesOf(name, size) : null,
+            _ => options.Value(name, SqlType.Integer)?.Long,
+        };
+
+        long BytesOf(string name, string size) => Base.ByteSize.TryParse(size, out var bytes) ? bytes
+            : throw options.Invalid(name, "must be a size such as '500M' or '20G'");
+    }
 }

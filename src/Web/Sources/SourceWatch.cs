@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Base;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
@@ -57,7 +58,7 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
             };
         }
         if (look.Delay is null && look.SetAside?.GetValueOrDefault(table ?? "") is { } problem)
-            return new SourceDelay($"{Subject} has set table {table} aside", SourceOptions.Reword(problem, entry.Name));
+            return new SourceDelay($"{Subject} has set table {table} aside", problem);
         return look is { Delay: null, Connector: { Findings.Count: > 0 } connector } && table is not null
             ? FindingOf(connector, table) : look.Delay;
     }
@@ -173,7 +174,9 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
 
     private SourceDelay StateOf(ConnectorReport? connector) => new(
         $"connector {entry.Connector} is {connector?.State ?? "MISSING"}",
-        connector?.Trace is { } trace ? SourceOptions.Reword(trace, entry.Name) : null);
+        connector?.Trace is { } trace
+            ? SourceOptions.Reword(new Remedy(trace, connector.Failure?.Commands ?? []), entry.Name)
+            : null);
 
     private SourceDelay? LagOf(ConnectorReport? connector) => Position switch
     {
@@ -196,7 +199,7 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
             } && SqlCaptures.Names(it, table)));
         return finding is null ? null : new SourceDelay(
             $"connector {connector.Name} has the finding {finding.Name} in its status",
-            SourceOptions.Reword($"{finding.Problem}\n  Fix: {finding.Cure}", entry.Name));
+            SourceOptions.Reword(finding, entry.Name));
 
         bool HasMigrations() => connectors.Properties(connector.Name) is { } it && MigrationProperties.AreProvided(it);
     }

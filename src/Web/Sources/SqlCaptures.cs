@@ -133,12 +133,13 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
         {
             throw e switch
             {
-                PipelineException it => ErrorOf(it.Refusal with { Message = SourceOptions.Reword(it.Message, source) }),
+                PipelineException it => ErrorOf(
+                    it.Refusal with { Message = SourceOptions.Reword(new Remedy(it.Message, it.Commands), source) }),
                 ConnectorException it =>
                     new SqlException(
-                        SqlState.NotInPrerequisiteState, SourceOptions.Reword(it.Problem, source), cause: e)
+                        SqlState.NotInPrerequisiteState, SourceOptions.Respell(it.Problem, source), cause: e)
                     {
-                        Hint = SourceOptions.Reword(it.Remedy, source),
+                        Hint = SourceOptions.Reword(it.Fix, source),
                     },
                 UnauthorizedAccessException => new SqlException(SqlState.InsufficientPrivilege, e.Message, cause: e),
                 ConfigException => new SqlException(SqlState.InvalidParameter, e.Message, cause: e),

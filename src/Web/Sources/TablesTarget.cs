@@ -191,7 +191,9 @@ internal sealed class TablesTarget : ITarget
         var state = TargetState.Parse(text);
         _state = (text, state.NeedsCopy, state.RepairId);
         var aside = state.Tables.Where(table => table.Value.Phase == TablePhase.SetAside).ToDictionary(
-            it => it.Key, it => $"{it.Value.Reason}\n  Fix: {it.Value.Remedy ?? PipelineTable.Resync("NAME", it.Key)}");
+            it => it.Key, it => SourceOptions.Reword(
+                $"{it.Value.Reason}\n  Fix: " + (it.Value.Fix ?? PipelineTable.Resync(pipeline: "", it.Key)),
+                _describer.Name));
         _setAside = aside.Count > 0 ? aside : null;
         foreach (var name in _tables.Keys.ToList())
         {

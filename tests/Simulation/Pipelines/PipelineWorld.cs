@@ -127,7 +127,7 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
         }
         catch (ConnectorException stop)
         {
-            Obey(stop.Remedy);
+            Obey(stop.Fix);
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
@@ -135,12 +135,12 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
         }
     }
 
-    private void Obey(string message)
+    private void Obey(Remedy remedy)
     {
-        var words = message.Split('\'')[1].Split(' ');
-        var overwrites = words[^1] == "--overwrite-target";
+        var options = remedy.Commands[0].Options;
+        var overwrites = options is [{ Name: "--overwrite-target" }];
         _hasConsent |= overwrites;
-        _requests.Add(new(_requests.Count + 1, Name, words is [.., "--tables", var table] ? [table] : null)
+        _requests.Add(new(_requests.Count + 1, Name, options is [("--tables", { } table)] ? [table] : null)
         {
             OverwritesTarget = overwrites,
         });

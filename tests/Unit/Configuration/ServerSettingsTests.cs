@@ -2,6 +2,7 @@ using System.Net;
 using Millrace.Base.Config;
 using Millrace.Commands.Config;
 using Millrace.Configuration;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 
 namespace Millrace.Unit.Configuration;
@@ -245,6 +246,19 @@ public sealed class ServerSettingsTests
         Assert.True(
             page.EndsWith(generated.ToString(), Comparison),
             "docs/reference/guarantees.md must end with what 'millrace config docs --targets' prints: run ./dev docs");
+    }
+
+    [Fact]
+    public void TheTablesOfPipelineOptionsAreTheirDeclarations()
+    {
+        var page = File.ReadAllText(Checkout.File("docs", "reference", "pipeline-options.md"));
+        using var generated = new StringWriter();
+        OptionReference.Write(generated);
+
+        Assert.True(
+            page.EndsWith(generated.ToString(), Comparison),
+            "docs/reference/pipeline-options.md must end with what 'millrace config docs --pipelines' prints: "
+            + "run ./dev docs");
     }
 
     private const StringComparison Comparison = StringComparison.Ordinal;

@@ -54,10 +54,16 @@ public sealed class PipelineDraftTests
         string[] Some() => [.. names.Where(_ => random.Next(4) == 0)];
     }
 
-    [Theory]
-    [InlineData("x\n  Fix: do it, and run 'millrace pipeline alter shop --skip-migration 0/1A-2'", "migration 0/1A-2.")]
-    [InlineData("x. Fix: run 'millrace pipeline resync shop --tables \"a.b*c\"'", "row of a.b*c is")]
-    [InlineData("a row has 'millrace pipeline resync shop'\n  Fix: run 'millrace pipeline resume shop'", "repeats")]
-    public void TheCommandOfAFixBecomesAButton(string message, string consequence) =>
-        Assert.Contains(consequence, Assert.Single(Remedy.In(message)).Consequence);
+    [Fact]
+    public void TheCommandsOfARemedyBecomeButtonsAndNoTextDoes()
+    {
+        var remedy = "do it, and run " + Remedy.Alter("shop", "--skip-migration", "0/1A-2")
+            + ". Or run " + Remedy.Resync("shop", "a.b c") + ", and not 'millrace pipeline resume shop'";
+        var finding = Finding.Wrong("code", "a.b c", "a row has 'millrace pipeline resync shop'", remedy);
+
+        Assert.Collection(RemedyAction.Of(finding),
+            skip => Assert.Contains("migration 0/1A-2.", skip.Consequence),
+            copy => Assert.Contains("row of a.b*c is", copy.Consequence),
+            accept => Assert.Contains("code:a.b*c", accept.Consequence));
+    }
 }

@@ -69,8 +69,8 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
             .. TableChecks.OfTables(captured, filter),
             .. await new RecordChecks(sql, config, filter).ErrorsAsync(captured, cancellation),
             .. await _reads.RunAsync(captured, read, cancellation),
-            .. TableChecks.OfIdentity(identified.Where(t => !byHand.Contains(t.FullName))),
-            .. TableChecks.OfIdentity(identified.Where(t => byHand.Contains(t.FullName)))
+            .. TableChecks.OfIdentity(identified.Where(t => !byHand.Contains(t.FullName)), config),
+            .. TableChecks.OfIdentity(identified.Where(t => byHand.Contains(t.FullName)), config)
                 .Select(found => found with { Severity = Severity.Hint }),
         ];
     }

@@ -52,11 +52,13 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         ? new LogGap("journal_lost", $"topic {_config[JournalProperties.Topic]} has lost the capture's position")
         : journal.Facts.StreamGap is { } met && Pending.Any() ? new LogGap("stream_stopped", met) : null;
 
+    private string Pipeline => _config[CaptureProperties.TopicPrefix];
+
     private IEnumerable<RepairRequest> Pending => _requests.Where(request => request.Id > _takenRepair);
 
     /// <summary>The remedy for a gap in the capture of a pipeline; null for a plain connector.</summary>
-    public static string? GapFixOf(ConnectorConfig config) => !JournalProperties.HasJournal(config.All) ? null
-        : $"run '{ResyncCommandOf(config)}'";
+    public static Remedy? GapFixOf(ConnectorConfig config) =>
+        JournalProperties.HasJournal(config.All) ? "run " + Remedy.Resync(config[CaptureProperties.TopicPrefix]) : null;
 
     /// <summary>Takes the reads of missing rows out of a queue, because each reader copies those itself.</summary>
     public static SnapshotQueue WithoutRequired(SnapshotQueue queue, Action<CopyEntry> copy)
@@ -129,13 +131,14 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             var evidence = missing.Contains(rewind, StringComparison.Ordinal) ? missing : $"{missing}; {rewind}";
             throw new ConnectorException(
                 $"{evidence}. The source has gone back in time, so the target may be the only copy of some changes",
-                $"save what you need from the target, then run '{ResyncCommandOf(_config)} --overwrite-target'");
+                "save what you need from the target, then run " + Remedy.OverwriteTarget(Pipeline))
+            { Code = "source_rewound" };
         }
         var isLostByRestore = _beginning == Beginning.Lost && _requests is [.., { IsOfRestore: true }];
         var isAllowed = Pending.Any() || isLostByRestore || _beginning == Beginning.Target
             || _config[SnapshotProperties.GapPolicy] == "resync" || _config[SnapshotProperties.Mode] == "when_needed";
         if (!isAllowed)
-            throw new ConnectorException(missing, $"run '{ResyncCommandOf(_config)}'");
+            throw new ConnectorException(missing, "run " + Remedy.Resync(Pipeline)) { Code = "gap" };
 
         IsRewound = rewind is not null;
         context.Log($"{missing.As("missing")}: the affected tables are copied again");
@@ -193,9 +196,6 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         await context.Writer.CommitAsync(start, cancellation);
         return start;
     }
-
-    private static string ResyncCommandOf(ConnectorConfig config) =>
-        $"millrace pipeline resync {config[CaptureProperties.TopicPrefix]}";
 
     private static byte[]? Unpacked(string state)
     {

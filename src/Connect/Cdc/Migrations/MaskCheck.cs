@@ -18,8 +18,6 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
 
     private bool ChecksAll => !hidden.IsEmpty && (_isOfPipeline || config[CaptureProperties.UsedBySql]);
 
-    private string Alter => $"millrace pipeline alter {config[CaptureProperties.TopicPrefix]}";
-
     /// <summary>Takes note of tables that a new one may be a copy of.</summary>
     public void Remember(IEnumerable<TableDefinition> tables)
     {
@@ -84,7 +82,7 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
         if (HiddenOf(table).FirstOrDefault(column => table.Key.Contains(column.Name)) is { } column)
             throw new ConnectorException(
                 $"the hidden column {table.FullName}.{column.Name} has become part of the key, which cannot be masked",
-                _isOfPipeline ? $"run '{Alter} --exclude {NameList.Argument(table.FullName)}'"
+                _isOfPipeline ? RunAlter("--exclude", table.FullName)
                     : $"leave the table out of connector {config.Name}, or remove the mask");
     }
 
@@ -110,11 +108,14 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
             return;
         var takesMask = rule.Kind != ColumnRuleKind.Exclude && ColumnTypes.IsText(column.Type);
         var option = takesMask ? "--mask" : "--exclude-columns";
-        var hide = _isOfPipeline ? $"run '{Alter} {option} {NameList.Argument(name)}'"
-            : "add the new name to that property";
+        var hide = _isOfPipeline ? RunAlter(option, name) : "add the new name to that property";
         throw new ConnectorException(
             $"{rule.Property} hides {original.FullName}.{secret}, which {relation} {name} and would be published "
             + "unchanged",
-            $"{hide}. To publish the values, add it to {MigrationProperties.Unmasked.Name} of connector {config.Name}");
+            hide + $". To publish the values, add it to {MigrationProperties.Unmasked.Name} of connector {config.Name}")
+        { Code = "hidden_column", Table = table.FullName };
     }
+
+    private Remedy RunAlter(string option, string name) =>
+        "run " + Remedy.Alter(config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
 }

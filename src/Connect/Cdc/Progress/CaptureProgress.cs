@@ -9,6 +9,7 @@ internal abstract class CaptureProgress : ICaptureProgress
     private readonly Dictionary<string, long> _gaps = new(StringComparer.Ordinal);
     private ConnectorState _state = ConnectorState.Starting;
     private string _message = "";
+    private Finding? _failure;
     private string _snapshot = "";
     private int _snapshotTables;
     private long _snapshotRows;
@@ -34,6 +35,7 @@ internal abstract class CaptureProgress : ICaptureProgress
                     "", _commitMicros == 0 ? null
                     : DateTimeOffset.UnixEpoch.AddTicks(_commitMicros * TimeSpan.TicksPerMicrosecond))
                 {
+                    Failure = _failure,
                     Snapshot = _snapshot,
                     SnapshotTables = _snapshotTables,
                     SnapshotRows = _snapshotRows,
@@ -63,7 +65,13 @@ internal abstract class CaptureProgress : ICaptureProgress
     public void Enter(ConnectorState state, string message = "")
     {
         lock (Lock)
-            (_state, _message) = (state, message);
+            (_state, _message, _failure) = (state, message, null);
+    }
+
+    public void Fail(Exception error)
+    {
+        lock (Lock)
+            (_state, _message, _failure) = (ConnectorState.Failed, error.Message, ConnectorException.FindingOf(error));
     }
 
     /// <summary>Counts captured changes.</summary>

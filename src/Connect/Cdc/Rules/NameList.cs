@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace Millrace.Connect.Cdc.Rules;
 
 /// <summary>Lists names in a message, and counts those beyond the first few.</summary>
-internal static partial class NameList
+internal static class NameList
 {
     private const int MaxNames = 20;
 
@@ -16,8 +14,5 @@ internal static partial class NameList
 
     /// <summary>A name in a command. It has * in the place of what a shell or a list would split.</summary>
     public static string Argument(string name) =>
-        NeedsQuotes().IsMatch(name) ? $"\"{NeedsQuotes().Replace(name, "*")}\"" : name;
-
-    [GeneratedRegex(@"[^\w.-]+")]
-    private static partial Regex NeedsQuotes();
+        CommandOption.PatternOf(name) is var pattern && pattern.Contains('*') ? $"\"{pattern}\"" : name;
 }

@@ -237,7 +237,7 @@ internal abstract class CaptureConnector : IConnector
 
     private Exception Fail(Exception error)
     {
-        Progress.Enter(ConnectorState.Failed, error.Message);
+        Progress.Fail(error);
         Log.Error($"failed: {error.Message.As("error_message")}");
         return error;
     }

@@ -106,6 +106,29 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings) =>
         AskOwnerAsync(new(ConnectorVerb.Patch, connector) { Changes = changes, Warnings = warnings });
 
+    public CaptureRows? RowsOf(string capture) => CaptureRows.Of(
+        this, capture, _channel.Reports.GetValueOrDefault(Stored)?.Records?.GetValueOrDefault(capture));
+
+    public async Task<ConnectorRefusal?> ChangeAsync(CaptureChange change)
+    {
+        _isWanted = true;
+        using var timeout = new CancellationTokenSource(CommandTimeout, _host.Time);
+        var command = new ConnectorCommand(ConnectorVerb.Change, change.Capture) { Change = change };
+        try
+        {
+            await _caughtUp.Task.WaitAsync(timeout.Token);
+            await _channel.UntilAsync(() => _channel.ServedBy(Stored) is not null, timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return Unanswered(command, "no node responded in time").Refusal;
+        }
+
+        // A file's capture has no record, but its pipelines may be stored.
+        var keepsRecord = _channel.Reports[Stored].Records is not null && !IsInFile(change.Capture);
+        return await (keepsRecord ? AskOwnerAsync(command) : SingleEdits.RunAsync(this, change));
+    }
+
     public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) =>
         AskOwnerAsync(new(ConnectorVerb.Delete, connector) { DropsSlot = dropSlot });
 

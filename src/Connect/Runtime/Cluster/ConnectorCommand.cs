@@ -11,6 +11,7 @@ internal enum ConnectorVerb
     RestartTask,
     AlterOffsets,
     Replay,
+    Change,
 }
 
 /// <summary>A call of <see cref="IConnectors"/> that can travel to the connector's owner.</summary>
@@ -34,6 +35,8 @@ internal sealed record ConnectorCommand(ConnectorVerb Verb, string Connector)
 
     public string? Topic { get; init; }
 
+    public CaptureChange? Change { get; init; }
+
     /// <summary>Whether running the command twice leaves the same state as running it once.</summary>
     public bool IsRepeatable() => Verb is not (ConnectorVerb.Signal or ConnectorVerb.Replay);
 
@@ -50,6 +53,7 @@ internal sealed record ConnectorCommand(ConnectorVerb Verb, string Connector)
         ConnectorVerb.Restart => connectors.RestartAsync(Connector),
         ConnectorVerb.RestartTask => connectors.RestartTaskAsync(Connector, Task),
         ConnectorVerb.AlterOffsets => connectors.AlterOffsetsAsync(Connector, Offsets),
+        ConnectorVerb.Change => connectors.ChangeAsync(Change!),
         _ => connectors.SendAsync(Connector, Signal!),
     };
 }

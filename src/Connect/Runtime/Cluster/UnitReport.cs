@@ -16,6 +16,9 @@ internal sealed record UnitReport
 
     public Dictionary<string, IReadOnlyDictionary<string, string>> Properties { get; init; } = [];
 
+    /// <summary>Null if the owner is of release 0.5.0 or earlier.</summary>
+    public Dictionary<string, StoredCapture>? Records { get; init; }
+
     /// <summary>Applies a message of the current owner.</summary>
     public UnitReport After(WorkerMessage message) => new()
     {
@@ -24,5 +27,6 @@ internal sealed record UnitReport
         Epoch = message.States is null ? Epoch : message.Ownership?.Epoch,
         States = message.States ?? States,
         Properties = message.Properties ?? Properties,
+        Records = message.Properties is null ? Records : message.Records,
     };
 }

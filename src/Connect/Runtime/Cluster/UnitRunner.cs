@@ -52,12 +52,12 @@ internal sealed class UnitRunner(
                 return;
             var version = connectors.Version;
             var states = connectors.States;
-            if (_reported != version)
+            if (!version.Equals(_reported))
             {
                 var properties = states.Select(state => state.Name).ToDictionary(
                     name => name, name => connectors.Properties(name) ?? new Dictionary<string, string>());
-                await channel.WriteAsync(
-                    Message(WorkerMessageKind.Properties) with { Properties = properties }, cancellation);
+                var message = Message(WorkerMessageKind.Properties) with { Records = connectors.Records };
+                await channel.WriteAsync(message with { Properties = properties }, cancellation);
                 await channel.EraseExposedAsync(unit, cancellation);
                 _reported = version;
             }

@@ -59,6 +59,9 @@ internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker
     /// <summary>Each connector's properties, with passwords masked.</summary>
     public Dictionary<string, IReadOnlyDictionary<string, string>>? Properties { get; init; }
 
+    /// <summary>With the properties, the captures' records. Release 0.5.0 has none.</summary>
+    public Dictionary<string, StoredCapture>? Records { get; init; }
+
     /// <summary>Connects a command and its reply.</summary>
     public Guid Id { get; init; }
 

@@ -8,22 +8,11 @@ namespace Millrace.Commands.Pipelines;
 internal sealed class AlterCommand
 {
     private readonly PipelineServer _server = new();
-    private readonly DefinitionOptions _definition = new();
+    private readonly DefinitionOptions _definition = new(changes: true);
     private readonly Argument<string> _name = new("pipeline") { Description = "The pipeline's name." };
     private readonly Option<string?> _source = Text("--source", "URL", "The source's new address or login.");
     private readonly Option<string?> _target = Text("--target", "URL", "The target's, or another target.");
-    private readonly Option<string[]> _include = List("--include", TableList, "Take these names out of --exclude.");
-    private readonly Option<string[]> _unmask = List("--unmask", ColumnList, "Take these names out of --mask.");
     private readonly Option<bool> _dryRun = Flag("--dry-run", "Print the checks and the plan, and change nothing.");
-
-    private readonly Option<string[]> _includeColumns =
-        List("--include-columns", ColumnList, "Take these names out of --exclude-columns.");
-
-    private readonly Option<string[]> _moveRules = List("--move-rules", "OLD=NEW,...",
-        "Keep --where and --rename for tables that the source has renamed.");
-
-    private readonly Option<bool> _overwrite =
-        Flag("--overwrite-target", "Accept a --source that is another database, whose rows replace the target's.");
 
     public static Command Create() => new AlterCommand().Build();
 
@@ -34,7 +23,7 @@ internal sealed class AlterCommand
             "millrace pipeline alter shop --tables accounts,orders,docs --dry-run",
             "millrace pipeline alter shop --source postgresql://app@db3/shop")
         {
-            _name, _dryRun, _source, _target, _overwrite, _include, _includeColumns, _unmask, _moveRules,
+            _name, _dryRun, _source, _target,
         };
         _definition.AddTo(command);
         _server.AddTo(command);
@@ -45,14 +34,7 @@ internal sealed class AlterCommand
     private Task<int> RunAsync(ParseResult result)
     {
         var (name, isDryRun) = (result.GetRequiredValue(_name), result.GetValue(_dryRun));
-        var request = _definition.Read(result, new PipelineRequest(result.GetValue(_source), result.GetValue(_target))
-        {
-            Include = Items(result.GetValue(_include)),
-            IncludeColumns = Items(result.GetValue(_includeColumns)),
-            Unmask = Items(result.GetValue(_unmask)),
-            MoveRules = Items(result.GetValue(_moveRules)),
-            OverwriteTarget = result.GetValue(_overwrite),
-        });
+        var request = _definition.Read(result, new PipelineRequest(result.GetValue(_source), result.GetValue(_target)));
         return _server.RunOnExistingAsync(result, request, async call =>
         {
             var plan = await new DefinitionRequest(request)

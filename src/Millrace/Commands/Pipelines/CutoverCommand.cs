@@ -5,6 +5,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Records;
 using Millrace.Connect.Addresses;
 using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Verifying;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
 
@@ -43,7 +44,7 @@ internal sealed class CutoverCommand
         var (rest, path) = (call.Rest, $"{PipelineCall.PathOf(name)}/cutover");
         var request = new CutoverRequest
         {
-            Accept = Items(rest.Value(_accept)),
+            Accept = PipelineOption.Items(rest.Value(_accept)),
             WaitMs = (long?)rest.Value(_wait)?.TotalMilliseconds,
             AwaitsConfirmation = rest.Value(_wait) is not null && (rest.Value(_ask) || IsOnTerminal),
             Reverse = rest.Value(_reverse),

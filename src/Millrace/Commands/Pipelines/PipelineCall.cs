@@ -59,6 +59,7 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
         {
             Problem = status.Problem is null ? null : Runnable(status.Problem),
             Warnings = [.. status.Warnings.Select(Runnable)],
+            Findings = [.. status.Findings.Select(it => it with { Cure = Runnable(it.Cure) })],
             Tables = [.. status.Tables.Select(it => it.Reason is null ? it : it with { Reason = Runnable(it.Reason) })],
         };
     }
@@ -91,7 +92,9 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     /// <summary>The exit code of a <see cref="LastingStatusAsync"/>.</summary>
     public int CodeOf(PipelineStatus status)
     {
-        var needsUser = status.State == PipelineStatus.Failed || status.Tables.Any(table => table.Fix is not null);
+        var needsUser = status.State == PipelineStatus.Failed
+            || status.Tables.Any(table => table.State == PipelineTable.SetAside)
+            || status.Findings.Any(finding => finding.IsUnhealthy);
         var isOnlyBehind = !needsUser && (status.State == PipelineStatus.Retrying || Embedded is not null);
         return status.IsHealthy || (isOnlyBehind && !Compatibility.StatusFailsWhileRetrying)
             ? ExitCode.Success : ExitCode.Failure;

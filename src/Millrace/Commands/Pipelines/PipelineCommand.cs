@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
 using Millrace.Pipelines.Cutover;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Verifying;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
@@ -88,14 +89,14 @@ internal static class PipelineCommand
 
     private static DocumentedCommand Resync()
     {
-        var tables = List("--tables", TableList, "Only these tables.");
+        var tables = List("--tables", PipelineOptions.TableList, "Only these tables.");
         var overwrite = Flag("--overwrite-target",
             "Accept a source that has gone back in time. The target loses the changes that the source lacks.");
         var wait = Flag("--wait", "Wait for the end of the copy, to print how many rows it has deleted.");
         return Named("resync", "Make the target's tables equal to the source's again, also after a failure.",
             async (call, name) =>
             {
-                var query = Items(call.Rest.Value(tables)).Select(table => $"table={Uri.EscapeDataString(table)}")
+                var query = PipelineOption.Items(call.Rest.Value(tables)).Select(table => $"table={Uri.EscapeDataString(table)}")
                     .Append($"overwrite_target={call.Rest.Value(overwrite)}");
                 await DidAsync(call, HttpMethod.Post, name, $"/resync?{string.Join('&', query)}", "resyncing");
                 var code = await call.FinishAsync(name, call.Rest.Value(wait));

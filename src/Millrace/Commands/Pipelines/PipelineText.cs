@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Commands.Answers;
+using Millrace.Connect;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Status;
@@ -37,8 +38,7 @@ internal static class PipelineText
             text.WriteLine($"WAL retained in the source: {TextTable.Size(bytes)}");
         if (status.VerifiedAt is { } verified)
             text.WriteLine($"last compared: {verified:u}");
-        foreach (var warning in status.Warnings)
-            text.WriteLine($"warning: {warning}");
+        WriteFindings(status, text);
         var tables = status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables);
         WriteTable(text, tables.Select(it => new
         {
@@ -78,6 +78,26 @@ internal static class PipelineText
             { ChangesBehavior: true } => "Remove these differences, or give their names to cutover --accept:",
             _ => "These do not change what the application does:",
         };
+    }
+
+    /// <summary>A server of an earlier release gives only the warnings' texts.</summary>
+    private static void WriteFindings(PipelineStatus status, TextWriter text)
+    {
+        foreach (var warning in status.Findings.Count == 0 ? status.Warnings : [])
+            text.WriteLine($"warning: {warning}");
+        foreach (var finding in status.Findings.Where(it => it.Severity == Severity.Hint))
+        {
+            var label = finding switch
+            {
+                { IsUnhealthy: true } => $"wrong ({finding.Id})",
+                { IsAccepted: true } => $"accepted ({finding.Id})",
+                _ => "warning",
+            };
+            text.WriteLine($"{label}: {finding.Problem}. Fix: {finding.Cure}");
+        }
+
+        if (status.Findings.Any(finding => finding.IsUnhealthy))
+            text.WriteLine("To live with a wrong result, give its name to the option --accept of pipeline alter.");
     }
 
     private static void WriteTable<T>(TextWriter text, IEnumerable<T> rows)

@@ -33,7 +33,7 @@ internal sealed class PipelineCalls(IConnectors connectors, Caller caller, Conso
             () => repairs ? _control.RepairAsync(name, cancellation) : _control.VerifyAsync(name, cancellation));
 
     public Task<IReadOnlyList<string>> DeleteAsync(string name) => CallAsync("DELETE /pipelines/{name}", name,
-        () => _control.DeleteAsync(name, keepsCapture: false, CancellationToken.None));
+        async () => (await _control.DeleteAsync(name, keepsCapture: false, CancellationToken.None)).Warnings);
 
     public Task<CutoverOutlook> OutlookAsync(string name, CancellationToken cancellation) =>
         CallAsync("GET /pipelines/{name}/diff", name, () => _cutover.OutlookAsync(name, cancellation));

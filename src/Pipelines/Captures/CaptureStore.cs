@@ -1,0 +1,52 @@
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Pipelines.Captures;
+
+/// <summary>Reads and changes the record of one capture, with the rights that the given connectors have.</summary>
+internal sealed class CaptureStore(IConnectors connectors, string capture, SourceScheme source)
+{
+    private const int MaxAttempts = 10;
+
+    /// <summary>In a cluster, this node may learn late of the change that has come first.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A capture that does not exist has a record without readers.</summary>
+    public static CaptureRecord RecordOf(
+        ConnectorPlugins plugins, string name, SourceScheme source, CaptureRows? rows) =>
+        rows is null ? new(name, source) : CaptureRecord.Of(name, source, rows, plugins.TargetOf);
+
+    /// <exception cref="PipelineException">The worker refuses it, also if the record is no longer the first one.
+    /// </exception>
+    public async Task ChangeAsync(CaptureRecord before, CaptureRecord after, CaptureFacts facts) =>
+        PipelineException.ThrowIf(await connectors.ChangeAsync(Plan(before, after, facts)));
+
+    /// <summary>Makes a change that any other may precede, such as adding or removing a reader.</summary>
+    public async Task ChangeAsync(Func<CaptureRecord, CaptureRecord> change, CaptureFacts facts)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var before = RecordOf(connectors.Plugins, capture, source, connectors.RowsOf(capture));
+            var refusal = await connectors.ChangeAsync(Plan(before, change(before), facts));
+            if (refusal is not { IsOutdated: true } || attempt == MaxAttempts)
+            {
+                PipelineException.ThrowIf(refusal);
+                return;
+            }
+
+            await Task.Delay(RetryDelay);
+        }
+    }
+
+    /// <summary>A pipeline that the caller may not see keeps its connector as it is.</summary>
+    private CaptureChange Plan(CaptureRecord before, CaptureRecord after, CaptureFacts facts)
+    {
+        foreach (var name in after.Connectors().Where(it => it != capture && connectors.Properties(it) is null))
+        {
+            if (before.Readers.TryGetValue(name, out var hidden))
+                after = after with { Readers = after.Readers.SetItem(name, hidden) };
+        }
+
+        return CapturePlanner.Plan(before, after, facts);
+    }
+}
