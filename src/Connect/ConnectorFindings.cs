@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Millrace.Base;
 
@@ -17,16 +18,58 @@ internal sealed class ConnectorFindings
         ["null_becomes_default", "old_transactions", "slot_in_use", "stats_privilege", "toast", "wal_without_limit"];
 
     private readonly Lock _lock = new();
+    private readonly ConcurrentQueue<TopicFault> _unstored = new();
+    private ImmutableList<Finding> _reported = [];
+    private IReadOnlyList<Finding> _stored = [];
     private volatile ImmutableList<Finding> _current = [];
 
     public IReadOnlyList<Finding> Current => _current;
 
-    /// <summary>Replaces all findings with the hints of a start's preflight checks.</summary>
+    /// <summary>False where faults are only hints: the readers of a pipeline's capture repair their own copies.
+    /// </summary>
+    public bool StoresFaults { get; set; }
+
+    public bool HasUnstoredFaults => !_unstored.IsEmpty;
+
+    /// <summary>Replaces all findings but the stored ones with the hints of a start's preflight checks.</summary>
     public void Start(IEnumerable<Finding> found, Action<Notice> log) =>
         Replace(_ => true, found.Where(f => f.Severity == Severity.Hint && !PreflightOnly.Contains(f.Name)), log);
 
     /// <summary>Adds a finding that stays until the connector next starts.</summary>
     public void Add(Finding finding, Action<Notice> log) => Replace(_ => false, [finding], log);
+
+    /// <summary>Reports a fault, which is stored and shown with the connector's next position.</summary>
+    public void Remember(TopicFault fault, Action<Notice> log)
+    {
+        if (StoresFaults)
+            _unstored.Enqueue(fault);
+        else
+            AddAsHint(fault, log);
+    }
+
+    /// <summary>Reports a fault that the readers of the topics handle themselves.</summary>
+    public void AddAsHint(TopicFault fault, Action<Notice> log)
+    {
+        var cure = fault is { Repair: FaultRepair.Acceptance or FaultRepair.NotNeeded, Advice: { } advice } ? advice
+            : fault.RemedyWith("request a snapshot");
+        foreach (var table in fault.Tables)
+            Add(new Finding(fault.Code, fault.Problem, cure) { Severity = Severity.Hint, Table = table }, log);
+    }
+
+    public IEnumerable<TopicFault> TakeFaults()
+    {
+        while (_unstored.TryDequeue(out var fault))
+            yield return fault;
+    }
+
+    /// <summary>Replaces the findings of the stored faults.</summary>
+    public void ShowStored(IEnumerable<Finding> found, Action<Notice> log) =>
+        Change(() => _stored = [.. found.Take(MaxFindings)], log);
+
+    /// <summary>Whether a check still finds the cause of a fault. Its finding is then shown in the fault's place.
+    /// </summary>
+    public bool HasCause(string code, string? table) =>
+        _reported.Exists(it => it.IsWrong && it.Name == code && (it.Table ?? table) == table);
 
     /// <summary>Replaces the earlier findings of a repeated check with its current ones.</summary>
     /// <param name="isOfCheck">Selects the earlier findings of that check, usually by name.</param>
@@ -35,11 +78,18 @@ internal sealed class ConnectorFindings
     public void Replace(Predicate<Finding> isOfCheck, IEnumerable<Finding> found, Action<Notice> log)
     {
         var now = found.ToList();
+        Change(() => _reported = [.. _reported.RemoveAll(isOfCheck).Union(now).TakeLast(MaxFindings)], log);
+    }
+
+    private void Change(Action change, Action<Notice> log)
+    {
         List<Finding> added;
         lock (_lock)
         {
+            change();
+            var now = _reported.AddRange(_stored.Where(it => !HasCause(it.Name, it.Table)));
             added = [.. now.Except(_current)];
-            _current = [.. _current.RemoveAll(isOfCheck).Union(now).TakeLast(MaxFindings)];
+            _current = now;
         }
         foreach (var (name, problem, cure) in added)
         {

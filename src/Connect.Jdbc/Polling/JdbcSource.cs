@@ -49,6 +49,7 @@ internal sealed class PollingSource : RecordSource
     {
         var config = output.Config;
         await using var session = await SourceSession.OpenAsync(new PollingSettings(config), cancellation);
+        var serverStart = await session.ServerStartAsync(cancellation);
         List<TablePoll>? polls = null;
         for (var listedAt = 0L; ; await Task.Delay(config[PollingProperties.PollIntervalMs], cancellation))
         {
@@ -58,7 +59,7 @@ internal sealed class PollingSource : RecordSource
                 var (tables, findings) = await TableSelection.ReadAsync(session, polls is null, cancellation);
                 output.Report(finding => finding.Name == TableSelection.NoTable, findings);
                 output.Progress.Capture(tables.ToDictionary(table => table.Topic, table => table.Label));
-                polls = tables.ConvertAll(table => new TablePoll(session, table, output));
+                polls = tables.ConvertAll(table => new TablePoll(session, table, output, serverStart));
             }
             foreach (var poll in polls)
                 await poll.RunAsync(cancellation);

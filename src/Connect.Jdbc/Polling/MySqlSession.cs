@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Schemas.Types;
@@ -47,6 +48,11 @@ internal sealed class MySqlSession(PollingSettings settings) : SourceSession(set
     protected override DbCommand Command(string sql) => new MySqlCommand(sql, _connection);
 
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
+
+    protected override async Task<long?> ReadServerStartAsync(CancellationToken cancellation) =>
+        await QueryAsync("SHOW GLOBAL STATUS LIKE 'Uptime'", cancellation) is [[_, var text]]
+        && long.TryParse(text, CultureInfo.InvariantCulture, out var uptime)
+            ? ((await ClockAsync(cancellation)).Seconds - uptime) * 1000 : null;
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {

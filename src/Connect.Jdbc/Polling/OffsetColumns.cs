@@ -80,7 +80,7 @@ internal sealed class OffsetColumns
             new Finding(OtherZone, $"{_table.Label}: the server's time zone is not db.timezone, so times that the "
                 + "server writes are misread, and rows may be late or missed", "set db.timezone to the zone in which "
                 + "the timestamps are written")
-            { Severity = Severity.Hint },
+            { Severity = Severity.Hint, Table = _table.FullName },
         ];
 
     /// <exception cref="FormatException">The row has no position.</exception>
@@ -113,6 +113,14 @@ internal sealed class OffsetColumns
     /// <summary>The condition for the rows that have a position.</summary>
     public string At(PollPosition position) => Time is null ? Compared("=", position)
         : $"{Time} = {Literal(position.Micros!.Value)}" + (Number is null ? "" : $" AND {Compared("=", position)}");
+
+    /// <summary>The condition for the row of a position, also after updates that have given it a later time.</summary>
+    public string AtOrUpdated(PollPosition position) => Time is null ? Compared("=", position)
+        : $"{Time} >= {Literal(position.Micros!.Value)}" + (Number is null ? "" : $" AND {Compared("=", position)}");
+
+    /// <summary>The condition for the rows that are older than a position's.</summary>
+    public string Before(PollPosition position) =>
+        Time is null ? Compared("<", position) : $"{Time} < {Literal(position.Micros!.Value)}";
 
     /// <summary>The position of an instant.</summary>
     public PollPosition OnOwnClock(PollPosition stored) =>

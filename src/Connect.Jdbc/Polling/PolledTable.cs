@@ -12,6 +12,9 @@ internal sealed record PolledTable(TableName? Name, string From, string Topic)
     /// <summary>schema.table, or "the query".</summary>
     public string Label => Name is { } table ? $"{table.Schema}.{table.Name}" : "the query";
 
+    /// <summary>schema.table; null for the query.</summary>
+    public string? FullName => Name is null ? null : Label;
+
     /// <summary>The source partition under which the offset is stored.</summary>
     public JsonObject Partition =>
         Name is null ? new() { ["query"] = "query" } : new() { ["protocol"] = "1", ["table"] = Label };

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
@@ -66,6 +67,10 @@ internal sealed partial class PostgresSession(PollingSettings settings) : Source
             await _connection.DisposeAsync();
         await _source.DisposeAsync();
     }
+
+    protected override async Task<long?> ReadServerStartAsync(CancellationToken cancellation) =>
+        await QueryAsync("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000)::bigint", cancellation)
+            is [[var text]] && long.TryParse(text, CultureInfo.InvariantCulture, out var ms) ? ms : null;
 
     protected override async Task ConnectAsync(CancellationToken cancellation) =>
         _connection = await _source.OpenConnectionAsync(cancellation);

@@ -67,6 +67,20 @@ internal abstract class SourceSession(PollingSettings settings) : IAsyncDisposab
         return new(long.Parse(row[0]!, CultureInfo.InvariantCulture), int.Parse(row[1]!, CultureInfo.InvariantCulture));
     }
 
+    /// <summary>When the server started, in ms since 1970; null if it does not say. Not for a transaction.
+    /// </summary>
+    public async Task<long?> ServerStartAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await ReadServerStartAsync(cancellation);
+        }
+        catch (DbException e) when (!e.IsTransient)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Begins a transaction. Its locks keep a table as it was described until it has been read.</summary>
     public Task BeginAsync(CancellationToken cancellation) => QueryAsync(BeginSql, cancellation);
 
@@ -110,6 +124,8 @@ internal abstract class SourceSession(PollingSettings settings) : IAsyncDisposab
     protected abstract DbCommand Command(string sql);
 
     protected abstract Task ConnectAsync(CancellationToken cancellation);
+
+    protected abstract Task<long?> ReadServerStartAsync(CancellationToken cancellation);
 
     protected static DataType Integer(int bits) => new(LogicalKind.Integer) { Bits = bits };
 

@@ -13,10 +13,12 @@ namespace Millrace.Connect.Jdbc.Polling;
 /// 2. In bulk mode a poll is one Kafka transaction.
 /// 3. Each poll describes the columns in the transaction that reads them.
 /// </summary>
-internal sealed partial class TablePoll(SourceSession session, PolledTable table, RecordOutput output)
+internal sealed partial class TablePoll(
+    SourceSession session, PolledTable table, RecordOutput output, long? serverStart)
 {
     private const string OffsetAhead = "offset_ahead";
     private readonly PollingSettings _settings = session.Settings;
+    private readonly RestoreCheck _restores = new(session, table, serverStart);
     private RowRecords? _records;
     private bool _isChecked;
 
@@ -71,7 +73,7 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
         var now = offsets.NowMicros(clock);
         var start = await StartAsync(offsets, now, cancellation);
         if (!_isChecked)
-            await CheckAsync(offsets, start, clock, cancellation);
+            await CheckAsync(select, offsets, start, clock, cancellation);
         output.Started();
         var limit = now - _settings.Config[PollingProperties.TimestampDelayIntervalMs] * 1000;
         var batchRows = _settings.Config[PollingProperties.BatchMaxRows];
@@ -79,6 +81,7 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
         // A LIMIT may cut the rows of the last position, so these wait until another position follows.
         List<ConnectRecord>? waiting = Limit().IsMatch(_settings.Suffix) ? [] : null;
         PollPosition? last = null;
+        var lastRow = new object[_records!.Columns.Count];
         await session.ReadAsync(
             $"{select} WHERE {offsets.After(start, limit)} ORDER BY {offsets.Order} {_settings.Suffix}", TakeAsync,
             cancellation);
@@ -87,7 +90,11 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
         if (waiting is not null)
             await session.ReadAsync($"{select} WHERE {offsets.At(end)}",
                 row => output.WriteAsync(_records!.Of(row), cancellation), cancellation);
-        await output.CompleteAsync(table.Partition, offsets.OffsetOf(end), cancellation);
+        await CompleteAsync(end);
+
+        ValueTask CompleteAsync(PollPosition position) => output.CompleteAsync(table.Partition,
+            _restores.Marked(offsets.OffsetOf(position), select, lastRow, output.Offsets.Find(table.Partition)),
+            cancellation);
 
         async ValueTask TakeAsync(object[] row)
         {
@@ -98,9 +105,10 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
                     await output.WriteAsync(waiting[i], cancellation);
                 waiting?.Clear();
                 if (output.Uncompleted >= batchRows)
-                    await output.CompleteAsync(table.Partition, offsets.OffsetOf(previous), cancellation);
+                    await CompleteAsync(previous);
             }
             last = position;
+            row.CopyTo(lastRow, 0);
             if (waiting is null)
                 await output.WriteAsync(_records!.Of(row), cancellation);
             else
@@ -126,26 +134,28 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
 
     /// <summary>Reports an offset that new rows may be below, as after TRUNCATE or a restore.</summary>
     private async Task CheckAsync(
-        OffsetColumns offsets, PollPosition start, DatabaseClock clock, CancellationToken cancellation)
+        string select, OffsetColumns offsets, PollPosition start, DatabaseClock clock, CancellationToken cancellation)
     {
         _isChecked = true;
+        if (output.Offsets.Find(table.Partition) is { } marked
+            && await _restores.RunAsync(marked, select, offsets, cancellation) is { } judged)
+            await output.CompleteAsync(table.Partition, judged, cancellation);
         var isAhead = _settings.UsesTimestamp ? start.Micros > offsets.NowMicros(clock)
             : start.Number is { } last && table.Name is not null
                 && await session.QueryAsync($"SELECT MAX({offsets.Number}) FROM {table.From}", cancellation)
                     is [[{ } highest]]
                 && long.TryParse(highest, CultureInfo.InvariantCulture, out var number) && number < last;
-        var found = offsets.Findings(clock).ToList();
+        var found = offsets.Findings(clock).Concat(_restores.Findings(output.Offsets.Find(table.Partition))).ToList();
         if (isAhead)
-            found.Add(new Finding(OffsetAhead, $"{table.Label}: the offset is after "
+            found.Add(Finding.Wrong(OffsetAhead, table.FullName, $"{table.Label}: the offset is after "
                 + (_settings.UsesTimestamp ? "the database's time" : "every row") + ", and rows below it are not read",
-                "if the table was restored or its numbers have restarted, stop the connector and reset the offset")
-            { Severity = Severity.Hint });
+                "if the table was restored or its numbers have restarted, stop the connector and reset the offset"));
         if (output.Offsets.Find(table.Partition) is { } stored && offsets.IsOfOtherQuery(stored))
             found.Add(new Finding("query_changed", "the query has changed, and continues at the former one's offset, "
                 + "so rows below it are not read", "to read them, stop the connector and reset the offset")
             { Severity = Severity.Hint });
-        output.Report(finding => finding.Name is OffsetAhead or OffsetColumns.OtherZone
-            && finding.Problem.StartsWith($"{table.Label}: ", StringComparison.Ordinal), found);
+        output.Report(finding => finding.Name is OffsetAhead or OffsetColumns.OtherZone or RestoreCheck.Name
+            && finding.Table == table.FullName, found);
     }
 
     [GeneratedRegex(@"\b(limit|fetch)\b", RegexOptions.IgnoreCase)]

@@ -18,6 +18,7 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
     /// <summary>By the BSON of their namespace; null for a collection that is not captured.</summary>
     private readonly Dictionary<byte[], TableSchema?> _known = new(RowKeys.Comparer);
     private readonly HashSet<TableSchema> _lackImages = [];
+    private readonly HashSet<(string Database, string Collection)> _split = [];
     private readonly RowChange _change = new();
     private readonly MongoSourceBlock _source = (MongoSourceBlock)output.Source;
     private readonly bool _wantsBefore = SourceSettings.WantsBefore(context.Config);
@@ -58,10 +59,21 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
         if ((lacksAfter || (_wantsBefore && operation != Operation.Create && change.Before.IsEmpty))
             && _lackImages.Add(table))
             context.Findings.Add(Preflight.NoImages(table.Schema, table.Table), context.Log);
+        if (_after == "post_image" && operation == Operation.Update && !change.Update.IsEmpty)
+            ReportSplit(table, lacksAfter, isInTransaction: !change.Session.IsEmpty);
         return lacksAfter ? WithCurrentAsync(table, id.ToArray(), change.Update.ToArray(), cancellation)
             : operation == Operation.Delete && !change.Session.IsEmpty && change.Key.Length > id.Length + 5
                 ? MoveAsync(table, change.Key.ToArray(), cancellation)
             : output.PublishAsync(table, _change, cancellation);
+    }
+
+    private void ReportSplit(TableSchema table, bool lacksAfter, bool isInTransaction)
+    {
+        var name = (table.Schema, table.Table);
+        if (lacksAfter && isInTransaction && _split.Add(name))
+            context.Findings.Add(Preflight.SplitTransactions(table.Schema, table.Table), context.Log);
+        else if (!lacksAfter && _split.Count > 0 && _split.Remove(name))
+            context.Findings.Replace(Preflight.SplitTransactions(table.Schema, table.Table).Equals, [], context.Log);
     }
 
     private void Fill(
@@ -140,6 +152,7 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
         if (SchemaOf(change.Namespace) is not { } table)
             return default;
         output.SchemaChanged();
+        ReportSplit(table, lacksAfter: false, isInTransaction: false);
         context.Log($"the collection {table.Schema.As("table_schema")}.{table.Table.As("table_table")} is gone "
             + $"({kind.As("operation")}); no deletes are published for its documents");
         (_change.Operation, _change.BeforeKind) = (Operation.Truncate, BeforeKind.None);

@@ -15,7 +15,15 @@ internal sealed class Preflight(MongoServer server, SourceContext context)
         $"{database}.{collection} keeps no pre- and post-images, or they have expired: a missing pre-image leaves "
         + "before null, and the current document replaces a missing post-image",
         $"db.getSiblingDB({MongoErrors.Quoted(database)}).runCommand({{collMod: {MongoErrors.Quoted(collection)}, "
-        + "changeStreamPreAndPostImages: {enabled: true}})");
+        + "changeStreamPreAndPostImages: {enabled: true}})") with
+    { Table = $"{database}.{collection}" };
+
+    /// <summary>The current document may have a later transaction's changes, which other documents still lack.
+    /// </summary>
+    public static Finding SplitTransactions(string database, string collection) => Finding.Wrong("post_images",
+        $"{database}.{collection}", $"transactions update {database}.{collection} without post-images, so readers can "
+        + "see parts of later transactions",
+        $"{NoImages(database, collection).Cure}. The finding ends with the collection's next update");
 
     public static Finding Hint(string name, string problem, string remedy) =>
         new(name, problem, remedy) { Severity = Severity.Hint };

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
@@ -74,7 +75,7 @@ internal sealed partial class Preflight(Server server)
                 + "while the readers start, and is never kept", "remove snapshot.locking.mode, or set it to none");
     }
 
-    /// <summary>A writable server may replicate only databases that are not captured, so it gets a hint.</summary>
+    /// <summary>A writable server may replicate only databases that are not captured, so the connector runs.</summary>
     private async Task CheckReplicationAsync(CancellationToken cancellation)
     {
         const string Cure = "add log_slave_updates to its configuration file and restart it";
@@ -83,8 +84,9 @@ internal sealed partial class Preflight(Server server)
         if (server.IsReadOnly)
             Error("log_replica_updates", "the server is read-only and does not log what it replicates", Cure);
         else if (server.Setting("wsrep_on") == "ON" || await IsReplicaAsync(cancellation))
-            Hint("log_replica_updates", "the server does not log what it replicates, so the topics miss the changes "
-                + "that are made on other servers", Cure);
+            _found.Add(Finding.Wrong("log_replica_updates", null, "the server does not log what it replicates, so the "
+                + "topics miss the changes that are made on other servers", $"{Cure}. If it replicates no captured "
+                + "table, " + SourceRemedies.Accept(server.Context.Config, "log_replica_updates", null)));
     }
 
     private async Task<bool> IsReplicaAsync(CancellationToken cancellation)
@@ -216,12 +218,25 @@ internal sealed partial class Preflight(Server server)
             Hint("storage_engine", $"{name} uses {engine}, which has no snapshots, so changes during the initial "
                 + "snapshot may appear twice", $"ALTER TABLE {name.Quoted()} ENGINE=InnoDB;");
         if (Cascade().IsMatch(sql))
-            Hint("foreign_key_cascade", "InnoDB does not log the changes that a foreign key's CASCADE or SET NULL "
-                + $"makes in {name}, so its topic misses them", "change those rows with statements of their own");
+            WrongTopic("foreign_key_cascade", name, "InnoDB does not log the changes that a foreign key's CASCADE or "
+                + $"SET NULL makes in {name}, so its topic misses them",
+                "remove the action, and change those rows with statements of their own", "the sinks carry it out");
         foreach (var column in table.Columns.Where(it => it.Charset is "utf8mb4" or "utf16" or "utf32" or "gb18030"
             && it.Labels.Any(label => label.Contains('?', StringComparison.Ordinal))))
-            Hint("enum_label", $"a label of {name}.{column.Name} has a question mark. If the server shows it in place "
-                + "of a character such as an emoji, streamed events do too", "change the column to VARCHAR");
+            WrongTopic("enum_label", name, $"a label of {name}.{column.Name} has a question mark. If the server shows "
+                + "it in place of a character such as an emoji, streamed events do too",
+                "change the column to VARCHAR", "the question mark is real");
+    }
+
+    /// <summary>A pipeline gets a hint, because it carries out cascades and compares its rows by itself.</summary>
+    /// <param name="harmlessIf">The case in which the user accepts the finding.</param>
+    private void WrongTopic(string code, TableName table, string problem, string cure, string harmlessIf)
+    {
+        var config = server.Context.Config;
+        _found.Add(JournalProperties.HasJournal(config.All)
+            ? new Finding(code, problem, cure) { Severity = Severity.Hint, Table = table.ToString() }
+            : Finding.Wrong(code, table.ToString(), problem,
+                $"{cure}. If {harmlessIf}, " + SourceRemedies.Accept(config, code, table.ToString())));
     }
 
     [GeneratedRegex(@"\([1-6]\) /\* mariadb-5\.3 \*/")]

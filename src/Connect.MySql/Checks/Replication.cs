@@ -35,11 +35,8 @@ internal static class Replication
         && await server.QueryAsync("SELECT @@read_only, @@gtid_slave_pos", cancellation)
             is [[not ("0" or "OFF"), { Length: > 0 }]];
 
-    private static Finding Stopped(string source, string more) => new(ISourceDatabase.ReplicaStopped,
+    private static Finding Stopped(string source, string more) => Finding.Wrong(ISourceDatabase.ReplicaStopped, null,
         $"the server is a replica whose replication{source} is not running, so the topics fall behind although the "
         + "connector shows no lag", "see SHOW REPLICA STATUS, and run START REPLICA; on a promoted server, run "
-        + $"RESET REPLICA ALL{more}")
-    {
-        Severity = Severity.Hint,
-    };
+        + $"RESET REPLICA ALL{more}");
 }

@@ -85,10 +85,10 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
         return Types.Watched(column, TypeOf(column), loss =>
         {
             if (!isReported)
-                Server.Context.Findings.Add(new Finding("key_not_exact", $"the key column {table}.{column.Name} has "
-                    + $"{loss.Cause}, which its record key does not keep. Rows may share a key and replace each other",
-                    loss.Remedy)
-                { Severity = Severity.Hint }, Server.Context.Log);
+                Server.Context.Findings.Remember(new TopicFault("key_not_exact",
+                    $"the key column {table}.{column.Name} has {loss.Cause}, which its record key does not keep. Rows "
+                    + "may share a key and replace each other", [table.ToString()])
+                { Repair = FaultRepair.Emptying, Advice = $"{loss.Remedy}; empty the topic" }, Server.Context.Log);
             isReported = true;
         });
     }

@@ -6,6 +6,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.MySql.Streaming;
 
@@ -17,6 +18,9 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
 {
     private readonly SourceContext _context = schemas.Server.Context;
     private readonly HashSet<TableName> _truncated = [];
+
+    /// <summary>Whether the topics announce DDL, so that their readers follow it.</summary>
+    private bool HasMigrations => _context.Config[MigrationProperties.Provide];
 
     public async ValueTask ApplyAsync(Statement statement, CancellationToken cancellation)
     {
@@ -44,10 +48,14 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
         var name = present.Name.ToString();
         var resyncs = _context.Config[SnapshotProperties.GapPolicy] == "resync"
             || JournalProperties.HasJournal(_context.Config.All);
-        Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
-            + "with sql_log_bin=0. The server's is used from now on, and earlier events may have wrong values",
-            resyncs ? "none needed: the table is read again"
-                : $"publish the rows again: millrace cdc snapshot {_context.Config.Name} {name}");
+        var fault = new TopicFault("definition_changed", $"the definition of {name} differs from the one that the "
+            + "binlog gave, as after DDL with sql_log_bin=0. The server's is used from now on, and earlier events may "
+            + "have wrong values", [name]);
+        if (resyncs)
+            _context.Findings.Add(new Finding(fault.Code, fault.Problem, "none needed: the table is read again")
+            { Severity = Severity.Hint, Table = name }, _context.Log);
+        else
+            _context.Findings.Remember(fault, _context.Log);
         output.KeyChanged(name);
         output.SchemaChanged();
         ReportKey(stored, present);
@@ -62,7 +70,10 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
         _ => [],
     };
 
-    private static string LeftBehind(TableName name) => $"the rows of {name} are gone";
+    private static bool IsOfLeftRows(Finding finding, TableName name) =>
+        finding.Name == TopicFault.RowsLeftBehind && finding.Table == name.ToString();
+
+    private bool HasLeftRows(TableName name) => _context.Findings.Current.Any(it => IsOfLeftRows(it, name));
 
     private async ValueTask ReportAsync(
         Statement statement, TableName name, DeclaredTable? old, CancellationToken cancellation)
@@ -80,20 +91,22 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
                 output.Dropped(name.ToString());
             var isSetAside = ToolCopies.IsCopy(name) || renames.Exists(it => it.From == name
                 && ToolCopies.OriginalsOf(it.To).Contains(name));
-            if (old is { IsSequence: false } && !isSetAside)
-                Hint("rows_left_behind", $"{LeftBehind(name)}, because the table was dropped, replaced or renamed. Its "
-                    + "topic keeps their keys", "if the name is used again, empty the topic and request a snapshot");
+            if ((old is { IsSequence: false } && !isSetAside) || (now is not null && HasLeftRows(name)))
+                ReportLeftRows(name, isUsedAgain: now is not null);
         }
         else if (statement is AlterTable { Edit.UnloggedRows: not null }
             || sources.Exists(from => !ToolCopies.IsSwap(from, name)))
         {
-            await ResyncAsync(now, cancellation);
+            await ResyncAsync(now, isNew: old is null && !HasLeftRows(name), cancellation);
         }
         else
         {
             if (sources.Count > 0 && await MayDropRowsAsync(old, now, cancellation))
                 output.Resync(name.ToString());
+            if (old is null && HasLeftRows(name))
+                ReportLeftRows(name, isUsedAgain: true);
             ReportKey(old, now);
+            ReportValues(old, now);
         }
     }
 
@@ -107,16 +120,18 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     }
 
     /// <summary>RENAME TABLE also renames views, which the catalog does not know.</summary>
-    private async ValueTask ResyncAsync(DeclaredTable table, CancellationToken cancellation)
+    private async ValueTask ResyncAsync(DeclaredTable table, bool isNew, CancellationToken cancellation)
     {
         if (table.Unknown is not null && !await tables.Reader.ExistsAsync(table.Name, cancellation))
         {
             tables.Catalog.Apply(new DropTables([table.Name]));
             return;
         }
-        _context.Findings.Replace(
-            it => it.Problem.StartsWith(LeftBehind(table.Name), StringComparison.Ordinal), [], _context.Log);
-        output.Resync(table.Name.ToString());
+        _context.Findings.Replace(it => IsOfLeftRows(it, table.Name), [], _context.Log);
+        if (isNew)
+            output.ReadNew(table.Name.ToString());
+        else
+            output.Resync(table.Name.ToString());
     }
 
     /// <summary>The tools copy rows with INSERT IGNORE, so a new unique key discards those that it does not allow.
@@ -141,15 +156,42 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
         if (before.Select(it => (it.Name, it.Form)).SequenceEqual(after.Select(it => (it.Name, it.Form))))
             return;
         var hasSameNames = before.Select(it => it.Name).SequenceEqual(after.Select(it => it.Name));
-        Hint("key_changed", $"the key of {now.Name} changed between ({Join(before)}) and ({Join(after)}): records with "
-            + "one key do not replace or delete records with the other",
-            (hasSameNames ? "" : $"keep the old key with {RecordKeys.Property}, or ")
-            + "rebuild the topic: empty it, and request a snapshot");
+        Report(new TopicFault("key_changed", $"the key of {now.Name} changed between ({Join(before)}) and "
+            + $"({Join(after)}): records with one key do not replace or delete records with the other", [$"{now.Name}"])
+        {
+            Repair = FaultRepair.Emptying,
+            Advice = (hasSameNames ? "" : $"keep the old key with {RecordKeys.Property}, or ") + "empty the topic",
+        });
 
         string Join(List<KeyColumn> key) =>
             string.Join(", ", key.Select(it => hasSameNames ? $"{it.Name} {it.Type}" : it.Name));
     }
 
-    private void Hint(string name, string problem, string cure) =>
-        _context.Findings.Add(new Finding(name, problem, cure) { Severity = Severity.Hint }, _context.Log);
+    /// <summary>The topic of a dropped table is its history. It is wrong once another table has the name.</summary>
+    private void ReportLeftRows(TableName name, bool isUsedAgain) => Report(new TopicFault(TopicFault.RowsLeftBehind,
+        $"the rows of {name} are gone, because the table was dropped, replaced or renamed. Its topic keeps their keys",
+        [name.ToString()])
+    {
+        Repair = isUsedAgain ? FaultRepair.Sweep : FaultRepair.NotNeeded,
+        Advice = isUsedAgain ? null : "none needed, unless the name is used again",
+    });
+
+    private void ReportValues(DeclaredTable? old, DeclaredTable now)
+    {
+        if (HasMigrations || !_context.Findings.StoresFaults || old is not { Unknown: null } || now.Unknown is not null)
+            return;
+        var converted = now.Columns.Where(column => old.IndexOf(column.Name) is var at and >= 0
+            && !ColumnTypes.KeepsValues(DdlMigrations.TypeOf(old.Columns[at]), DdlMigrations.TypeOf(column))).ToList();
+        if (converted.Count > 0)
+            Report(new TopicFault("values_changed", $"DDL has converted {NameList.Of(converted.Select(it => it.Name))} "
+                + $"of {now.Name} without events, so its topic may have the former values", [now.Name.ToString()]));
+    }
+
+    private void Report(TopicFault fault)
+    {
+        if (HasMigrations)
+            _context.Findings.AddAsHint(fault, _context.Log);
+        else
+            _context.Findings.Remember(fault, _context.Log);
+    }
 }

@@ -57,7 +57,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
             await _publisher.PublishAsync(migration, await SchemaAsync(now ?? old!),
                 migration.RenamesTable ? await SchemaAsync(old!) : null, cancellation);
             if (old is null && statement is not CreateTable)
-                output.Resync(migration.Table.FullName); // It has rows that the target's new table lacks.
+                output.ReadNew(migration.Table.FullName); // It has rows that the target's new table lacks.
         }
 
         async ValueTask<TableSchema> SchemaAsync(DeclaredTable table) =>
@@ -79,7 +79,7 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
     }
 
     /// <summary>The type as information_schema.COLUMNS.COLUMN_TYPE has it.</summary>
-    private static string TypeOf(DeclaredColumn column)
+    public static string TypeOf(DeclaredColumn column)
     {
         var sizes = column.Labels.Count > 0
             ? string.Join(',', column.Labels.Select(label => $"'{label.Replace(@"\", @"\\", StringComparison.Ordinal)

@@ -121,7 +121,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
         {
             server.Context.Log($"{name.ToString().As("table")} has become visible and was in no snapshot, "
                 + $"so it is read now");
-            output.Resync(name.ToString());
+            output.ReadNew(name.ToString());
         }
         tables.Revealed.Clear();
     }

@@ -27,7 +27,7 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
     {
         var after = plan.After;
         if (planner.Wanted.Except(after.OperationList).ToList() is { Count: > 0 } lacking)
-            yield return Hint("publication_lacks_operations",
+            yield return Finding.Wrong("publication_lacks_operations", table: null,
                 $"publication {_name} leaves out {string.Join(", ", lacking)}: such changes will be missing in the "
                 + "topics", $"{Alter} SET (publish = '{string.Join(", ", after.OperationList.Union(planner.Wanted))}');"
                 + " or list them in skipped.operations");

@@ -62,6 +62,12 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         return Rewinds.Find(read, opening.Server, hasRestarted ? await RestartAsync(sql, cancellation) : null);
     }
 
+    protected override async Task<string?> DoubtHistoryAsync(LogPosition position, CancellationToken cancellation)
+    {
+        await using var opening = await OpenForAsync((LsnPosition)position, cancellation);
+        return Rewinds.FindDoubt((LsnPosition)position, opening.Server);
+    }
+
     protected override async Task<ICopyView> OpenAsync(
         int readers, CaptureOffset? captured, CancellationToken cancellation)
     {

@@ -47,14 +47,14 @@ internal sealed class IdentityWatch(NpgsqlConnection sql, ConnectorConfig config
     }
 
     /// <summary>Says for each postponed table why it is not followed.</summary>
-    /// <param name="obstacles">Those of all these tables; at least one.</param>
+    /// <param name="obstacles">Those of all these tables, each with its table.</param>
     public IEnumerable<Finding> HintsOf(IEnumerable<TableDescription> postponed, List<Finding> obstacles)
     {
         var command = Remedy.Alter(config[CaptureProperties.TopicPrefix], "--set-replica-identity");
         foreach (var table in postponed)
         {
-            var own = obstacles.Find(it => it.Problem.Contains(table.FullName, StringComparison.Ordinal))
-                ?? obstacles[0];
+            if (obstacles.Find(it => it.Table == table.FullName) is not { } own)
+                continue;
             yield return !table.WithoutIdentity.Any() || config[PostgresProperties.ReplicaIdentityAutosetMissing]
                 ? UnfollowedTables.Of(table.FullName, own.Problem, own.Cure)
                 : UnfollowedTables.Of(table.FullName,

@@ -38,7 +38,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var isIncluded = SnapshotSelect.Included(config);
         unread = [.. unread.Where(u => !u.IsNew || isIncluded(u.Table))];
         queue = queue.Add(unread.Where(u => u.Partition is null)
-            .Select(u => TableSnapshot.Resync(u.Table.FullName) with { Select = SelectOf(u) }));
+            .Select(u => TableSnapshot.Resync(u.Table.FullName) with { Select = SelectOf(u), IsNew = u.IsNew }));
 
         // The snapshot of one partition must not replace another snapshot of the same table.
         var partitions = unread.Where(u => u.Partition is not null)
@@ -127,20 +127,41 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var dropped = before.Members.Where(m => m.Relation != 0 && IsFromStart(m))
             .ExceptBy(all.Select(t => t.Oid), m => m.Relation);
         next = next with { Members = [.. next.Members, .. dropped] };
+        foreach (var gap in warnings)
+            Warn(gap, published, config, progress, log);
+        await StoreFaultsAsync(head, LeftRows.Find(before.Coverage, next.Coverage!), chosen, cancellation);
         if (!next.ToJson().AsSpan().SequenceEqual(before.ToJson()))
             output.Publication = next;
-        foreach (var gap in warnings)
-            Warn(gap, config, progress, log);
         Report(unread, before);
         await Added([.. published.ExceptBy(before.Coverage!.Tables, t => t.Oid)], cancellation);
     }
 
-    /// <summary>Reports a gap that does not stop the stream.</summary>
-    public static void Warn(Gap gap, ConnectorConfig config, SourceProgress progress, Action<Notice> log)
+    /// <summary>Reports a gap that does not stop the stream. A pipeline compares the tables in doubt itself.</summary>
+    public static void Warn(Gap gap, IEnumerable<TableDescription> published, ConnectorConfig config,
+        SourceProgress progress, Action<Notice> log)
     {
+        if (progress.Findings.StoresFaults && gap.MayHideChanges)
+            progress.Findings.Remember(
+                new TopicFault(gap.Name, gap.Missing, [.. published.Where(gap.Concerns).Select(t => t.FullName)])
+                {
+                    Repair = FaultRepair.Sweep,
+                }, log);
         progress.Found(gap.Name);
         log($"{gap.As("gap")}. The stream continues; 'millrace cdc verify {config.Name.As("config_name")}' compares "
             + $"the topics with the tables");
+    }
+
+    /// <summary>The faults are committed before the publication's next state, which erases their evidence.</summary>
+    private async Task StoreFaultsAsync(StreamHead head, IEnumerable<TopicFault> found,
+        IReadOnlyList<TableDescription> chosen, CancellationToken cancellation)
+    {
+        foreach (var fault in found)
+            progress.Findings.Remember(fault, log);
+        var names = chosen.Select(t => t.FullName).ToHashSet();
+        if (head.Queue.Faults is not null)
+            head.Queue = head.Queue.WithoutFaultsOf(name => !names.Contains(name));
+        if (progress.Findings.HasUnstoredFaults)
+            await head.CommitAsync(cancellation);
     }
 
     private bool IsFromStart(PublicationMember member) => _membersAtStart.Contains(member.Oid);

@@ -39,7 +39,14 @@ internal sealed class RuleWatch(
         var found = TableChecks.OfChoice(config, all, captured)
             .Concat(await new RecordChecks(sql, config, filter).RunAsync(all, captured, cancellation));
         findings.Replace(f => RecordChecks.Names.Contains(f.Name), found.Where(f => RecordChecks.Names.Contains(f.Name))
-            .Select(f => f with { Severity = Severity.Hint }), log);
+            .Select(WhileStreaming), log);
         _checked = version;
     }
+
+    /// <summary>What would stop a start gives a table's records wrong keys meanwhile.</summary>
+    private Finding WhileStreaming(Finding finding) => finding with
+    {
+        Severity = Severity.Hint,
+        IsWrong = finding.IsWrong || (finding is { Severity: Severity.Error, Table: not null } && !filter.IsOfPipeline),
+    };
 }

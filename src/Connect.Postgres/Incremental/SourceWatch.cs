@@ -27,7 +27,6 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     private const int BackoffFactor = 10;
 
     private const int FirstWithSchemas = 15;
-    private const string Retried = "none needed: the connector retries";
 
     /// <summary>Every DDL statement that matters here writes or deletes one of these catalog rows.</summary>
     private const string VersionSql = """
@@ -86,14 +85,14 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         }
         var left = await DescribeAsync(sql, Uncovered(chosen), cancellation);
         if (left.Count > 0)
-            found.AddRange(await selection.ObstaclesAsync(
-                left, await selection.PlannerAsync(all, left, cancellation), isRequested: false, cancellation));
+            found.AddRange(await selection.ObstaclesByTableAsync(
+                left, await selection.PlannerAsync(all, left, cancellation), cancellation));
         if (found.Count > 0 && left.Exists(t => !_postponed.Contains(t.Oid)))
             progress.Found(TableSelection.Postponed);
         _postponed = [.. left.Select(t => t.Oid)];
         var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
-        var hints = filter.IsOfPipeline && found.Exists(f => f.Cure != Retried)
-            ? new IdentityWatch(sql, config).HintsOf(left, found) : TableSelection.Hints(found);
+        var hints = filter.IsOfPipeline && found.Exists(f => f.Table is not null)
+            ? new IdentityWatch(sql, config).HintsOf(left, found) : selection.Reports(found);
         progress.Findings.Replace(
             f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f), [.. hints, .. choice], log);
     }
@@ -108,7 +107,10 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             : (await new Catalog(sql).TablesAsync(oids, cancellation))
                 .ConvertAll(new ReplicaIdentities(config).Planned);
 
-    /// <summary>Adds tables to the publication. Returns findings on failure; the next check retries.</summary>
+    /// <summary>
+    /// Adds tables to the publication. Returns findings on failure, with their tables if the user must act. The next
+    /// check retries.
+    /// </summary>
     private async Task<List<Finding>> PublishAsync(NpgsqlConnection sql, IReadOnlyList<TableDescription> all,
         List<TableDescription> added, CancellationToken cancellation)
     {
@@ -123,11 +125,9 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         {
             var names = TableChecks.Names(added.Select(t => t.FullName));
             var refused = e as ConnectorException;
-            return
-            [
-                new Finding("publication", $"{names} could not be published: {refused?.Problem ?? e.Message}",
-                    refused?.Remedy ?? Retried),
-            ];
+            var finding = new Finding("publication", $"{names} could not be published: {refused?.Problem ?? e.Message}",
+                refused?.Remedy ?? "none needed: the connector retries");
+            return refused is null ? [finding] : added.ConvertAll(table => finding with { Table = table.FullName });
         }
     }
 }

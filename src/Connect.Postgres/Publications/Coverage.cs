@@ -19,6 +19,13 @@ internal sealed record Coverage(IReadOnlyList<uint> Tables, IReadOnlyDictionary<
     /// dropped or detached since: its value is then a position after those changes, and 0 until then.</summary>
     public IReadOnlyDictionary<uint, ulong> Inherited { get; init; } = new Dictionary<uint, ulong>();
 
+    /// <summary>By name, the table that each topic last had rows of; null where readers follow migrations.</summary>
+    public IReadOnlyDictionary<string, uint>? Owners { get; init; }
+
+    /// <summary>For each of <see cref="Partitions"/>, the table that has its topic; null like <see cref="Owners"/>.
+    /// </summary>
+    public IReadOnlyDictionary<uint, uint>? Roots { get; init; }
+
     /// <summary>The coverage of the given tables and their partitions.</summary>
     public static Coverage Of(IEnumerable<TableDescription> tables, IReadOnlyList<TableDescription> all)
     {

@@ -19,6 +19,9 @@ internal sealed record Gap(string Name, string Missing)
     /// <summary>Whether the database lacks transactions that were read from it.</summary>
     public bool IsRewind => Name is "history_changed" or "other_system" or "server_behind" or "timeline_changed";
 
+    /// <summary>False for a recreated publication whose stream would fail at a change that it lacks.</summary>
+    public bool MayHideChanges => Risk != GapRisk.Unlikely || Name == "publication_altered";
+
     public bool Concerns(TableDescription table) => Tables?.Contains(table.Oid) ?? true;
 
     /// <summary>

@@ -40,6 +40,16 @@ internal static class Rewinds
         return lacksTransaction ? $"the source lacks transaction {position.TransactionId}: {Restored}" : null;
     }
 
+    /// <summary>
+    /// New writes and checkpoints soon erase the evidence that <see cref="Find"/> needs. A promoted standby keeps it,
+    /// in its timeline's history.
+    /// </summary>
+    public static string? FindDoubt(LsnPosition position, ServerIdentity server) =>
+        position.ServerStartMs == 0 || position.ServerStartMs == server.StartMs || position.Timeline != server.Timeline
+            ? null
+            : "The source has restarted since that position, and cannot show that it was not restored from a disk "
+                + "snapshot, so the target may be the only copy of some changes";
+
     /// <summary>A position also advances while nothing commits, and a failover may lose that WAL without harm.
     /// </summary>
     private static Lsn LastRead(LsnPosition position) =>

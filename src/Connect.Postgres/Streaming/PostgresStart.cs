@@ -219,6 +219,8 @@ internal sealed class PostgresStart(
             .Where(t => resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t)))
             .Select(t => new UnreadTable(t)).Concat(publication.Unread)
             .DistinctBy(u => (u.Table.Oid, u.Partition?.Oid))], _config);
+        var names = Tables.Select(t => t.FullName).ToHashSet();
+        queue = context.Faults.Take(queue).WithoutFaultsOf(name => !names.Contains(name));
         start = (start.Wal with { Resync = [], Mark = HistoryMark.At(start.Wal, _config) }).With(queue);
         await context.Writer.CommitAsync(start, cancellation);
         return start;

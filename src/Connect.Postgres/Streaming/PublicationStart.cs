@@ -75,12 +75,15 @@ internal sealed class PublicationStart(NpgsqlConnection sql, ConnectorConfig con
             log.Info($"changed the publication: {string.Join("; ", changes).As("changed")}");
         var now = await _publication.StateAsync(cancellation)
             ?? throw new IOException($"publication {config[PostgresProperties.PublicationName]} was just dropped");
-        foreach (var gap in _warnings)
-            NewTables.Warn(gap, config, progress, log);
         var published = Tables.Where(new PublishedTables(now).Names).ToList();
+        foreach (var gap in _warnings)
+            NewTables.Warn(gap, published, config, progress, log);
         await FindUnreadAsync(now, published, cancellation);
         history.AwaitsMigration = false;
-        return await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
+        var next = await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
+        foreach (var fault in LeftRows.Find(_before?.Coverage, next.Coverage!))
+            progress.Findings.Remember(fault, log);
+        return next;
     }
 
     /// <summary>

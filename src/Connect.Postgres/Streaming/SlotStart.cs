@@ -116,7 +116,7 @@ internal sealed class SlotStart(
         TransactionWriter writer, ServerIdentity server, CancellationToken cancellation)
     {
         // The new snapshot replaces every queued read, but it does not find deleted rows.
-        var queue = _queue with { Tables = [] };
+        var queue = progress.Findings.TakeFaults().Aggregate(_queue with { Tables = [] }, QueuedFaults.With);
         if (sweeps.UnionBy(_queue.Tables.Where(t => t.IsRead), t => t.Table).ToList() is { Count: > 0 } due)
             queue = queue.Add(due);
         var begun = new LsnPosition(server.WalEnd) { SnapshotCompleted = false, Resync = resync }.On(server);

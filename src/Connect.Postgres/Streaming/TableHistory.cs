@@ -17,7 +17,9 @@ internal sealed class TableHistory
     private readonly Dictionary<uint, Shape> _shapes = [];
     private readonly TableFilter _filter;
     private readonly TopicOwners _topics;
-    private readonly Action<Finding> _report;
+    private readonly ConnectorFindings _findings;
+    private readonly Action<Notice> _log;
+    private readonly bool _hasMigrations;
 
     /// <param name="config">The connector's properties.</param>
     /// <param name="filter">The connector's table and column rules.</param>
@@ -28,7 +30,7 @@ internal sealed class TableHistory
         ConnectorFindings findings, Action<Notice> log)
     {
         (_filter, _topics) = (filter, new TopicOwners(config));
-        _report = finding => findings.Add(finding with { Severity = Severity.Hint }, log);
+        (_findings, _log, _hasMigrations) = (findings, log, config[MigrationProperties.Provide]);
         foreach (var table in tables)
         {
             _topics.Claim(table);
@@ -63,17 +65,31 @@ internal sealed class TableHistory
         var before = _shapes.GetValueOrDefault(relation.Id);
         _shapes[relation.Id] = now;
         if (key.Except(relation.Columns.Select(c => c.Name)).ToList() is { Count: > 0 } missing)
-            _report(new Finding("key_not_sent", $"changes of {table.FullName} lack column {TableChecks.Names(missing)} "
-                + $"of its key ({string.Join(", ", key)}): their records have no key",
-                "run 'millrace cdc preflight' for the cause, and 'millrace cdc verify' for the affected rows"));
+            _findings.Remember(new TopicFault("key_not_sent", $"changes of {table.FullName} lack column "
+                + $"{TableChecks.Names(missing)} of its key ({string.Join(", ", key)}): their records have no key",
+                [table.FullName])
+            { Repair = FaultRepair.Sweep, Advice = "remove the cause that 'millrace cdc preflight' names" }, _log);
         else if (before is not null && !before.Key.ToHashSet().SetEquals(key))
-            _report(new Finding("key_changed", $"the key of {table.FullName} changed between "
-                + $"({string.Join(", ", before.Key)}) and ({string.Join(", ", key)}): records with one key do not "
-                + "replace or delete records with the other",
-                $"fix the key with {RecordKeys.Property} and REPLICA IDENTITY FULL, or rebuild the topic"));
+            ReportKey(table, before.Key, key);
         CheckOldRows(table.As(relation), key);
         if (before is not null)
             CheckHidden(before, now);
+    }
+
+    /// <summary>A migration announces the new key to the topic's readers.</summary>
+    private void ReportKey(TableDescription table, IReadOnlyList<string> before, IReadOnlyList<string> key)
+    {
+        var fault = new TopicFault("key_changed", $"the key of {table.FullName} changed between "
+            + $"({string.Join(", ", before)}) and ({string.Join(", ", key)}): records with one key do not replace or "
+            + "delete records with the other", [table.FullName])
+        {
+            Repair = FaultRepair.Emptying,
+            Advice = $"fix the key with {RecordKeys.Property} and REPLICA IDENTITY FULL, or empty the topic",
+        };
+        if (_hasMigrations)
+            _findings.AddAsHint(fault, _log);
+        else
+            _findings.Remember(fault, _log);
     }
 
     /// <summary>
@@ -84,11 +100,11 @@ internal sealed class TableHistory
     {
         var holders = KeyChecks.HoldersWithout(table, key).FindAll(t => t.HasUsableIdentity);
         if (holders.Count > 0 && _filter.NeedsOldRows)
-            _report(new Finding("old_key_not_sent", "the replica identity of "
+            _findings.Remember(new TopicFault("old_key_not_sent", "the replica identity of "
                 + $"{TableChecks.Names(holders.Select(t => t.FullName))} does not contain the key of {table.FullName} "
                 + $"({string.Join(", ", key)}): deletes have no key and no tombstone, and an update of the key leaves "
-                + "the old key in the topic",
-                $"{KeyChecks.SetFull(holders)} then run 'millrace cdc verify' for the affected rows"));
+                + "the old key in the topic", [table.FullName])
+            { Repair = FaultRepair.Sweep, Advice = KeyChecks.SetFull(holders).TrimEnd(';') }, _log);
     }
 
     /// <summary>
@@ -102,10 +118,14 @@ internal sealed class TableHistory
             var visible = now.Columns.Contains(column) ? [column]
                 : now.Columns.Except(before.Columns).Except(now.Hidden.Keys).ToList();
             if (visible.Count > 0)
-                _report(new Finding("column_no_longer_hidden", $"{property} hid {before.Table.FullName}.{column}, but "
-                    + "after a rename it does not match "
+                _findings.Remember(new TopicFault("column_no_longer_hidden",
+                    $"{property} hid {before.Table.FullName}.{column}, but after a rename it does not match "
                     + $"{TableChecks.Names(visible.Select(name => $"{now.Table.FullName}.{name}"))}, which is "
-                    + "published unchanged", $"add the new name to {property} as schema.table.column"));
+                    + "published unchanged", [now.Table.FullName])
+                {
+                    Repair = FaultRepair.Acceptance,
+                    Advice = $"add the new name to {property} as schema.table.column, and remove the published values",
+                }, _log);
         }
     }
 
@@ -142,9 +162,10 @@ internal sealed class TableHistory
         if (known is not null)
             return table with { PrimaryKey = known.KeyColumns, IdentityIndex = known.KeyColumns };
         if (relation.ReplicaIdentity == 'f' && _filter.Keys.RuleOf(table) is null)
-            _report(new Finding("key_not_sent", $"{table.FullName} was dropped, and under REPLICA IDENTITY FULL its "
-                + "changes do not say which key it had: their records have no key",
-                "let the connector catch up before you drop a table"));
+            _findings.Add(new Finding("key_not_sent", $"{table.FullName} was dropped, and under REPLICA IDENTITY FULL "
+                + "its changes do not say which key it had: their records have no key",
+                "let the connector catch up before you drop a table")
+            { Severity = Severity.Hint, Table = table.FullName }, _log);
         return table;
     }
 

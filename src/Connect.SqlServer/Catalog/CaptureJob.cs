@@ -42,14 +42,12 @@ internal static class CaptureJob
         $"the capture job of {database} has not run yet", Remedy(database))
     { Severity = Severity.Wait };
 
-    public static IEnumerable<Finding> Stalled(string database, LogRange log) => log.AgeSeconds < MaxIdleSeconds ? [] :
-    [
-        new(Name, $"the capture job of {database} has stopped or is more than 15 minutes behind, so newer changes are "
-            + "not in the change tables", Remedy(database)) { Severity = Severity.Hint },
-    ];
+    public static IEnumerable<Finding> Stalled(string database, LogRange log) =>
+        log.AgeSeconds < MaxIdleSeconds ? [] : [Stopped(database)];
 
-    public static bool IsOf(Finding finding, string database) =>
-        finding.Name == Name && finding.Cure == Remedy(database);
+    public static Finding Stopped(string database) => Finding.Wrong(Name, table: null,
+        $"the capture job of {database} has stopped or is more than 15 minutes behind, so newer changes are not in the "
+        + "change tables", Remedy(database));
 
     private static string Remedy(string database) =>
         $"start SQL Server Agent, then: USE {Driver.TSql.Name(database)}; EXEC sys.sp_cdc_start_job;";

@@ -85,9 +85,9 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
             yield return new("partition_switch", $"rows that ALTER TABLE SWITCH moves into or out of {table.FullName} "
                 + "get no events", "request a snapshot after a switch, or forbid switches with another capture "
                 + $"instance: {Enable(table, $"{secondName}, @allow_partition_switch = 0")}")
-            { Severity = Severity.Hint };
+            { Severity = Severity.Hint, Table = table.FullName };
         foreach (var finding in OfColumns(listed, instance, second))
-            yield return finding with { Severity = Severity.Hint };
+            yield return finding with { Severity = Severity.Hint, IsWrong = true, Table = table.FullName };
     }
 
     /// <param name="second">The statement that creates a second capture instance.</param>
@@ -99,7 +99,9 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
                 + $"{table.FullName}, so the events lack them too", second);
         if (context.Tables.Selected(table, listed.Computed) is [_, ..] computed)
             yield return new("column_left_out", "computed columns are left out, because change tables do not have "
-                + $"their values: {table.FullName} ({NameList.Of(computed)})", "compute them in the target");
+                + $"their values: {table.FullName} ({NameList.Of(computed)})",
+                "compute them in the target, and "
+                + SourceRemedies.Accept(context.Config, "column_left_out", table.FullName));
         var gone = instance.Columns.Where(column => column.SourceName is null).Select(column => column.Name);
         if (JournalProperties.HasJournal(context.Config.All) && context.Tables.Selected(table, gone) is [_, ..] dropped)
             yield return new("columns_dropped", $"capture instance {instance.Name} still has {NameList.Of(dropped)}, "

@@ -9,18 +9,21 @@ namespace Millrace.Connect.SqlServer.Catalog;
 /// </summary>
 internal static class HiddenTables
 {
+    private const string Name = "select_privilege";
+
+    /// <summary>The finding's object is the database, because the tables have no known names.</summary>
     public static bool IsOf(Finding finding, DatabaseCatalog catalog) =>
-        finding.Problem.StartsWith(Subject(catalog), StringComparison.Ordinal);
+        finding.Name == Name && finding.Table == catalog.Name;
 
     /// <summary>A hint, because the tables may be ones that the connector is not meant to capture.</summary>
     public static IEnumerable<Finding> Findings(DatabaseCatalog catalog)
     {
         if (catalog.HiddenInstances.Count > 0)
-            yield return new("select_privilege",
-                $"{Subject(catalog)} {NameList.Of(catalog.HiddenInstances)}, so they are not captured",
+            yield return new(Name, $"in {catalog.Name}, the user may not read the tables of the capture instances "
+                + $"{NameList.Of(catalog.HiddenInstances)}, so they are not captured",
                 "grant SELECT on those that you need. A member of db_owner gets their names with: "
                 + $"USE {TSql.Name(catalog.Name)}; EXEC sys.sp_cdc_help_change_data_capture;")
-            { Severity = Severity.Hint };
+            { Severity = Severity.Hint, Table = catalog.Name };
     }
 
     /// <summary>Stops the connector before its position passes the changes of a table that has become hidden.</summary>
@@ -44,9 +47,6 @@ internal static class HiddenTables
                 + $"{TSql.Name(table.Schema, table.Name)} TO {TSql.Name(user)};");
         }
     }
-
-    private static string Subject(DatabaseCatalog catalog) =>
-        $"in {catalog.Name}, the user may not read the tables of the capture instances";
 
     /// <summary>Any dot may be the one between the schema and the table.</summary>
     private static IEnumerable<SourceTable> TablesNamed(string database, string fullName)

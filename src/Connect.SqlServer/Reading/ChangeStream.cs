@@ -72,8 +72,8 @@ internal sealed class ChangeStream(
     private async Task PollAsync(DatabaseCatalog catalog, IChangeOutput output, CancellationToken cancellation)
     {
         var log = await LogAsync(catalog, cancellation);
-        context.Findings.Replace(finding => CaptureJob.IsOf(finding, catalog.Name),
-            CaptureJob.Stalled(catalog.Name, log), context.Log);
+        context.Findings.Replace(
+            CaptureJob.Stopped(catalog.Name).Equals, CaptureJob.Stalled(catalog.Name, log), context.Log);
         var plan = await PlanAsync(catalog, log, cancellation);
         context.Findings.Replace(
             finding => HiddenTables.IsOf(finding, catalog), HiddenTables.Findings(catalog), context.Log);
@@ -133,9 +133,13 @@ internal sealed class ChangeStream(
         output.Store(_coverage = _coverage.With(added).Without(plan.Gone));
         output.SchemaChanged();
         foreach (var (table, _) in added.Where(_ => context.Config[SnapshotProperties.Mode] != "no_data"))
-            output.Resync(table);
+            output.ReadNew(table);
         foreach (var table in plan.Gone)
+        {
+            output.Dropped(table);
             context.Log($"{table.As("table")} was dropped, renamed or excluded; its topic keeps its last rows");
+        }
+
         await output.CommitAsync(_position, cancellation);
     }
 

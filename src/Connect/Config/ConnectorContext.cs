@@ -37,6 +37,9 @@ public sealed record ConnectorContext
     /// </summary>
     public Func<IReadOnlyDictionary<string, long>>? Resyncs { get; init; }
 
+    /// <summary>The names in the connector's <c>findings.accepted</c>.</summary>
+    public IReadOnlyList<string> AcceptedFindings { get; init; } = [];
+
     public Compatibility Compatibility { get; init; } = Compatibility.Current;
 
     /// <summary>Whether a topic's view depends on an import that its database has changed. It does no I/O.</summary>

@@ -17,6 +17,10 @@ internal interface ICopySource
     /// <summary>Says why the database may lack transactions before a position; null if it has them all.</summary>
     Task<string?> FindRewindAsync(LogPosition position, CancellationToken cancellation);
 
+    /// <summary>Says why a rewind would not show now that a position is lost; null if it would.</summary>
+    Task<string?> FindDoubtAsync(LogPosition position, CancellationToken cancellation) =>
+        Task.FromResult<string?>(null);
+
     /// <param name="readers">How many reads and queries run at once. Further ones wait. With 0, the view only
     /// lists and describes the tables that the capture's properties choose, and has no exact position.</param>
     /// <param name="captured">The journal's last <see cref="JournalPosition.Source"/>, which has the tables that

@@ -69,7 +69,9 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
         }
 
         config = Login is null && user is null ? config : config.As(Login, user);
-        return (Defaults?.WithLogin(config, user) ?? config).In(Context);
+        var context = !properties.TryGetValue(Finding.AcceptedProperty, out var accepted) ? Context
+            : Context with { AcceptedFindings = [.. ConnectorConfig.Split(accepted)] };
+        return (Defaults?.WithLogin(config, user) ?? config).In(context);
 
         bool IsOfWorker(string key) =>
             key == Finding.AcceptedProperty || (key == ConnectorLogin.Property && user is not null);

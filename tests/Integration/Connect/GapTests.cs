@@ -119,6 +119,7 @@ public sealed class GapTests(Servers servers)
         Assert.Equal(deleted, records.SingleOrDefault(r => r.Value is null)?.Key);
         Assert.All(records.GroupBy(r => r.Key), key => Assert.Single(key.DistinctBy(r => r.Partition)));
         Assert.Equal(why is not null, again.Status.Gaps.ContainsKey("deletes_missed"));
+        Assert.Equal(why is not null, again.Status.Findings.Any(f => f is { IsWrong: true, Name: "deletes_missed" }));
         if (why is not null)
             Assert.Contains(again.Log, line => line.Contains(why, StringComparison.Ordinal));
     }

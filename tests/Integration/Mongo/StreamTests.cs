@@ -182,9 +182,14 @@ public sealed class StreamTests(SharedMongo mongo)
         await capture.RunAsync(Set(1, "n: 1"));
         await capture.ExpectAsync("a", "r 1 {_id: 1}", "u 1 {_id: 1,n: 1}");
         Assert.Contains(finding, capture.Status.Findings);
+        Assert.DoesNotContain(capture.Status.Findings, found => found.IsWrong);
+        await capture.RunAsync($"[{Set(1, "n: 2")}]");
+        await capture.UntilAsync(() => capture.Status.Findings.Any(it => it is { Name: "post_images", IsWrong: true }));
 
         await capture.RunAsync(finding.Cure[(finding.Cure.IndexOf('{', StringComparison.Ordinal))..^1]);
         Assert.DoesNotContain(await capture.PreflightAsync(), found => found.Name == "pre_images");
+        await capture.RunAsync(Set(1, "n: 3"));
+        await capture.UntilAsync(() => !capture.Status.Findings.Any(it => it.IsWrong));
     }
 
     /// <summary>MongoDB stores strings that are not UTF-8 (cweijan/vscode-database-client#1080).</summary>

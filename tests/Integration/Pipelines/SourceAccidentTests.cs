@@ -228,6 +228,51 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         Assert.Equal("resync --overwrite-target", await FixAsync("gone back in time"));
     }
 
+    /// <summary>New transactions and a checkpoint erase all that the server knows of its restore.</summary>
+    [Fact]
+    public async Task ARestartedSourceWithoutItsSlotStopsInSpiteOfThePolicy()
+    {
+        await CreateAsync();
+        using var disk = new DiskSnapshot(_postgres.Data);
+        await _postgres.StopAsync();
+        await disk.TakeAsync();
+        await _postgres.BootAsync();
+        await FollowAsync("--on-gap", "resync", "--no-topics");
+        await WriteAsync();
+        await _pipeline.UntilEqualAsync();
+        var latest = await Source.LinesAsync(Rows);
+
+        await StopCaptureAsync();
+        await _postgres.KillAsync();
+        await disk.RestoreAsync();
+        await _postgres.BootAsync();
+        await Source.RunAsync("DO $$ BEGIN FOR i IN 1..500 LOOP PERFORM txid_current(); COMMIT; END LOOP; END $$",
+            "SELECT pg_switch_wal()", "CHECKPOINT");
+        await CaptureAsync("resume");
+
+        await _pipeline.UntilStatusAsync("\"failed\"");
+        Assert.Equal(latest, await _pipeline.Target.LinesAsync(Rows));
+        Assert.Equal("resync", await FixAsync("has restarted since"));
+    }
+
+    [Fact]
+    public async Task MaskedTextThatIsCopiedIntoANewColumnStopsTheCapture()
+    {
+        await CreateAsync();
+        await Source.RunAsync("ALTER TABLE accounts ADD secret text; UPDATE accounts SET secret = 'secret' || id");
+        await _pipeline.ReplicateAsync("--mask", "public.accounts.secret", "--no-topics");
+
+        await Source.RunAsync("ALTER TABLE accounts ADD twin text", "UPDATE accounts SET twin = secret WHERE id < 9");
+
+        await _pipeline.UntilStatusAsync("is copied to public.accounts.twin");
+        await _pipeline.CommandAsync(0, "alter", "--mask", "public.accounts.twin");
+        await Source.RunAsync("DELETE FROM accounts WHERE id > 8");
+        var ids = await Source.LinesAsync("SELECT id FROM accounts");
+        await _pipeline.UntilAsync(
+            async _ => ids.SequenceEqual(await _pipeline.Target.LinesAsync("SELECT id FROM accounts")), () => "ids");
+        Assert.Empty(await _pipeline.Target.LinesAsync("SELECT id FROM accounts WHERE twin LIKE 'secret%'"));
+    }
+
     [Fact]
     public async Task TheSlotOfAStoppedCaptureIsGivenUpAtTheLimitAfterAWarning()
     {

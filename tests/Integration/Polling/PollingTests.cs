@@ -242,7 +242,7 @@ public sealed class PollingTests(Databases databases, Servers servers) : IClassF
         Assert.Contains("\"more\":\"new\"", (await rig.RecordsAsync(rig.Name + "part_a", 2))[1].Value);
 
         await database.QueryAsync("DROP TABLE part_b; DELETE FROM part_a; INSERT INTO part_a VALUES (1, '2020-01-01')");
-        await rig.FindingAsync("offset_ahead");
+        Assert.True((await rig.FindingAsync("offset_ahead")).IsWrong);
         await rig.StoreAsync();
         await rig.StartAsync();
         Assert.Equal([3, 4, 1], await IdsAsync(rig, "part_a", 3));
@@ -250,6 +250,48 @@ public sealed class PollingTests(Databases databases, Servers servers) : IClassF
         await database.QueryAsync("CREATE SCHEMA twin; CREATE TABLE twin.part_a (id serial)");
         Assert.Contains("public.part_a and twin.part_a would share the topic", await rig.FailureAsync());
         Assert.Contains("no table matches", await rig.FailureAsync("schema.pattern=n%ne"));
+    }
+
+    [Fact]
+    public async Task AReturnFromADiskSnapshotIsReportedAndARestartIsNot()
+    {
+        servers.Require();
+        await using var postgres = await PrivatePostgres.StartAsync();
+        using var disk = new DiskSnapshot(postgres.Data);
+        await SqlAsync("CREATE TABLE t (id serial, v text); CREATE ROLE reader LOGIN; GRANT SELECT ON t TO reader");
+        await using var rig = new RecordRig(JdbcSource.Create(), servers.Bootstrap, "connection.user=reader",
+            $"connection.url=jdbc:postgresql://127.0.0.1:{postgres.Port}/postgres", "mode=incrementing", ById,
+            "poll.interval.ms=100", "value.converter.schemas.enable=false");
+        await rig.StartAsync();
+        await InsertAsync("kept", total: 1);
+        await postgres.StopAsync();
+        await disk.TakeAsync();
+        await postgres.BootAsync();
+        await InsertAsync("lost", total: 2);
+        Assert.DoesNotContain(rig.Status.Findings, it => it.IsWrong);
+
+        await rig.DisposeAsync();
+        await postgres.KillAsync();
+        await disk.RestoreAsync();
+        await postgres.BootAsync();
+        await SqlAsync("INSERT INTO t (v) VALUES ('skipped')");
+        await rig.StartAsync();
+        await InsertAsync("later", total: 3);
+        await rig.StartAsync();
+
+        Assert.True((await rig.FindingAsync("history_changed")).IsWrong);
+        await rig.StoreAsync();
+        await rig.StartAsync();
+        Assert.Equal([1, 2, 3, 1, 2, 3], await IdsAsync(rig, "t", 6));
+        Assert.DoesNotContain(rig.Status.Findings, it => it.IsWrong);
+
+        Task SqlAsync(string sql) => postgres.SqlAsync("postgres", sql);
+
+        async Task InsertAsync(string value, int total)
+        {
+            await SqlAsync($"INSERT INTO t (v) VALUES ('{value}')");
+            await IdsAsync(rig, "t", total);
+        }
     }
 
     [Fact]

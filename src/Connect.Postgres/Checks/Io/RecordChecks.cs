@@ -73,7 +73,8 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
         return
         [
             .. tables.SelectMany(
-                t => KeyChecks.Of(t, filter.Keys, lists.GetValueOrDefault(t.Oid), filter.NeedsOldRows)),
+                t => KeyChecks.Of(t, filter.Keys, lists.GetValueOrDefault(t.Oid), filter.NeedsOldRows),
+                (table, finding) => finding with { Table = table.FullName }),
             .. tables.Select(topics.Claim).OfType<Finding>(),
         ];
     }

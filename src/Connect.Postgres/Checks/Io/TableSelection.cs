@@ -39,7 +39,7 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
         var plan = planner.ForStart(tables, before);
         List<Finding> found =
         [
-            .. postponed.Count == 0 ? [] : Hints(await ObstaclesAsync(postponed)),
+            .. Reports(await ByTableAsync(postponed, ObstaclesAsync)),
             .. await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation),
             .. Guardrail(tables.Count),
         ];
@@ -62,6 +62,11 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
     public Task<List<Finding>> ObstaclesAsync(IReadOnlyList<TableDescription> tables, PublicationPlanner planner,
         bool isRequested, CancellationToken cancellation) =>
         ObstaclesOfAsync(planner, planner.ForAddition(tables, isRequested), tables, cancellation);
+
+    /// <summary>Like <see cref="ObstaclesAsync"/>, with each finding's table.</summary>
+    public Task<List<Finding>> ObstaclesByTableAsync(
+        IReadOnlyList<TableDescription> tables, PublicationPlanner planner, CancellationToken cancellation) =>
+        ByTableAsync(tables, some => ObstaclesAsync(some, planner, isRequested: false, cancellation));
 
     /// <summary>The tables that a running connector can add.</summary>
     public async Task<List<TableDescription>> CapturableAsync(
@@ -92,11 +97,27 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
             [.. filter.Captured(all), .. tables], cancellation);
     }
 
-    /// <summary>The obstacles of postponed tables as findings that do not stop the connector.</summary>
-    public static IEnumerable<Finding> Hints(IEnumerable<Finding> obstacles) => obstacles.Select(
+    /// <summary>
+    /// The obstacles of postponed tables as findings that do not stop the connector. One without a table clears by
+    /// itself. A pipeline's running capture words its own.
+    /// </summary>
+    public IEnumerable<Finding> Reports(IEnumerable<Finding> obstacles) => obstacles.Select(
         found => new Finding(Postponed, $"a table that the lists choose is not captured yet ({found.Name}): "
             + found.Problem, found.Cure)
-        { Severity = Severity.Hint });
+        {
+            Severity = Severity.Hint,
+            IsWrong = found.Table is not null && !filter.IsOfPipeline,
+            Table = filter.IsOfPipeline ? null : found.Table,
+        });
+
+    private static async Task<List<Finding>> ByTableAsync(IReadOnlyList<TableDescription> tables,
+        Func<IReadOnlyList<TableDescription>, Task<List<Finding>>> obstacles)
+    {
+        var found = new List<Finding>();
+        foreach (var table in tables)
+            found.AddRange((await obstacles([table])).Select(finding => finding with { Table = table.FullName }));
+        return found;
+    }
 
     /// <summary>
     /// Finds the tables that have obstacles by bisection, because findings do not identify their tables.

@@ -18,6 +18,8 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> covered, CancellationToken cancellation)
     {
         var coverage = Coverage.Of(covered, all);
+        if (!JournalProperties.HasJournal(config.All) && !config[MigrationProperties.Provide])
+            coverage = LeftRows.Tracked(coverage, before?.Coverage, all);
         var published = new PublishedTables(now);
         var unchosen = all.Where(t => published.Brings(t) && (t.Kind == 'r' || now.ViaRoot)).Select(t => t.Oid)
             .Except(coverage.Tables).Except(coverage.Partitions.Keys);

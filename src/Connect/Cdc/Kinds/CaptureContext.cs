@@ -45,6 +45,8 @@ internal sealed class CaptureContext(
 
     public SnapshotNotices Notices => field ??= new(Notifications, Writer, progress, log);
 
+    public FaultReport Faults { get; } = new(config, progress.Findings, log);
+
     /// <summary>Whether deletes are published, so that a resync must find the rows that are gone.</summary>
     public bool PublishesDeletes => !config[CaptureProperties.SkippedOperations].Contains("d");
 

@@ -18,16 +18,23 @@ internal abstract class CopySource(SourceKind kind, ConnectorConfig config) : IC
     public Task<string?> FindRewindAsync(LogPosition position, CancellationToken cancellation) =>
         ExplainedAsync(CompareHistoryAsync(position, cancellation));
 
+    public Task<string?> FindDoubtAsync(LogPosition position, CancellationToken cancellation) =>
+        ExplainedAsync(DoubtHistoryAsync(position, cancellation));
+
     public Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
     {
-        var offset =
-            captured is null ? null : CaptureOffset.Of(kind.ParsePosition, Encoding.UTF8.GetBytes(captured), null);
+        // A reader with its own lists does not follow the tables that signals have added.
+        var offset = captured is null || config.OwnLists is not null ? null
+            : CaptureOffset.Of(kind.ParsePosition, Encoding.UTF8.GetBytes(captured), null);
         return ExplainedAsync(OpenAsync(readers, offset, cancellation));
     }
 
     public abstract Task<string?> ActivityAsync(CancellationToken cancellation);
 
     protected abstract Task<string> IdentifyAsync(CancellationToken cancellation);
+
+    protected virtual Task<string?> DoubtHistoryAsync(LogPosition position, CancellationToken cancellation) =>
+        Task.FromResult<string?>(null);
 
     protected abstract Task<string?> CompareHistoryAsync(LogPosition position, CancellationToken cancellation);
 

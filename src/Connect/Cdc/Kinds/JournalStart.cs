@@ -135,10 +135,8 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             { Code = "source_rewound" };
         }
         var isLostByRestore = _beginning == Beginning.Lost && _requests is [.., { IsOfRestore: true }];
-        var isAllowed = Pending.Any() || isLostByRestore || _beginning == Beginning.Target
-            || _config[SnapshotProperties.GapPolicy] == "resync" || _config[SnapshotProperties.Mode] == "when_needed";
-        if (!isAllowed)
-            throw new ConnectorException(missing, "run " + Remedy.Resync(Pipeline)) { Code = "gap" };
+        if (!Pending.Any() && !isLostByRestore && _beginning != Beginning.Target)
+            await RequirePolicyAsync(missing, position, cancellation);
 
         IsRewound = rewind is not null;
         context.Log($"{missing.As("missing")}: the affected tables are copied again");
@@ -176,7 +174,9 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         if (_beginning == Beginning.Takeover)
         {
             Copy([.. start.Queue.Tables.Select(read => read.Table).Distinct()], UnfinishedReason);
-            start = start with { Queue = start.Queue with { Tables = [] } };
+            var faults = start.Queue.Faults?.Where(it => it.Repair is FaultRepair.Read or FaultRepair.Sweep) ?? [];
+            Copy([.. faults.SelectMany(fault => fault.Tables).Distinct()], UnloggedReason);
+            start = start with { Queue = start.Queue with { Tables = [], Faults = null } };
         }
         start = start with { Queue = WithoutRequired(start.Queue, _notes.Add) };
         if (journal.Facts.WasUnlogged)
@@ -206,6 +206,20 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         using var unpacked = new BrotliStream(packed, CompressionMode.Decompress);
         unpacked.CopyTo(json);
         return json.ToArray();
+    }
+
+    /// <summary>The policy is no consent to overwrite targets that may be the only copy of some changes.</summary>
+    private async Task RequirePolicyAsync(string missing, LogPosition position, CancellationToken cancellation)
+    {
+        var resync = "run " + Remedy.Resync(Pipeline);
+        if (_isPositionLost && _beginning != Beginning.Lost
+            && await context.Kind.NewCopySource(_config, context.Log).FindDoubtAsync(position, cancellation)
+                is { } doubt)
+            throw new ConnectorException($"{missing}. {doubt}",
+                "if the source was restored, first save what you need from the target; " + resync)
+            { Code = "gap" };
+        if (_config[SnapshotProperties.GapPolicy] != "resync" && _config[SnapshotProperties.Mode] != "when_needed")
+            throw new ConnectorException(missing, resync) { Code = "gap" };
     }
 
     /// <summary>Makes the stored position the origin, if the journal has none.</summary>

@@ -11,6 +11,7 @@ namespace Millrace.Connect.Cdc.Kinds;
 /// 1. The offset changes, and is passed to the writer, only during a turn.
 /// 2. A turn that fails is never left, so nothing can commit half of its records.
 /// 3. At most one task waits for a condition.
+/// 4. An offset has every fault that was reported before it was passed to the writer.
 /// </summary>
 internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : IDisposable
 {
@@ -48,6 +49,7 @@ internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : 
                 value = JournalStart.WithoutRequired(value, context.Writer.Note);
             Offset = Offset with { Queue = value };
             context.Notices.Show(value);
+            context.Faults.Show(value);
         }
     }
 
@@ -97,6 +99,8 @@ internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : 
     private CaptureOffset TakeOffset()
     {
         Invariant.That(IsInTurn);
+        if (context.Progress.Findings.HasUnstoredFaults)
+            Queue = context.Faults.Take(Queue);
         if (Clock?.TimeAt(Offset.Log) is { } time && time != Offset.CurrentAtMs)
             Offset = Offset with { CurrentAtMs = time };
         return Written = Offset;

@@ -16,7 +16,7 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
     /// <summary>The tables with hidden columns. Dropped ones stay, since a copy may outlive its original.</summary>
     private readonly Dictionary<string, TableDefinition> _originals = [];
 
-    private bool ChecksAll => !hidden.IsEmpty && (_isOfPipeline || config[CaptureProperties.UsedBySql]);
+    public bool ChecksAll => !hidden.IsEmpty && (_isOfPipeline || config[CaptureProperties.UsedBySql]);
 
     /// <summary>Takes note of tables that a new one may be a copy of.</summary>
     public void Remember(IEnumerable<TableDefinition> tables)
@@ -74,6 +74,10 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
         }
     }
 
+    /// <summary>For a column that has the text of a hidden one.</summary>
+    public void RequireNotCopied(TableDefinition table, string secret, string column) =>
+        RequireHidden(table, secret, "is copied to", table, new ColumnDefinition(0, column, "text"));
+
     private IEnumerable<ColumnDefinition> HiddenOf(TableDefinition table) =>
         table.Columns.Where(column => hidden.RuleOf(table, column.Name) is not null);
 
@@ -117,5 +121,6 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
     }
 
     private Remedy RunAlter(string option, string name) =>
-        "run " + Remedy.Alter(config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
+        "run " + Remedy.Alter(
+            config.OwnLists?.Reader ?? config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
 }

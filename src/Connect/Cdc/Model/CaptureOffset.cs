@@ -61,7 +61,7 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     public byte[] ToJson()
     {
         var isBlank = Queue is { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null }
-            && Queue is { HasMigrated: false, FinishedReads: 0 };
+            && Queue is { HasMigrated: false, FinishedReads: 0, Faults: null, NewColumns: null };
         if (isBlank)
             return Log.ToUtf8();
         var json = Log.ToJson();

@@ -187,6 +187,9 @@ internal interface IChangeOutput
     /// </summary>
     void Resync(string table);
 
+    /// <summary>Like <see cref="Resync"/>, for a table that is new to the connector and has missed no change.</summary>
+    void ReadNew(string table) => Resync(table);
+
     /// <summary>Reports in the open transaction that a table's rows have changed, but not their keys. It is read again.
     /// </summary>
     void Backfill(string table);

@@ -71,13 +71,21 @@ internal sealed class SnapshotNotices(
         log($"{gap.As("gap")}");
     }
 
-    /// <summary>Reports a finding that stays until a snapshot of the table succeeds. Each failure is logged.</summary>
-    public void Failed(string table, string problem, string remedy)
+    /// <summary>
+    /// Reports a finding that stays until a snapshot of the table succeeds. It is a hint if the request was for only
+    /// some rows, or for a table that does not exist.
+    /// </summary>
+    public void Failed(TableSnapshot read, UnreadableTableException error)
     {
-        ClearFailure(table);
-        progress.Findings.Add(new Finding(FailureCode, FailureOf(table) + problem,
-            $"{remedy.TrimEnd(';')}; then request the snapshot again")
-        { Severity = Severity.Hint }, log);
+        ClearFailure(read.Table);
+        var fault = new TopicFault(FailureCode, $"the snapshot of {read.Table} failed: {error.Problem}", [read.Table])
+        {
+            Advice = error.Remedy.TrimEnd(';'),
+        };
+        if (read is { Filter: null, Select: null } && !error.IsMissing)
+            progress.Findings.Remember(fault, log);
+        else
+            progress.Findings.AddAsHint(fault, log);
     }
 
     /// <summary>Logs periodically while older transactions block the snapshot.</summary>
@@ -94,10 +102,8 @@ internal sealed class SnapshotNotices(
             + $" ({where})");
     }
 
-    public void ClearFailure(string table) => progress.Findings.Replace(
-        f => f.Name == FailureCode && f.Problem.StartsWith(FailureOf(table), StringComparison.Ordinal), [], log);
-
-    private static string FailureOf(string table) => $"the snapshot of {table} failed: ";
+    public void ClearFailure(string table) =>
+        progress.Findings.Replace(finding => finding.Name == FailureCode && finding.Table == table, [], log);
 
     private static string Names(SnapshotQueue queue, string signal) =>
         string.Join(',', queue.Tables.Where(t => t.Signal == signal).Select(t => t.Table));

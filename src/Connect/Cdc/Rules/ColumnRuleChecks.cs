@@ -37,15 +37,22 @@ internal sealed class ColumnRuleChecks(ColumnRules rules, IEnumerable<CheckedCol
                 "leave the column out with column.exclude.list, or narrow the pattern");
     }
 
-    /// <summary>A key is never changed, because rows must keep distinct keys.</summary>
+    /// <summary>
+    /// A key is never changed, because rows must keep distinct keys. A list of columns may only be meant to keep the
+    /// key out of the values, but a mask is meant to hide it.
+    /// </summary>
     private IEnumerable<Finding> OfKeys(ColumnRule rule)
     {
         var exposed = columns.Where(c => (rule.Kind == ColumnRuleKind.Include
             ? !rule.Selects(c.Names) : rule.Hides && rule.Selects(c.Names)) && c.IsKey()).ToList();
-        if (exposed.Count > 0)
-            yield return new Finding("hidden_column_in_key", $"{rule.Property} hides {Join(exposed)} in record values, "
+        foreach (var table in exposed.GroupBy(column => column.Table.FullName))
+            yield return new Finding("hidden_column_in_key", $"{rule.Property} hides {Join(table)} in record values, "
                 + "but the column is part of the record key, where it is published unchanged",
-                $"choose another key with {RecordKeys.Property}{KeyCaveat}");
+                $"choose another key with {RecordKeys.Property}{KeyCaveat}")
+            {
+                IsWrong = rule.Kind is ColumnRuleKind.Mask or ColumnRuleKind.Hash or ColumnRuleKind.Truncate,
+                Table = table.Key,
+            };
     }
 
     /// <summary>

@@ -31,6 +31,12 @@ internal sealed record SnapshotQueue
     /// <summary>How many whole tables have been read beside the stream. Counted only with migrations.</summary>
     public long FinishedReads { get; init; }
 
+    /// <summary>What the topics lack or have too much until their tables are read again; null for nothing.</summary>
+    public IReadOnlyList<TopicFault>? Faults { get; init; }
+
+    /// <summary>The latest columns that migrations have added beside hidden ones, as schema.table.column.</summary>
+    public IReadOnlyList<string>? NewColumns { get; init; }
+
     /// <summary>The next offset to read from the signal topic; null before it is first read.</summary>
     public long? SignalOffset { get; init; }
 
@@ -41,7 +47,8 @@ internal sealed record SnapshotQueue
     /// <summary>Adds tables; one that is already queued starts over. Only a resync replaces a required read.</summary>
     public SnapshotQueue Add(IEnumerable<TableSnapshot> tables)
     {
-        var added = tables.ToList();
+        var added = tables.Select(t => t.IsWhole && this.FaultsOf(t.Table).Any() ? t with { Repairs = true } : t)
+            .ToList();
         var byName = added.ToLookup(t => t.Table);
         var staying = Tables.Where(t => byName[t.Table].All(a => t.IsRequired && !a.IsResync));
         return this with { Tables = [.. staying, .. added] };
@@ -94,6 +101,16 @@ internal sealed record TableSnapshot(string Table, string Signal)
     [JsonIgnore]
     public bool IsRequired => IsResync || IsAttach;
 
+    /// <summary>Whether the table is new to the connector, so that its topic has missed no change.</summary>
+    public bool IsNew { get; init; }
+
+    /// <summary>Whether it reads all rows, and has read none before the last fault of its table.</summary>
+    public bool Repairs { get; init; }
+
+    /// <summary>Whether nothing limits the rows that are left to read.</summary>
+    [JsonIgnore]
+    public bool IsWhole => this is { Filter: null, Select: null, Last: null, Maximum: null };
+
     /// <summary>A condition in SQL that chooses rows.</summary>
     public string? Filter { get; init; }
 
@@ -120,4 +137,6 @@ internal sealed record TableSnapshot(string Table, string Signal)
     public int Chunks { get; init; }
 
     public static TableSnapshot Resync(string table) => new(table, ResyncSignal) { IsResync = true };
+
+    public static TableSnapshot OfNew(string table) => Resync(table) with { IsNew = true };
 }

@@ -88,10 +88,12 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
 
         Invariant.That(IsFirst(read));
         _retries = 0;
-        var needsSweep = chunk.IsLast && read.IsResync && context.PublishesDeletes;
+        var needsSweep = chunk.IsLast && context.PublishesDeletes && context.Faults.NeedsSweep(head.Queue, read);
         head.Queue = head.Queue.WithFirst(chunk.Progress with { IsRead = needsSweep });
         if (chunk.Count > 0)
             await context.Notices.InProgressAsync(head.Queue, cancellation);
+        if (chunk.IsLast && !needsSweep)
+            head.Queue = context.Faults.Finish(head.Queue, hasExtraKeys: context.PublishesDeletes, obstacle: null);
         await EndTurnAsync(chunk.IsLast && !needsSweep ? "SUCCEEDED" : null, cancellation);
     }
 
@@ -128,10 +130,14 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
         }
 
         _retries = 0;
-        foreach (var tombstone in _sweep!.Tombstones(found))
+        var deletes = context.Faults.Deletes(head.Queue, read);
+        var tombstones = _sweep!.Tombstones(found);
+        foreach (var tombstone in deletes ? tombstones : [])
             await context.Notices.DeleteAsync(tombstone, cancellation);
         if (found.Obstacle is { } obstacle)
             context.Notices.DeletesMissed(read.Table, obstacle);
+        head.Queue = context.Faults.Finish(
+            head.Queue, hasExtraKeys: found.Obstacle is not null || (!deletes && tombstones.Any()), found.Obstacle);
         await EndTurnAsync("SUCCEEDED", cancellation);
     }
 
@@ -163,7 +169,9 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head, I
 
         var isDropped = head.Dropped.Remove(read.Table) && error.IsMissing;
         if (!isDropped)
-            context.Notices.Failed(read.Table, error.Problem, error.Remedy);
+            context.Notices.Failed(read, error);
+        if (error.IsMissing)
+            head.Queue = head.Queue.WithoutFaultsOf(read.Table.Equals);
         await EndTurnAsync(error.Status, cancellation);
     }
 

@@ -119,11 +119,11 @@ internal sealed class KeyChunks(CaptureContext context, SourceAccess source, Str
 
     private static UnreadableTableException Missing() => UnreadableTableException.Missing("the include lists");
 
-    private static Finding LeftOut(string table) => new("rows_left_out",
+    private static TopicFault LeftOut(string table) => new("rows_left_out",
         $"an incremental snapshot left out rows of {table}: they changed during each of its reads, and their events "
-        + "lack values", "let updates have all values, or request the snapshot again at a quieter time")
+        + "lack values", [table])
     {
-        Severity = Severity.Hint,
+        Advice = "let updates have all values, or wait for a quieter time",
     };
 
     private async Task<SourceTable> FindAsync(TableSnapshot read, CancellationToken cancellation)
@@ -163,7 +163,7 @@ internal sealed class KeyChunks(CaptureContext context, SourceAccess source, Str
         {
             if (++_rereads <= MaxRereads)
                 return false;
-            context.Progress.Findings.Add(LeftOut(table), context.Log);
+            context.Progress.Findings.Remember(LeftOut(table), context.Log);
         }
 
         _rereads = 0;

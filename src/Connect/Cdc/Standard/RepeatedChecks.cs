@@ -50,8 +50,8 @@ internal sealed class RepeatedChecks(SourceAccess source, StreamHead head, IRead
     {
         await using var database = await source.OpenAsync(cancellation);
         var all = await database.TablesAsync(cancellation);
-        var found = await new SourceChecks(source.Context)
-            .RunAsync(database, all, [.. all.Where(source.Tables.Includes)], cancellation);
+        var captured = all.Where(source.Tables.Includes).ToList();
+        var found = await new SourceChecks(source.Context).RunAsync(database, all, captured, cancellation);
         // Only the preflight shows the hint about defaults, and no preflight has seen the columns that DDL adds.
         List<Finding> now =
         [
@@ -59,6 +59,9 @@ internal sealed class RepeatedChecks(SourceAccess source, StreamHead head, IRead
                 .Where(it => it.Name != NullDefaults.Name || !atStart.Contains(it))
                 .Select(it => it with { Severity = Severity.Hint }),
         ];
+
+        // A read that began before a cause was removed does not repair what the cause has left.
+        MissedChanges.Remember(source.Context, (_earlier ?? atStart).Concat(now), captured);
         source.Context.Findings.Replace((_earlier ?? atStart).Contains, now, source.Context.Log);
         _earlier = now;
     }

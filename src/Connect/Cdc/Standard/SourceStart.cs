@@ -49,6 +49,8 @@ internal sealed class SourceStart(
     {
         var start = stored is null ? await FirstAsync(cancellation)
             : _mode == "initial_only" ? stored : await ResumeAsync(stored, cancellation);
+        var names = captured.Select(table => table.FullName).ToHashSet();
+        start = start with { Queue = context.Faults.Take(start.Queue).WithoutFaultsOf(name => !names.Contains(name)) };
         await context.Writer.CommitAsync(start, cancellation);
         // Without a stream there are no incremental snapshots, so further views finish what the first one left.
         if (_mode == "initial_only" && start.Queue.Tables.Count > 0)
@@ -124,6 +126,12 @@ internal sealed class SourceStart(
         if (gaps.LastOrDefault(gap => gap.State is not null) is { } passed)
             stored = stored with { Stored = stored.Stored with { Source = passed.State } };
         var open = gaps.Where(gap => !IsWarning(_config, gap)).ToList();
+        foreach (var gap in gaps.Except(open))
+            context.Progress.Findings.Remember(
+                new TopicFault(gap.Name, gap.Missing, gap.Tables ?? [.. captured.Select(table => table.FullName)])
+                {
+                    Repair = FaultRepair.Sweep,
+                }, context.Log);
         var start = await ResyncAsync(WithNewTables(stored), open, cancellation);
         return _mode == "always" && !IsRetry && gaps.Count == 0
             ? await AgainAsync(start, InitialReads(captured), cancellation) : start;
@@ -145,7 +153,7 @@ internal sealed class SourceStart(
             || (t.Database is { } name && !ConfigText.Items(config.All["database.names"]).Contains(name))));
         return stored with
         {
-            Queue = stored.Queue.Add(added.Select(table => TableSnapshot.Resync(table.FullName))),
+            Queue = stored.Queue.Add(added.Select(table => TableSnapshot.OfNew(table.FullName))),
         };
     }
 

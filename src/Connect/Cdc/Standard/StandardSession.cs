@@ -36,11 +36,14 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
         {
             if (context.Journal is not null)
                 await context.Journal.NoteErrorsAsync(errors, cancellation);
+            else if (offset is not null)
+                await NoteErrorsAsync(errors, captured, offset, cancellation);
             throw new ConnectorException(errors);
         }
         if (_found.FindAll(f => f.Severity == Severity.Wait) is { Count: > 0 } obstacles)
             throw new NotReadyException(new ConnectorException(obstacles).Message);
         context.Progress.Findings.Start(_found, context.Log);
+        MissedChanges.Remember(_source.Context, _found, captured);
         var topics = captured.DistinctBy(rules.TopicOf).ToDictionary(rules.TopicOf, t => t.FullName);
         context.Progress.Capture(topics, context.Writer.Pending);
         var start = context.Journal is { } journal
@@ -160,5 +163,14 @@ internal sealed class StandardSession(CaptureContext context, StandardKind kind,
             await _heartbeats.DisposeAsync();
         if (_database is not null)
             await _database.DisposeAsync();
+    }
+
+    /// <summary>If an error means that changes are not logged, the next start must still know it.</summary>
+    private async Task NoteErrorsAsync(
+        List<Finding> errors, List<SourceTable> captured, CaptureOffset offset, CancellationToken cancellation)
+    {
+        MissedChanges.Remember(_source.Context, errors, captured);
+        if (context.Progress.Findings.HasUnstoredFaults)
+            await context.Writer.CommitAsync(offset with { Queue = context.Faults.Take(offset.Queue) }, cancellation);
     }
 }

@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Migrations;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
@@ -23,6 +24,7 @@ internal sealed class ChangeOutput : IChangeOutput
     private readonly SourceSignals _signals;
     private readonly ChunkedSnapshot _snapshot;
     private readonly ChangePublisher _publisher;
+    private readonly CopiedValues _copies;
     private readonly bool _withMetadata;
     private readonly Dictionary<string, long> _counts = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -38,6 +40,7 @@ internal sealed class ChangeOutput : IChangeOutput
         (_context, _head, _signals, _snapshot) = (context, head, signals, snapshot);
         Source = context.Kind.NewSourceBlock(context.Config, head.Offset.Log);
         _publisher = context.NewPublisher(Source, context.Writer);
+        _copies = new CopiedValues(context.Config);
         _withMetadata = context.Config[CaptureProperties.ProvideTransactionMetadata];
     }
 
@@ -78,10 +81,12 @@ internal sealed class ChangeOutput : IChangeOutput
         if (_publisher.EventsOf(table, change) is not (> 0 and var events))
             return default;
         _mustStore = true;
-        if (change.Migration is null)
+        if (change.Operation == Operation.Update && _head.Queue.NewColumns is { } added)
+            _copies.Require(table, change.After, added);
+        if (change.Migration is not { } migration)
             _snapshot.Changed(table, change);
         else
-            _head.Queue = _head.Queue with { HasMigrated = true };
+            _head.Queue = _copies.WithColumnsOf(migration, table, _head.Queue) with { HasMigrated = true };
         // Readers take a reported table to be complete once the snapshots have ended, so its own must be queued first.
         var awaitsSnapshot = change.Migration is { Before: null } && !StreamsNewTables;
         if (awaitsSnapshot && _context.Journal is not null)
@@ -128,12 +133,9 @@ internal sealed class ChangeOutput : IChangeOutput
         _mustStore = true;
     }
 
-    public void Resync(string table)
-    {
-        _head.Queue = _head.Queue.Add([TableSnapshot.Resync(table)]);
-        _mustStore = true;
-        SchemaChanged();
-    }
+    public void Resync(string table) => Require(TableSnapshot.Resync(table));
+
+    public void ReadNew(string table) => Require(TableSnapshot.OfNew(table));
 
     public void Backfill(string table)
     {
@@ -144,6 +146,7 @@ internal sealed class ChangeOutput : IChangeOutput
     public void Dropped(string table)
     {
         _context.Notices.ClearFailure(table);
+        _head.Queue = _head.Queue.WithoutFaultsOf(table.Equals);
         if (_head.Queue.Tables.Any(read => read.Table == table
             && (read.IsRequired || read.Signal == TableSnapshot.InitialSignal)))
             _head.Dropped.Add(table);
@@ -179,6 +182,13 @@ internal sealed class ChangeOutput : IChangeOutput
 
     /// <summary>Called during another task's turn, when the stream does not use the publisher.</summary>
     public ValueTask HeartbeatAsync(CancellationToken cancellation) => _publisher.HeartbeatAsync(cancellation);
+
+    private void Require(TableSnapshot read)
+    {
+        _head.Queue = _head.Queue.Add([read]);
+        _mustStore = true;
+        SchemaChanged();
+    }
 
     private Task EnterAsync(CancellationToken cancellation)
     {

@@ -30,6 +30,7 @@ internal sealed class SourceConnector : CaptureConnector
     {
         _kind = kind;
         _progress = (SourceProgress)Progress;
+        _progress.Findings.StoresFaults = !HasJournal;
         _run = kind.NewRun(config, _progress, Log);
     }
 
@@ -121,6 +122,10 @@ internal sealed class SourceConnector : CaptureConnector
             : await output.OpenAsync(failed, cancellation);
         context.IsRestored = RestoredPosition.IsMarked(stored.Position);
         _hasWorked |= HasJournal && stored.Position is not null;
+        var unfinished = DebeziumSnapshot.UnfinishedIn(stored.Position);
+        var isStored = !HasJournal && unfinished is { Tables.Count: > 0 };
+        if (isStored)
+            Progress.Findings.Remember(unfinished!, Log);
         await using var session = _run.NewSession(context);
         _session = session;
         if (await session.StartAsync(stored, cancellation) is not { } start)
@@ -128,9 +133,9 @@ internal sealed class SourceConnector : CaptureConnector
         _hasWorked = HasJournal;
         if (_foreignRecord is not null)
             Progress.Findings.Add(_foreignRecord, Log);
-        if (stored.Position.AsSpan().IndexOf("\"incremental_snapshot_collections\""u8) >= 0)
-            Progress.Findings.Add(new Finding("snapshot_not_continued", "Debezium had not finished an incremental "
-                + "snapshot, and it is not continued", $"request it again: millrace cdc snapshot {Config.Name} TABLE")
+        if (unfinished is not null && !isStored)
+            Progress.Findings.Add(new Finding(unfinished.Code, unfinished.Problem,
+                $"request it again: millrace cdc snapshot {Config.Name} TABLE")
             { Severity = Severity.Hint }, Log);
         await using var stream = new SourceStream(context, session, start) { FlushOnStop = FlushOnStop };
         await stream.RunAsync(cancellation);

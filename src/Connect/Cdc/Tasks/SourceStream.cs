@@ -60,6 +60,7 @@ internal sealed class SourceStream : IAsyncDisposable
         var channels = config[SnapshotProperties.SignalEnabledChannels];
         var start = _head.Offset;
         _context.Notices.Show(start.Queue);
+        _context.Faults.Show(start.Queue);
         if (start.Queue.Tables is { Count: > 0 } pending)
             log.Info($"incremental snapshot pending for: {string.Join(", ", pending.Select(t => t.Table).Distinct())}");
         using var topic = !channels.Contains("kafka") ? null
@@ -163,7 +164,8 @@ internal sealed class SourceStream : IAsyncDisposable
 
             if (!_context.Signals.IsEmpty)
                 await _signals.ApplyAllAsync(cancellation);
-            else if (isBeat || IsMarkDue || !ReferenceEquals(_head.Offset, _head.Written))
+            else if (isBeat || IsMarkDue || !ReferenceEquals(_head.Offset, _head.Written)
+                || _context.Progress.Findings.HasUnstoredFaults)
                 await _head.CompleteAsync(cancellation);
             _head.Leave();
             await _wake.WaitAsync(_heartbeatMs == 0 ? IdleIntervalMs

@@ -89,6 +89,34 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task AStoppedJobAndUncapturedColumnsAreWrongUntilTheyAreRepaired()
+    {
+        Shop.Create("t", "id bigint", "v nvarchar 20");
+        Shop.Enable("t", "first");
+        await using var rig = Rig();
+        await rig.StartAsync();
+        Shop.AgeSeconds = 3600;
+        await UntilWrongAsync("capture_job");
+        Shop.AgeSeconds = 0;
+        await UntilWrongAsync();
+
+        Shop.AddColumn("t", "n bigint");
+        Shop.Commit(t => t.Put("t", 1L, "a", 7L));
+        await UntilWrongAsync("columns_not_captured:shop.dbo.t");
+        Shop.Enable("t", "second");
+        await rig.UntilAsync(() => rig.Status.Findings.Any(it => it.Cure.Contains("cdc snapshot")));
+        Assert.Null(await rig.AskAsync("execute-snapshot", "t"));
+        await UntilWrongAsync();
+        Assert.Equal(["c  1,a", "r  1,a,7"], (await EventsAsync(rig, "t", 2)).Select(Summary));
+
+        Shop.Tables["t"].Computed.Add("total");
+        Assert.Equal("column_left_out:shop.dbo.t", Assert.Single(await rig.PreflightAsync(), it => it.IsWrong).Id);
+
+        Task UntilWrongAsync(params string[] names) =>
+            rig.UntilAsync(() => rig.Status.Findings.Where(it => it.IsWrong).Select(it => it.Id).SequenceEqual(names));
+    }
+
+    [Fact]
     public async Task InstanceDisabledTooEarlyIsAGapOfItsTable()
     {
         await _server.CreateAsync("other");
@@ -154,7 +182,8 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
         await Assert.ThrowsAsync<FormatException>(() => _server.Plugin.AlterOffsetsAsync(
             config, servers.Bootstrap, [new(partition, new() { ["commit_lsn"] = "27" })], Cancellation));
         await _server.Plugin.AlterOffsetsAsync(config, servers.Bootstrap, [new(partition, JsonNode.Parse($$"""
-            {"incremental_snapshot_collections":"[]","event_serial_no":1,"commit_lsn":"{{commit}}",
+            {"incremental_snapshot_collections":"[{\"incremental_snapshot_collections_id\":\"shop.dbo.t\"}]",
+             "event_serial_no":1,"commit_lsn":"{{commit}}",
              "change_lsn":"{{new Lsn(commit.Value - 0x100000 + 2)}}"}
             """)!.AsObject())], Cancellation);
         await rig.StartAsync();
@@ -162,6 +191,9 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
 
         Assert.Equal(["c  3,v", "c  4,v"], (await EventsAsync(rig, "t", 2)).Select(Summary));
         Assert.Equal("snapshot_not_continued", Assert.Single(rig.Status.Findings).Name);
+        Assert.True(rig.Status.Findings[0].IsWrong);
+        Assert.Null(await rig.AskAsync("execute-snapshot", "t"));
+        await rig.UntilAsync(() => rig.Status.Findings.Count == 0);
     }
 
     /// <summary>The first insert has a lower __$seqval than the second delete, after which Debezium has stopped.

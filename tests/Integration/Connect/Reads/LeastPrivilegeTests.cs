@@ -62,6 +62,7 @@ public sealed class MinPrivilegeTests(Servers servers)
 
         Assert.Null(await connector.AskAsync("execute-snapshot", "public.users"));
         await CaptureScene.ReportsAsync(connector, "snapshot_failed", "may not read public.users");
+        Assert.Contains(connector.Status.Findings, f => f is { IsWrong: true, Table: "public.users" });
         await scene.SqlAsync($"GRANT SELECT ON users TO {name}");
         Assert.Null(await connector.AskAsync("execute-snapshot", "public.users"));
         await connector.LoggedAsync("incremental snapshot of public.users: SUCCEEDED");

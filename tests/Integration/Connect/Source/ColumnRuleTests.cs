@@ -39,6 +39,8 @@ public sealed class ColumnRuleTests(Servers servers)
             f => Assert.Matches("^pattern_without_table: 'audit' in schema.exclude.list ", f),
             f => Assert.Matches("^pattern_without_table: 'public.person' in message.key.columns ", f));
         Assert.DoesNotContain(found, f => f.Contains("pepper", StringComparison.Ordinal));
+        Assert.Equal("hidden_column_in_key:public.people",
+            Assert.Single(await database.PreflightAsync(), f => f.IsWrong).Id);
     }
 
     [Fact]
@@ -113,6 +115,7 @@ public sealed class ColumnRuleTests(Servers servers)
         await connector.UntilAsync(() => connector.Status.Findings.Count > 0);
         Assert.Matches("column.exclude.list hid public.staff.ssn.* public.staff.tax_id",
             Assert.Single(connector.Status.Findings).Problem);
+        Assert.True(connector.Status.Findings[0].IsWrong);
     }
 
     [Fact]

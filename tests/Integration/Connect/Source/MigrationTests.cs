@@ -109,6 +109,7 @@ public sealed class MigrationTests(Servers servers)
         await scene.SqlAsync(B);
         await CaptureScene.ReportsAsync(connector, "table_new", "lacks permission to add public.b");
         Assert.Equal(ConnectorState.Streaming, connector.Status.State);
+        Assert.True(connector.Status.Findings.Single() is { IsWrong: true, Table: "public.b" });
         await scene.SqlAsync(connector.Status.Findings.Single().Cure.Split("as their owner: ")[1]);
         await connector.LoggedAsync("incremental snapshot of public.b: SUCCEEDED");
         Assert.Equal("b:r1", await scene.EventsAsync(connector));

@@ -100,7 +100,7 @@ public sealed class RecordKeyTests(Servers servers)
         await database.SqlAsync($"{change}; INSERT INTO t VALUES (1, 7); UPDATE t SET id = 2; DELETE FROM t");
 
         Assert.Equal(records.Split('|'), await database.RecordsAsync(connector, $"key_lost_{name}.public.t"));
-        Assert.Contains(connector.Status.Findings, f => f.Name == finding);
+        Assert.Contains(connector.Status.Findings, f => f.Name == finding && f is { IsWrong: true, Table: "public.t" });
     }
 
     [Fact]

@@ -99,6 +99,7 @@ public sealed class SharedPublicationTests(Servers servers)
 
         Assert.Equal("a:c2 a:r1", await scene.EventsAsync(connector, "INSERT INTO a VALUES (2)"));
         Assert.Equal(new(gap, 1), Assert.Single(connector.Status.Gaps));
+        Assert.Equal(gap != "publication_recreated", connector.Status.Findings.Any(f => f.IsWrong && f.Name == gap));
     }
 
     [Theory]

@@ -23,6 +23,7 @@ public abstract partial class BinlogContract
         Assert.Equal(
             ["c id=1 state=new net=100 tax=19", "c id=2 state=void net=100 tax=19", "c id=3 state=new tax=19 net=100"],
             await ChangesAsync(rig, "t", 3));
+        Assert.Contains(rig.Status.Findings, it => it is { Name: "definition_changed", IsWrong: true });
         await rig.StopAsync();
 
         // Logged DDL follows, so the server's definition says nothing about the row.
@@ -32,6 +33,7 @@ public abstract partial class BinlogContract
         rig.Set("gap.policy=resync");
         await rig.StartAsync();
         Assert.Contains("r id=4 state=lost tax=0 net=0 more=", await ChangesAsync(rig, "t", 7));
+        await rig.UntilAsync(() => !rig.Status.Findings.Any(it => it.IsWrong));
 
         Task UnloggedAsync(string clauses, params string[] later) =>
             source.SqlAsync(["SET sql_log_bin = 0", $"ALTER TABLE t {clauses}", "SET sql_log_bin = 1", .. later]);
@@ -116,6 +118,67 @@ public abstract partial class BinlogContract
 
         IEnumerable<string> Problems(string name) =>
             rig.Status.Findings.Where(it => it.Name == name).Select(it => it.Problem.Split(':', ',')[0]);
+    }
+
+    [Fact]
+    public async Task TopicsThatDdlOrCascadesLeaveWrongAreReportedUntilASnapshot()
+    {
+        await using var source = await DatabaseAsync(Simple, "CREATE TABLE jobs LIKE t", "CREATE TABLE gone LIKE t",
+            "CREATE TABLE child LIKE t", "CREATE TABLE cut LIKE t", "INSERT t VALUES (1, 'a'), (2, 'b')",
+            "INSERT jobs SELECT * FROM t", "INSERT child SELECT * FROM t", "INSERT cut VALUES (1, 'long')",
+            "ALTER TABLE child ADD CONSTRAINT up FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE");
+        await using var rig = Connector(source);
+        await rig.StartAsync();
+        await source.SqlAsync("DELETE FROM t WHERE id = 1", "DROP TABLE jobs, gone", "SET sql_mode = ''",
+            "ALTER TABLE cut MODIFY v varchar(2)", "INSERT t VALUES (3, 'c')");
+        await rig.RecordsAsync(rig.TopicOf("t"), 5);
+        await rig.StopAsync();
+        await source.SqlAsync(
+            "CREATE TABLE jobs LIKE t", "INSERT jobs VALUES (5, 'e')", "ALTER TABLE child DROP FOREIGN KEY up");
+        await rig.StartAsync();
+
+        var db = source.Database;
+        await rig.UntilAsync(() => Wrong().SequenceEqual(
+            [$"foreign_key_cascade:{db}.child", $"rows_left_behind:{db}.jobs", $"values_changed:{db}.cut"]));
+        foreach (var table in (string[])["child", "jobs", "cut"])
+            Assert.Null(await rig.AskAsync("execute-snapshot", table));
+        await rig.UntilAsync(() => !Wrong().Any());
+        foreach (var table in (string[])["child", "jobs", "cut"])
+            await rig.AssertFoldsToTableAsync(table);
+
+        IEnumerable<string> Wrong() =>
+            rig.Status.Findings.Where(it => it.IsWrong).Select(it => it.Id).Order(StringComparer.Ordinal);
+    }
+
+    [Fact]
+    public async Task ATimeWithoutTheBinlogIsReportedUntilASnapshot()
+    {
+        _servers.Require();
+        await using var server = await Sinks.Jdbc.PrivateMySql.StartWithBinlogAsync(_product, _settings);
+        await using var source = await MySqlTestSource.CreateAsync(server);
+        await source.SqlAsync(Simple, "INSERT t VALUES (1, 'a'), (2, 'b')");
+        await using var rig = Connector(source);
+        await rig.StartAsync();
+        await rig.StopAsync();
+        var logging = server.Settings;
+        await RestartAsync([.. logging.Except(["--log-bin=binlog"])]);
+        await source.SqlAsync("DELETE FROM t WHERE id = 1");
+        Assert.Contains("writes no binlog", (await FailureAsync(rig)).Problem, StringComparison.Ordinal);
+        await RestartAsync(logging);
+
+        await rig.StartAsync();
+
+        Assert.Equal($"log_bin:{source.FullName("t")}", Assert.Single(rig.Status.Findings, it => it.IsWrong).Id);
+        Assert.Null(await rig.AskAsync("execute-snapshot", "t"));
+        await rig.UntilAsync(() => !rig.Status.Findings.Any(it => it.IsWrong));
+        await rig.AssertFoldsToTableAsync("t");
+
+        async Task RestartAsync(string[] settings)
+        {
+            await server.KillAsync();
+            server.Settings = settings;
+            await server.BootAsync();
+        }
     }
 
     [Fact]

@@ -186,6 +186,7 @@ public abstract partial class BinlogContract
 
         await source.SqlAsync("STOP REPLICA IO_THREAD");
         await FindingAsync(rig, "replica_stopped", "is not running");
+        Assert.Contains(rig.Status.Findings, it => it is { Name: "replica_stopped", IsWrong: true });
         rig.Set("database.user=root");
         Assert.Contains(await rig.PreflightAsync(), it => it.Problem.Contains("replication from 127.0.0.1"));
         await source.SqlAsync("START REPLICA");

@@ -106,7 +106,7 @@ public abstract partial class BinlogContract
         await source.SqlAsync("CHANGE MASTER TO MASTER_HOST = '127.0.0.1'", "START REPLICA SQL_THREAD");
         try
         {
-            Assert.Contains(await rig.PreflightAsync(), found => found.Name == "log_replica_updates");
+            Assert.Contains(await rig.PreflightAsync(), it => it is { Name: "log_replica_updates", IsWrong: true });
         }
         finally
         {

@@ -1,0 +1,128 @@
+using System.Text.Json.Nodes;
+using Confluent.Kafka;
+
+namespace Millrace.Integration.Connect.Source;
+
+/// <summary>What leaves a plain connector's topic wrong is a finding until the topic is repaired.</summary>
+public sealed class WrongTopicTests(Servers servers)
+{
+    [Fact]
+    public async Task RowsThatLeaveWithoutEventsAreReportedUntilASnapshotRemovesThem()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_left", """
+            CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10);
+            CREATE TABLE high PARTITION OF parts DEFAULT; INSERT INTO parts VALUES (1), (11);
+            CREATE TABLE again (id int PRIMARY KEY); INSERT INTO again VALUES (1);
+            CREATE TABLE gone (id int PRIMARY KEY); INSERT INTO gone VALUES (1)
+            """, "publication.autocreate.mode=all_tables publish.via.partition.root=true");
+        await using (var first = scene.Start())
+        {
+            await first.StreamingAsync();
+            await scene.SqlAsync("DROP TABLE low, again, gone");
+            await UntilWrongAsync(first, "rows_left_behind:public.parts");
+            await scene.EventsAsync(first);
+        }
+
+        await scene.SqlAsync("CREATE TABLE again (id int PRIMARY KEY); INSERT INTO again VALUES (2)");
+        await using (var second = scene.Start())
+        {
+            await UntilWrongAsync(second, "rows_left_behind:public.again", "rows_left_behind:public.parts");
+            await RepairAsync(second);
+            await UntilWrongAsync(second);
+            await scene.EventsAsync(second);
+        }
+
+        await AssertEqualAsync(scene, "parts");
+        await AssertEqualAsync(scene, "again");
+        await using var third = scene.Start();
+        await third.StreamingAsync();
+        Assert.DoesNotContain(third.Status.Findings, it => it.IsWrong);
+    }
+
+    [Fact]
+    public async Task ChangesThatAPublicationLeftOutAreReportedUntilASnapshot()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_altered",
+            "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2)", "skipped.operations=none");
+        await using var connector = scene.Start();
+        await connector.StreamingAsync();
+
+        await scene.SqlAsync("""
+            ALTER PUBLICATION dbz_publication SET (publish = 'insert'); DELETE FROM t WHERE id = 1;
+            ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete, truncate')
+            """);
+
+        await UntilWrongAsync(connector, "publication_altered:public.t");
+        await RepairAsync(connector);
+        await UntilWrongAsync(connector);
+        await scene.EventsAsync(connector);
+        await AssertEqualAsync(scene, "t");
+    }
+
+    [Fact]
+    public async Task KeysOfAnEarlierFormAreReportedUntilTheTopicIsEmptied()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_key",
+            "CREATE TABLE t (old int PRIMARY KEY, id int NOT NULL); INSERT INTO t VALUES (7, 1)");
+        await using (var first = scene.Start())
+        {
+            await first.StreamingAsync();
+            await scene.SqlAsync("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id); UPDATE t SET old = 8");
+            await UntilWrongAsync(first, "key_changed:public.t");
+            await RepairAsync(first);
+            await scene.EventsAsync(first);
+            await UntilWrongAsync(first, "key_changed:public.t");
+            Assert.DoesNotContain(TopicReader.Read(servers.Bootstrap, ["wrong_key.public.t"]), it => it.Value is null);
+        }
+
+        using var admin =
+            new AdminClientBuilder(new AdminClientConfig { BootstrapServers = servers.Bootstrap }).Build();
+        await admin.DeleteTopicsAsync(["wrong_key.public.t"]);
+        await using var second = scene.Start();
+        await UntilWrongAsync(second, "key_changed:public.t");
+        await RepairAsync(second);
+        await UntilWrongAsync(second);
+        await scene.EventsAsync(second);
+        await AssertEqualAsync(scene, "t");
+    }
+
+    [Fact]
+    public async Task AnOutboxThatIsReadAgainAfterAGapIsReported()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_outbox",
+            "CREATE TABLE outbox (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text)",
+            "gap.policy=resync transforms=o transforms.o.type=io.debezium.transforms.outbox.EventRouter");
+        await using (var first = scene.Start())
+            await first.StreamingAsync();
+        await scene.SqlAsync("ALTER PUBLICATION dbz_publication DROP TABLE outbox");
+        await scene.SqlAsync("INSERT INTO outbox VALUES (1, 'wrong_outbox', 'a', '{}'); DELETE FROM outbox");
+
+        await using var second = scene.Start();
+
+        await UntilWrongAsync(second, "messages_missed:public.outbox");
+        Assert.EndsWith("add messages_missed:public.outbox to findings.accepted",
+            second.Status.Findings.Single(it => it.IsWrong).Cure, StringComparison.Ordinal);
+    }
+
+    private static Task UntilWrongAsync(ConnectorUnderTest connector, params string[] names) => connector.UntilAsync(
+        () => connector.Status.Findings.Where(it => it.IsWrong).Select(it => it.Id).Order(StringComparer.Ordinal)
+            .SequenceEqual(names));
+
+    /// <summary>Requests the snapshots that the remedies name.</summary>
+    private static async Task RepairAsync(ConnectorUnderTest connector)
+    {
+        await connector.StreamingAsync();
+        foreach (var finding in connector.Status.Findings.Where(it => it.IsWrong))
+        {
+            Assert.Matches($"run 'millrace cdc snapshot \\w+ {finding.Table}'$", finding.Cure);
+            Assert.Null(await connector.AskAsync("execute-snapshot", finding.Table!));
+        }
+    }
+
+    private async Task AssertEqualAsync(CaptureScene scene, string table) => Assert.Equal(
+        await scene.ScalarAsync($"SELECT string_agg(id::text, ',' ORDER BY id) FROM {table}"),
+        string.Join(',', TopicReader.Read(servers.Bootstrap, [$"{scene.Properties["name"]}.public.{table}"])
+            .GroupBy(record => record.Key).Where(key => key.Last().Value is not null)
+            .Select(key => (int?)JsonNode.Parse(key.Key!)!["id"]).Order()));
+}
