@@ -203,6 +203,15 @@ groups:
           summary: "Pipeline {{ $labels.pipeline }} does not keep its target equal to its source"
           description: "millrace pipeline status shows the cause, and the command that mends it."
 
+      - alert: WrongResult
+        # Every node exports each result. A topic repeats that of its writer, and a pipeline has the alert above.
+        expr: max by (kind, name, code) (millrace_wrong_results{kind!~"topic|pipeline"}) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} has a wrong result: {{ $labels.code }}"
+          description: "millrace doctor shows where it has arisen, the fix, and how to accept it."
+
       - alert: PipelineBehind
         expr: millrace_pipeline_lag_seconds > 300
         for: 5m

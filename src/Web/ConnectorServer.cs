@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Millrace.Broker.Metrics;
 using Millrace.Connect.Runtime;
 using Millrace.Web.Access;
+using Millrace.Web.Findings;
 using Millrace.Web.Metrics;
 using Millrace.Web.Rest;
 using Millrace.Web.Ui;
@@ -26,18 +27,24 @@ public sealed class ConnectorServer : IAsyncDisposable
     /// <param name="port">Where to listen, and who may log in.</param>
     /// <param name="connector">The connector's name.</param>
     /// <param name="status">Returns the connector's current status.</param>
+    /// <param name="properties">The connector's properties, which say what findings are accepted.</param>
     /// <exception cref="IOException">The address is in use.</exception>
-    public static async Task<ConnectorServer> StartAsync(
-        StandalonePort port, string connector, Func<ConnectorStatus> status)
+    public static async Task<ConnectorServer> StartAsync(StandalonePort port, string connector,
+        Func<ConnectorStatus> status, IReadOnlyDictionary<string, string>? properties = null)
     {
         var application = Build(port, () => WhyNotReady(status()),
-            () => ConnectorMetrics.Read([ConnectorReports.Of(connector, status())]));
+            () => [.. ConnectorMetrics.Read([OwnHealth().Apply(Report())]), .. FindingMetrics.Read(OwnHealth())]);
         application.MapGet("/connectors", () => new[] { connector });
         application.MapGet("/connectors/{name}/status", (string name) => name != connector
             ? ConnectRest.NoStatus(name)
-            : RestBodies.Json(new ConnectorViews(ConnectorReports.Of(connector, status()), null).Status()));
+            : RestBodies.Json(new ConnectorViews(Report(), null).Status(OwnHealth())));
         await application.StartAsync();
         return new ConnectorServer(application);
+
+        ConnectorReport Report() => ConnectorReports.Of(connector, status());
+
+        HealthReport OwnHealth() =>
+            new(new Lineage([Report()], [], [], _ => properties).WrongResults(), new Dictionary<string, double>());
     }
 
     public async ValueTask DisposeAsync()

@@ -60,7 +60,7 @@ public sealed class WebServer : IAsyncDisposable
         {
             context.Response.ContentType = PrometheusText.ContentType;
             await PrometheusText.WriteAsync(context.Response.BodyWriter,
-                VisibleMetrics.Of(MetricCatalogue.Read(node, connectors, console.Sql), Caller.Current));
+                VisibleMetrics.Of(MetricCatalogue.Read(node, connectors, console.Sql, Caller.Current), Caller.Current));
         };
         application.Use(next => context =>
         {
@@ -88,6 +88,7 @@ public sealed class WebServer : IAsyncDisposable
             Loggers = console.Loggers,
             Backup = console.Backup,
             SqlReaderOf = console.Sql.ReaderOfAsync,
+            Health = () => console.Sql.Health.Read(Caller.Current),
         };
         MapRoutes(application, connectors, worker, () => node.Clients);
         var feeds = new FeedRoutes(new KafkaClients(caller => console.ClusterOf(caller, gate.Security)), console.Sql);

@@ -39,7 +39,7 @@ public sealed partial class Binder
         }
         catch (SqlException refusal)
         {
-            meaning.Differences.Add(refusal.Message);
+            meaning.Note(SqlFinding.SettingsIgnored, refusal.Message);
         }
         return meaning;
     }
@@ -47,8 +47,9 @@ public sealed partial class Binder
     private static QueryPlan WithDifferencesFrom(Meaning source, QueryPlan plan, string cause, string remedy)
     {
         plan.Meaning.Differences.UnionWith(source.Differences);
+        plan.Meaning.NoteAllOf(source);
         if (string.Join(" and ", source.Uses.Except(plan.Meaning.Uses)) is [_, ..] ignored)
-            plan.Meaning.Differences.Add($"{cause}, so it ignores {ignored}. {remedy}");
+            plan.Meaning.Note(SqlFinding.SettingsIgnored, $"{cause}, so it ignores {ignored}. {remedy}");
         return plan;
     }
 
@@ -69,6 +70,8 @@ public sealed partial class Binder
         var scope = inner.Apply(() => bind(relation));
         outer.Uses.UnionWith(inner.Uses);
         outer.Differences.UnionWith(own.Differences);
+        if (relation.Plan is null || inner.Codes.Count > 0)
+            outer.NoteAllOf(own);
         return scope;
 
         static SqlType AsPlainText(SqlType type) => type == SqlType.Citext ? SqlType.Text : type.With(null);
@@ -82,8 +85,8 @@ public sealed partial class Binder
     {
         if (to.Leaf.Kind != TypeKind.Numeric)
             NoteMoney(value);
-        if (value.Type.Variant == TypeVariant.Hstore && to.Kind == TypeKind.Text)
-            Meaning.Current.Differences.Add("the text of an hstore is JSON here. Cast it to jsonb to accept that");
+        if (to.Leaf.Kind == TypeKind.Text)
+            NoteText(value);
         if (value.Type == to)
             value = value.As(to.Leaf.Variant);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
@@ -101,9 +104,13 @@ public sealed partial class Binder
         if (!onlyTests)
             Array.ForEach(args, NoteMoney);
 
+        var makesText =
+            name is "concat" or "concat_ws" or "format" or "quote_literal" or "quote_nullable" or "array_to_string";
+        if (makesText || (name == "||" && Array.Exists(args, arg => arg.Type.Kind == TypeKind.Text)))
+            Array.ForEach(args, NoteText);
+
         // A text that is made from a range is no range.
-        if (name is "concat" or "concat_ws" or "format" or "quote_literal" or "quote_nullable" or "array_to_string"
-            || (name == "||" && Array.TrueForAll(args, arg => arg.Type.Element is null)))
+        if (makesText || (name == "||" && Array.TrueForAll(args, arg => arg.Type.Element is null)))
             return Array.ConvertAll(
                 args, arg => Functions.SubtypeOf(arg.Type.Leaf) is null ? arg : OperandOfCast(arg, SqlType.Text));
         return name is "min" or "max" or "string_agg" or "nullif" && !Array.Exists(args, arg => arg.Type.IsPadded)
@@ -113,9 +120,31 @@ public sealed partial class Binder
     private static void NoteMoney(Expr operand)
     {
         if (operand.Type.HasMoney)
-            Meaning.Current.Differences.Add("values of its type money are numeric here, without money's rounding and "
-                + "currency symbol. Cast the column to numeric to accept that");
+            Meaning.Current.Note(SqlFinding.TypeDiffers, "values of its type money are numeric here, without money's "
+                + "rounding and currency symbol. Cast the column to numeric to accept that");
     }
+
+    /// <summary>Notes that text is made of a value which has another text in the source.</summary>
+    private static void NoteText(Expr operand)
+    {
+        var difference = operand.Type.Leaf switch
+        {
+            { Variant: TypeVariant.Hstore } => "the text of an hstore is JSON here. Cast it to jsonb to accept that",
+            { Variant: TypeVariant.Json } => "the text of json is that of jsonb here, with sorted keys and other "
+                + "spaces. Cast it to jsonb to accept that",
+            { Kind: TypeKind.Struct, IsRow: false }
+                when Meaning.Current.Database is not null && operand.Name != "row" =>
+                "the text of a geometry or a composite value is JSON here. Use its fields, or to_jsonb()",
+            _ => null,
+        };
+        if (difference is not null)
+            Meaning.Current.Note(SqlFinding.TypeDiffers, difference);
+    }
+
+    /// <summary>A part of a json value is json too, and keeps its text in the source.</summary>
+    private static Expr WithVariantOf(Expr[] args, string name, Expr result) =>
+        name is "->" or "#>" or "json_extract_path" && args[0].Type.Variant == TypeVariant.Json
+            ? result.As(TypeVariant.Json) : result;
 
     /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>
     private static Expr? OwnOrderOf(Term call, Expr value) => call switch

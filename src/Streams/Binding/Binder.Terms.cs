@@ -233,7 +233,7 @@ public sealed partial class Binder
             _ => BindNavigation(term, args) ?? BindSet(term, args)
                 ?? (OverloadsOf(term) is [] ? Functions.ExtensionCall(term.Text, args) : null)
                 ?? (_context.HasReleasedFunctions ? null : Functions.Revised(term.Text, args))
-                ?? Functions.Call(term.Text, args),
+                ?? WithVariantOf(args, term.Text, Functions.Call(term.Text, args)),
         };
     }
 }

@@ -137,6 +137,12 @@ public sealed record CatalogEntry(
     /// <summary>The keys and topics that a source's table has got since its declaration, oldest first.</summary>
     public IReadOnlyList<TableIdentity>? Identities { get; init; }
 
+    /// <summary>The names of the findings that a user has accepted. A source has them in its definition.</summary>
+    public IReadOnlyList<string>? Accepted { get; init; }
+
+    /// <summary>The wrong results of a source's pipeline, or those that a view had when it was paused.</summary>
+    public IReadOnlyList<SqlFinding>? Findings { get; init; }
+
     /// <summary>Identifies the rows in a source's store. Renaming, migrations and replacement keep it.</summary>
     internal string StoreId => FirstId ?? Id;
 

@@ -17,7 +17,7 @@ internal static class Definitions
     private const int MaxTopicLength = 240;
 
     private static readonly string[] ViewOptions =
-        ["topic", "format", "allow_partial", KeyOption, "clock_granularity", "recursion_limit"];
+        ["topic", "format", "allow_partial", KeyOption, "clock_granularity", "recursion_limit", "accept"];
 
     private static readonly Dictionary<string, Encoding> Encodings = new()
     {

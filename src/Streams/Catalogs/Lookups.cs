@@ -85,7 +85,8 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
         if (relation.Meaning is { Database.Facts: var facts } meaning)
         {
             var used = relation.Uses.Select(Entry).OfType<CatalogEntry>();
-            meaning.Differences.UnionWith(CompletedTables.Differences([entry, .. used], facts));
+            foreach (var difference in CompletedTables.Differences([entry, .. used], facts))
+                meaning.Note(SqlFinding.ImportOutdated, difference);
         }
         if (statement is not CreateRelation)
             return relation;

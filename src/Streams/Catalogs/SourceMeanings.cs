@@ -14,7 +14,10 @@ internal static class SourceMeanings
         var facts = columns.ToLookup(column => column.Name);
         var marked = table.Columns.Select(column => column with
         {
-            Type = column.Type.Map(it => it with { Variant = VariantOf(it, facts[column.Name].FirstOrDefault()) }),
+            Type = column.Type.Map(it => it with
+            {
+                Variant = VariantOf(it, facts[column.Name].FirstOrDefault()?.Type.Split('(', '[')[0], database),
+            }),
         });
         return WithTexts(table with { Columns = [.. marked] }, new(table.Source, database), (name, text) =>
             facts[name].FirstOrDefault() is { } column ? TypeOf(text, column) : text);
@@ -43,11 +46,12 @@ internal static class SourceMeanings
         return relation with { Database = database, Columns = [.. columns] };
     }
 
-    private static TypeVariant VariantOf(SqlType type, ColumnFacts? column) => column?.Type.Split('(', '[')[0] switch
+    private static TypeVariant VariantOf(SqlType type, string? declared, DatabaseFacts database) => declared switch
     {
         "character varying" when type.Kind == TypeKind.Text => TypeVariant.Varchar,
         "money" when type.Kind == TypeKind.Numeric => TypeVariant.Money,
         { } name when type.Kind == TypeKind.Json && name.Split('.')[^1] == "hstore" => TypeVariant.Hstore,
+        "json" when type.Kind == TypeKind.Json && database.Product == "postgresql" => TypeVariant.Json,
         _ => TypeVariant.None,
     };
 

@@ -28,7 +28,7 @@ internal static class SourceTypes
             .Select(key => known.FindLast(it => it.Key == key)).FirstOrDefault(it => it is not null)
             ?? (known.Where(it => it.Name == name).GroupBy(it => it.Key).ToList() is [var only] ? only.Last() : null);
         if (capture.Facts?.Types.Any(it => it.IsChecked && SchemaNames.Key(it.Schema, it.Name) == found?.Key) == true)
-            Meaning.Current.Differences.Add(
+            Meaning.Current.Note(SqlFinding.DomainUnchecked,
                 $"the constraints of its domain {name} are not checked here. Use the base type to accept that");
         return found is null || depth > Limits.Depth ? null : Resolve(Parser.ParseType(found.Type));
 

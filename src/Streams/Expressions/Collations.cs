@@ -78,7 +78,7 @@ internal static partial class Collations
             return null;
         if (Collator.Of(collation).Case is not { } letters)
         {
-            Meaning.Current.Differences.Add(Missing(collation, "letters can have another case"));
+            Meaning.Current.Note(SqlFinding.CollationMissing, Missing(collation, "letters can have another case"));
             return null;
         }
         var map = choose(letters);
@@ -95,8 +95,8 @@ internal static partial class Collations
     public static void NoteLooseness(SqlType text)
     {
         if ((text.Leaf.Collation ?? Meaning.Current.DefaultCollation()) is { IsLoose: true } collation)
-            Meaning.Current.Differences.Add($"its collation {collation} can ignore case, accents or spaces, and here "
-                + $"bytes are compared. Use lower() if case must not count, and {ByBytes}");
+            Meaning.Current.Note(SqlFinding.CollationDiffers, $"its collation {collation} can ignore case, accents or "
+                + $"spaces, and here bytes are compared. Use lower() if case must not count, and {ByBytes}");
     }
 
     /// <summary>Notes an operation on a value that is text only here.</summary>
@@ -114,7 +114,7 @@ internal static partial class Collations
         }
         : text.Collation ?? Meaning.Current.DefaultCollation();
 
-    private static void NoteOtherType(Collation other) => Meaning.Current.Differences.Add(
+    private static void NoteOtherType(Collation other) => Meaning.Current.Note(SqlFinding.TypeDiffers,
         $"values of its type {other} are text here, with the operators and the order of text");
 
     private static bool IsConstant(Expr value) =>
@@ -152,14 +152,16 @@ internal static partial class Collations
         if (collation.Provider == CollationProvider.OtherType)
             NoteOtherType(collation);
         if (collator.LacksOrder)
-            meaning.Differences.Add(Missing(collation, "text is ordered by its bytes"));
+            meaning.Note(SqlFinding.CollationMissing, Missing(collation, "text is ordered by its bytes"));
         if (collator.Order is not { } order)
             return null;
         meaning.Uses.Add($"the collation {collation}");
         if (collation.HasRules)
-            meaning.Differences.Add($"the rules that it adds to the collation {collation} are not applied");
+            meaning.Note(SqlFinding.CollationDiffers,
+                $"the rules that it adds to the collation {collation} are not applied");
         if (!$"{order.Version}.".StartsWith($"{collation.Version}.", StringComparison.Ordinal))
-            meaning.Differences.Add($"its collation {collation} has version {collation.Version ?? "unknown"}, and this "
+            meaning.Note(SqlFinding.CollationVersion,
+                $"its collation {collation} has version {collation.Version ?? "unknown"}, and this "
                 + $"node's {order.Version}, so some texts can have another order. Use the same release of the library");
         return order;
     }

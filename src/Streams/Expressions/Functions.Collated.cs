@@ -51,7 +51,8 @@ public static partial class Functions
     {
         if (Collations.CollationOf(text) is { Provider: not CollationProvider.Icu } collation
             && Collator.Of(collation).Case?.Lower("IÉ") is not (null or "ié"))
-            Meaning.Current.Differences.Add("a regular expression has Unicode's letters and cases here, and not those "
+            Meaning.Current.Note(SqlFinding.CollationDiffers,
+                "a regular expression has Unicode's letters and cases here, and not those "
                 + $"of the locale {collation.CaseLocale}. List the letters in brackets");
     }
 

@@ -43,6 +43,26 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     /// <summary>Why the result can differ from that of the source, each with a remedy.</summary>
     public SortedSet<string> Differences => field ??= new(StringComparer.Ordinal);
 
+    /// <summary>
+    /// The finding's code for each of the <see cref="Differences"/> that arises in this query, and not in a
+    /// materialized view that it reads.
+    /// </summary>
+    public SortedDictionary<string, string> Codes => field ??= new(StringComparer.Ordinal);
+
+    /// <param name="code">A code of <see cref="SqlFinding"/>.</param>
+    public void Note(string code, string difference)
+    {
+        Differences.Add(difference);
+        Codes[difference] = code;
+    }
+
+    /// <summary>Takes the differences of a query that is computed as a part of this one.</summary>
+    public void NoteAllOf(Meaning part)
+    {
+        foreach (var (difference, code) in part.Codes)
+            Note(code, difference);
+    }
+
     /// <summary>Returns the database whose meaning applies, if any.</summary>
     public DatabaseFacts? Source()
     {
@@ -102,7 +122,8 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
         var isSetting = source.Product == "postgresql" || name == SqlTimeZone.Utc.Name || name.Contains('/');
         if ((isSetting ? SqlTimeZone.OfSetting(name) : DateTimeText.ParseOffset(name)) is { } zone)
             return zone;
-        Differences.Add($"its time zone \"{name}\" is unknown here, so UTC is used. Name a zone with AT TIME ZONE");
+        Note(SqlFinding.SettingsIgnored,
+            $"its time zone \"{name}\" is unknown here, so UTC is used. Name a zone with AT TIME ZONE");
         return SqlTimeZone.Utc;
     }
 }

@@ -31,6 +31,8 @@ internal sealed class Feed : IDisposable
         foreach (var input in Inputs)
             input.Relation.RequireRowsInTopic();
         Watermarks = new(from.Watermarks);
+        LostRecords = from.LostRecords;
+        MissingEvents = new(from.MissingEvents);
         foreach (var input in Inputs)
         {
             var name = input.Relation.Name;
@@ -71,6 +73,12 @@ internal sealed class Feed : IDisposable
     public long Now { get; private set; }
 
     public long Records { get; set; }
+
+    /// <summary>How often a stream's record has failed, or was unreadable or deleted. None can be corrected.</summary>
+    public long LostRecords { get; private set; }
+
+    /// <summary>How many events each source transaction still lacks that was released after its timeout.</summary>
+    public Dictionary<string, long> MissingEvents { get; }
 
     /// <summary>The record that is being processed.</summary>
     public (InputPartition Partition, long Offset)? Current { get; set; }
@@ -126,7 +134,11 @@ internal sealed class Feed : IDisposable
             .Select(input => KeyValuePair.Create(input.Relation.Topic!, input.TopicId!))
             .UnionBy(_restored.TopicIds, it => it.Key).ToDictionary(),
         Watermarks = new(Watermarks),
+        LostRecords = LostRecords,
+        MissingEvents = new(MissingEvents),
     };
+
+    public void CountLost() => LostRecords++;
 
     /// <summary>Completes when a fetch has; at once if there is nothing to wait for.</summary>
     public Task WaitAsync(CancellationToken cancellation)

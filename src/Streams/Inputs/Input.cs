@@ -258,6 +258,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     {
         var dropped = held.Dropped!;
         feed.Drop(dropped);
+        if (Relation.Key is null)
+            feed.CountLost();
         if (held.HasKey || dropped.Key is not null || Relation.IsDebezium)
             source.MarkStale(held.HasKey ? held.Row : null,
                 $"offset {held.Offset} of {Relation.Topic}-{partition.Index} could not be read: {dropped.Message}");
@@ -270,6 +272,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         feed.Current = (_partition, _partition.Next);
         feed.Drop(
             new DroppedRecord("deleted", $"the records before offset {offset} were deleted before they were read"));
+        if (Relation.Key is null)
+            feed.CountLost();
         source.MarkStale(null, $"records of topic {Relation.Topic} were deleted before they were read");
         feed.Current = null;
         _partition.Next = offset;

@@ -22,6 +22,12 @@ internal sealed record Positions
 
     public Dictionary<string, long> Watermarks { get; init; } = [];
 
+    /// <inheritdoc cref="Feed.LostRecords"/>
+    public long LostRecords { get; init; }
+
+    /// <inheritdoc cref="Feed.MissingEvents"/>
+    public Dictionary<string, long> MissingEvents { get; init; } = [];
+
     /// <summary>Whether the view writes its topic, which one that replaces another does only after the swap.</summary>
     public bool IsLive { get; init; }
 

@@ -22,6 +22,9 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
 
     private const long HistoryTimeout = 5 * Times.Second, Timeout = 30 * Times.Second;
 
+    /// <summary>Bounds <see cref="Feed.MissingEvents"/>, which is stored with each epoch.</summary>
+    private const int MaxIncomplete = 100;
+
     private readonly Dictionary<string, SourceTransaction> _open = [];
     private readonly Queue<SourceTransaction> _ended = [];
     private readonly TransactionTopic _commits = new(topic);
@@ -58,6 +61,13 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     public SourceTransaction Arrive(TransactionPlace place, InputPartition partition, long offset, long time)
     {
         RequireNamedTopic(partition.Input.Relation, place.Table);
+        if (feed.MissingEvents.Count > 0 && feed.MissingEvents.Remove(place.Id, out var missing))
+        {
+            // Its END record has passed, so nothing else would release the event.
+            if (missing > 1)
+                feed.MissingEvents[place.Id] = missing - 1;
+            return new SourceTransaction(place.Id) { IsReleased = true };
+        }
         if (!_open.TryGetValue(place.Id, out var transaction))
         {
             transaction = new SourceTransaction(place.Id) { Time = time };
@@ -121,12 +131,23 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
                 return;
             }
             if (!first.IsComplete && !IsHistory(first.Time))
-                feed.Warn($"source transaction {first.Id} is applied with {first.Arrived.Count} of its "
-                    + $"{first.Expected} events, since the others are not in their topics");
+                NoteIncomplete(first);
             ReleaseEvents(_ended.Dequeue());
             Forget(first);
             IsInTransaction = false;
         }
+    }
+
+    /// <summary>
+    /// If later events have overtaken the missing ones, compaction or a filter has removed those. After a timeout they
+    /// may still come, and the result is wrong until then.
+    /// </summary>
+    private void NoteIncomplete(SourceTransaction transaction)
+    {
+        feed.Warn($"source transaction {transaction.Id} is applied with {transaction.Arrived.Count} of its "
+            + $"{transaction.Expected} events, since the others are not in their topics");
+        if (feed.MissingEvents.Count < MaxIncomplete && transaction.EndSeen.Exists(it => it.Elapsed > Timeout))
+            feed.MissingEvents[transaction.Id] = transaction.Expected!.Value - transaction.Arrived.Count;
     }
 
     /// <summary>END records count events by table, so each table must be recognised by its topic.</summary>

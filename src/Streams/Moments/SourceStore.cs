@@ -86,8 +86,9 @@ internal sealed class SourceStore(CatalogEntry source, string directory, StateLi
     }
 
     /// <summary>Sets what readers learn of a relation. Swaps and alterations keep it.</summary>
-    public void Describe(string name, CatalogEntry? entry, string? warning = null, string? error = null) =>
-        Define(name, Open.Require(name) with { Entry = entry, Warning = warning, Error = error });
+    public void Describe(string name, CatalogEntry? entry, string? warning = null, string? error = null,
+        IReadOnlyList<SqlFinding>? findings = null) =>
+        Define(name, Open.Require(name) with { Entry = entry, Warning = warning, Error = error, Findings = findings });
 
     /// <summary>Valid until the relation's columns change, or it is swapped, truncated or dropped.</summary>
     public RelationWriter Write(string name) => _writers.TryGetValue(name, out var writer) ? writer

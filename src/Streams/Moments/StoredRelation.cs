@@ -13,6 +13,9 @@ internal sealed record StoredRelation(IReadOnlyList<StoredField> Columns, IReadO
 
     public string? Warning { get; init; }
 
+    /// <summary>The wrong results of a view's rows; null if there are none.</summary>
+    public IReadOnlyList<SqlFinding>? Findings { get; init; }
+
     /// <summary>Why the rows are behind their moment; null if they are not.</summary>
     public string? Error { get; init; }
 

@@ -66,6 +66,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>Names the record that is being processed.</summary>
     public Func<RecordPlace?> Place { get; set; } = () => null;
 
+    /// <summary>Is called for each failed row that no later record can correct.</summary>
+    public Action CountLost { get; init; } = () => { };
+
     /// <summary>The watermark of each relation that has one. They rise only just before a flush.</summary>
     public Dictionary<string, long> Watermarks { get; private init; } = [];
 
@@ -221,6 +224,8 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
         // The database accepts such a row, so readers must learn that the result lacks it.
         if (Enums.IsUnknownLabel(error) && node.Nodes.OfType<ScanNode>().FirstOrDefault(HasEnum) is { } scan)
             StaleRows.Add(scan.Relation.Name, [], $"{error.Message}; create the view again to give it new labels");
+        if (node.IsAppendOnly)
+            CountLost();
         dropped(new DroppedRow("error", error.Describe(), node.Columns, row) { Place = place });
     }
 }

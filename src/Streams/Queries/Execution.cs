@@ -38,7 +38,12 @@ internal sealed class Execution : IDisposable
         _log = log;
         _shards = shards;
         _cancellation = cancellation;
-        _context = new OperatorContext(store, log.Drop, cancellation) { Model = model, Place = () => _feed?.Place };
+        _context = new OperatorContext(store, log.Drop, cancellation)
+        {
+            Model = model,
+            Place = () => _feed?.Place,
+            CountLost = () => _feed?.CountLost(),
+        };
         SetWatermarks(watermarks);
         _output = new Output(plan, _context) { Appended = appended };
         _dataflow = new Dataflow(plan.Root, _context, _output.Push, shards);

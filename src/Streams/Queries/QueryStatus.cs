@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Queries;
 
@@ -53,6 +54,10 @@ public sealed record QueryStatus(string Name, string Id, QueryState State)
 
     /// <summary>Why its rows may be wrong although it runs. Each reader gets it.</summary>
     public string? Warning { get; init; }
+
+    /// <summary>The wrong results that only its run knows; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<SqlFinding>? Findings { get; init; }
 
     /// <summary>The SQLSTATE of its error.</summary>
     public string? ErrorState { get; init; }

@@ -214,6 +214,7 @@ internal sealed class ViewRun : IDisposable
             _state.Positions = positions with
             {
                 Watermarks = new(feed.Watermarks),
+                LostRecords = feed.LostRecords,
                 IsLive = _writer.IsLive,
                 Rebuilds = _writer.IsLive ? null : positions.Rebuilds,
             };
@@ -229,6 +230,7 @@ internal sealed class ViewRun : IDisposable
             IsLive = _writer.IsLive,
             Message = feed.Wait ?? warning,
             Warning = warning,
+            Findings = ObjectFindings.OfRun(_view, _execution.StaleRows, _execution.Failures, feed),
             Lag = feed.Lag,
             StateBytes = _state.Stores.Bytes,
             MemoryBytes = _state.Stores.MemoryBytes,

@@ -17,7 +17,8 @@ internal sealed class ControlStatements(SessionContext session)
                 throw new SqlException(SqlState.WrongObjectType,
                     $"\"{entry.Name}\" is not a materialized view or a continuous INSERT", statement.Name.At);
             await session.Permissions.RequireOwnerAsync(entry, catalog, TopicOperation.Write, cancellation);
-            return catalog.With(entry.Name, entry with { IsPaused = statement.Pauses });
+            var findings = statement.Pauses ? session.Engine.Supervisor.StatusOf(entry).Findings : null;
+            return catalog.With(entry.Name, entry with { IsPaused = statement.Pauses, Findings = findings });
         }, cancellation);
         if (statement.Pauses)
             await session.Lifecycle.FenceAsync(changed.Require(statement.Name));

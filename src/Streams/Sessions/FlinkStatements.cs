@@ -81,6 +81,8 @@ internal sealed class FlinkStatements(SessionContext session)
                     + "key, and Flink keeps no order between keys; give the sink the whole key first", name.At);
             if (entry.Key is { IsChecked: true })
                 session.Notice($"Flink does not check that the key of \"{name}\" is unique");
+            if (ObjectFindings.OfFlink(view.Plan!) is { } late && entry.Accepted?.Contains(late.Name) != true)
+                session.Notice($"{late.Problem}, so \"{name}\" gets the finding {late.Name}; see SHOW FINDINGS");
         }
         var readers = ReadersOverTopics(entry, catalog);
         if (options.Flag("allow_partial") != true)

@@ -103,6 +103,8 @@ internal sealed class QueryHealth(SessionContext session)
             else if (mayHaveFailedRows)
                 session.Notice($"view \"{input.Name}\" may be wrong: it or a view that it reads has dropped records, "
                     + "and reports failed rows only once it runs; see SHOW QUERIES");
+            else if (FindingWithoutWarning(input, catalog, []) is { } code)
+                session.Notice($"\"{input.Name}\" may be wrong, because of the finding {code}; see SHOW FINDINGS");
             if ((isRebuilt || input.Kind == ObjectKind.Table) && isStored?.Invoke(input) != true
                 && await HasLostRecordsAsync(input, cancellation))
                 session.Notice(
@@ -128,6 +130,22 @@ internal sealed class QueryHealth(SessionContext session)
             _ => null,
         };
         return cause is null ? null : $"{cause}, so the rows of \"{input.Name}\" may be out of date";
+    }
+
+    /// <summary>The code of a wrong result of a relation or its inputs that no status has as its warning.</summary>
+    /// <param name="seen">The relations that have been checked.</param>
+    private string? FindingWithoutWarning(Relation relation, Catalog catalog, HashSet<string> seen)
+    {
+        if (relation.Source is not null || !seen.Add(relation.Name)
+            || catalog.Entries.GetValueOrDefault(relation.Name) is not { } entry)
+            return null;
+        SqlFinding?[] own = relation.Plan is null ? [ObjectFindings.OfTable(entry, relation)]
+            : relation.IsExternal ? [ObjectFindings.OfFlink(relation.Plan)]
+            : [.. session.Engine.Supervisor.StatusOf(entry).Findings ?? []];
+        var inherited = (relation.Plan?.Inputs ?? []).Select(input => FindingWithoutWarning(input, catalog, seen));
+        return own.Select(it => it?.Name).Where(code => code is SqlFinding.RecordsDropped or SqlFinding.ScaleUnchecked
+                or SqlFinding.TransactionIncomplete or SqlFinding.LateRowsUnreported)
+            .Concat(inherited).FirstOrDefault(code => code is not null && entry.Accepted?.Contains(code) != true);
     }
 
     /// <summary>A view over topics can be read while it restores the state that has its failures.</summary>

@@ -35,10 +35,12 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
         var reads = session.Reads;
         reads?.RequireRepeatable(plan.Inputs.Where(it => !isStored(it)).Select(it => it.Topic!));
         var open = reads?.Around(TopicReader.On(session.Router)) ?? TopicReader.On(session.Router);
-        return Result(plan, token => new BatchQuery(plan, session.Engine.Host, open, Copy(token), log)
-        {
-            Stored = planner,
-        }.RunAsync(token).Select(Checked), cancellation);
+        var positions = new ViewPositions(session, catalog);
+        return Result(plan, token => positions.CheckAsync(plan, Rows(token), token), cancellation);
+
+        IAsyncEnumerable<SqlBatch> Rows(CancellationToken token) =>
+            new BatchQuery(plan, session.Engine.Host, open, Copy(token), log) { Stored = planner }
+                .RunAsync(token).Select(Checked);
 
         // The rows can be of a later epoch than the status that was checked before them.
         SqlBatch Checked(SqlBatch batch)

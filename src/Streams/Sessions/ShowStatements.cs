@@ -23,6 +23,7 @@ internal sealed class ShowStatements(SessionContext session)
         ["objects"] = Enum.GetValues<ObjectKind>(),
         ["queries"] = [],
         ["indexes"] = [],
+        ["findings"] = [],
     };
 
     private static readonly (string Name, SqlType Type, Func<QueryStatus, Datum> Value)[] QueryColumns =
@@ -42,6 +43,18 @@ internal sealed class ShowStatements(SessionContext session)
         ("message", SqlType.Text, it => Datum.Of(it.Message)),
     ];
 
+    private static readonly (string Name, SqlType Type, Func<ShownFinding, Datum> Value)[] FindingColumns =
+    [
+        ("kind", SqlType.Text, it => Datum.Of(it.Kind)),
+        ("name", SqlType.Text, it => Datum.Of(it.Name)),
+        ("finding", SqlType.Text, it => Datum.Of(it.Id)),
+        ("is_accepted", SqlType.Boolean, it => Datum.Of(it.IsAccepted)),
+        ("origin", SqlType.Text, it => Datum.Of(it.Origin)),
+        ("problem", SqlType.Text, it => Datum.Of(it.Problem)),
+        ("fix", SqlType.Text, it => Datum.Of(it.Fix)),
+        ("accept", SqlType.Text, it => Datum.Of(it.Accept)),
+    ];
+
     /// <summary>Whether SHOW with these words lists objects, and not a setting of the connection.</summary>
     public static bool IsListing(string words) => Listings.ContainsKey(words);
 
@@ -49,6 +62,7 @@ internal sealed class ShowStatements(SessionContext session)
     public static List<Column>? ColumnsOf(Statement statement) => statement switch
     {
         ShowStatement { What.Text: "queries" } => [.. QueryColumns.Select(it => new Column(it.Name, it.Type))],
+        ShowStatement { What.Text: "findings" } => [.. FindingColumns.Select(it => new Column(it.Name, it.Type))],
         ShowStatement { What.Text: "indexes" } => IndexStatements.Columns,
         ShowStatement => TextColumns("name", "kind", "topic", "owner"),
         DescribeStatement { ShowsDefinition: true } => TextColumns("definition"),
@@ -69,6 +83,9 @@ internal sealed class ShowStatements(SessionContext session)
         if (what == "queries")
             return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await session.Health.QueriesAsync(cancellation))
                 .Select(status => Array.ConvertAll(QueryColumns, it => it.Value(status))));
+        if (what == "findings")
+            return SqlResult.Of("SHOW", ColumnsOf(statement)!,
+                session.Caller.Findings().Select(found => Array.ConvertAll(FindingColumns, it => it.Value(found))));
         if (what == "indexes")
             return await new IndexStatements(session).ShowAsync(cancellation);
         var objects =
@@ -92,6 +109,12 @@ internal sealed class ShowStatements(SessionContext session)
         }
         foreach (var warning in objects.Select(it => session.Health.TableWarningOf(it.Relation)).OfType<string>())
             session.Notice(warning);
+        var wrong = session.Caller.Findings().Where(it => !it.IsAccepted).ToLookup(it => it.Name);
+        foreach (var (entry, _) in objects)
+        {
+            if (wrong[entry.Name].FirstOrDefault(it => it.IsOf(entry)) is { } found)
+                session.Notice($"\"{entry.Name}\" is unhealthy, because of the finding {found.Id}; see SHOW FINDINGS");
+        }
         return TextRows("SHOW", statement, objects.Select(it =>
             new[] { it.Entry.Name, it.Entry.Kind.Keywords().ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
     }

@@ -22,8 +22,33 @@ public sealed record SqlCaller(string? User)
     /// <summary>Applies a topic's ACLs to a read, and audits it, without I/O; null to ask a broker.</summary>
     public Func<string, bool>? MayRead { get; init; }
 
+    /// <summary>Returns the wrong results of the server's objects that this user may describe. No I/O.</summary>
+    public Func<IReadOnlyList<ShownFinding>> Findings { get; init; } = () => [];
+
     /// <summary>Receives each statement that has succeeded or was denied. Its result waits for the task.</summary>
     public Func<AuditedStatement, Task> Audit { get; init; } = _ => Task.CompletedTask;
+}
+
+/// <summary>A row of SHOW FINDINGS.</summary>
+/// <param name="Kind">connector, pipeline, topic, source, table or view.</param>
+/// <param name="Id">The name that accepts the finding.</param>
+public sealed record ShownFinding(string Kind, string Name, string Id, bool IsAccepted, string Problem)
+{
+    /// <summary>The kind and name of the object in which it has arisen; null if the user may not see that.</summary>
+    public string? Origin { get; init; }
+
+    public required string Fix { get; init; }
+
+    /// <summary>How to accept it.</summary>
+    public required string Accept { get; init; }
+
+    public bool IsOf(CatalogEntry entry) => Name == entry.Name && Kind == entry switch
+    {
+        { Capture: not null } => "source",
+        { Kind: ObjectKind.Source or ObjectKind.Sink } => "connector",
+        { Kind: ObjectKind.Table or ObjectKind.Stream } => "table",
+        _ => "view",
+    };
 }
 
 /// <summary>What identifies a row in a sink's target.</summary>

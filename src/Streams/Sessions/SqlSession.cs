@@ -126,6 +126,8 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                 PauseStatement it => await new ControlStatements(_session).PauseAsync(it, cancellation),
                 FlushStatement => await new ControlStatements(_session).FlushAsync(catalog, cancellation),
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
+                AlterView it when AcceptStatements.IsOne(it) =>
+                    await new AcceptStatements(_session).AlterAsync(it, cancellation),
                 AlterView it => await new FlinkStatements(_session).AlterAsync(it, catalog, cancellation),
                 AlterTable it => await new AlterStatements(_session).AlterAsync(it, cancellation),
                 AlterSource it => await new SourceAlterations(_session).AlterAsync(it, catalog, cancellation),

@@ -15,7 +15,8 @@ internal sealed class ViewDefinitions(SessionContext session)
         Replacement? replacement, Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
         var old = replacement?.Old;
-        entry = entry with { DeletesFirst = old?.DeletesFirst ?? true };
+        var accepted = AcceptStatements.GivenIn(statement) ?? old?.Accepted;
+        entry = entry with { DeletesFirst = old?.DeletesFirst ?? true, Accepted = accepted };
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));

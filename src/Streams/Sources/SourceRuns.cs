@@ -116,8 +116,12 @@ internal sealed class SourceRuns(SourceServices services, Nodes? nodes, ChangeSi
             || (reported.State == QueryState.Running && !isCurrent))
             return stored;
         var lag = runner is { Writes: true } ? Lags.GetValueOrDefault(runner.Source.Id) : reported.Lag;
-        return reported with { Name = view.Name, Warning = stored.Warning, Lag = lag };
+        return reported with { Name = view.Name, Warning = stored.Warning, Findings = stored.Findings, Lag = lag };
     }
+
+    /// <summary>The unread offsets in a source's journal, wherever the source runs.</summary>
+    public long LagOf(CatalogEntry source) =>
+        Lags.TryGetValue(source.Id, out var lag) ? lag : nodes?.StatusOf(source.Id)?.Lag ?? 0;
 
     /// <summary>Waits until the run has stopped a view that the catalog no longer wants to run.</summary>
     public async Task ReleaseAsync(CatalogEntry view)

@@ -19,6 +19,7 @@ internal static class StoredStatus
             Fingerprint = fingerprint,
             IsLive = isLive,
             Warning = warning,
+            Findings = stored?.Findings,
             Message = stored?.Warning,
         };
     }

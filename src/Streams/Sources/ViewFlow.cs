@@ -46,6 +46,8 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
 
     public string? Warning { get; private set; }
 
+    public IReadOnlyList<SqlFinding>? Findings { get; private set; }
+
     public IStoredScan Scan(ScanNode scan, int[] needed, Push next) =>
         (_peerIds.Contains(scan.Relation.StoreId) ? _peers : _stored).Scan(scan, needed, (row, count) =>
         {
@@ -73,6 +75,7 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         _context.Time = now;
         _dataflow.Flush();
         Warning = DroppedTopics.WarningOf(View.Relation, _context.StaleRows, _context.Failures);
+        Findings = ObjectFindings.OfRun(View.Relation, _context.StaleRows, _context.Failures, feed: null);
         return _output.Drain();
     }
 

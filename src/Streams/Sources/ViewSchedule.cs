@@ -112,8 +112,10 @@ internal sealed class ViewSchedule(RunContext run, LiveViews live) : IDisposable
             var warning = flow is null ? stored.Warning : flow.Warning;
             var error = flow is not null ? null : run.Failures.Of(view)?.Message ?? WaitOf(view)
                 ?? (HaveTablesChanged || stored.Error is not null ? Recomputed : null);
-            if (warning != stored.Warning || error != stored.Error)
-                run.Store.Describe(view.Id, stored.Entry, warning, error);
+            var findings = flow is null ? stored.Findings : flow.Findings;
+            if (warning != stored.Warning || error != stored.Error
+                || !(findings ?? []).SequenceEqual(stored.Findings ?? []))
+                run.Store.Describe(view.Id, stored.Entry, warning, error, findings);
         }
     }
 

@@ -34,6 +34,8 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     /// <summary>Exists from the start on.</summary>
     public SourceRuns Sources { get; private set; } = null!;
 
+    public ViewLags Lags { get; } = new(host.Time);
+
     public void Start()
     {
         foreach (var file in Files(32, ".tmp"))
@@ -47,7 +49,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     public QueryStatus StatusOf(CatalogEntry view) => view switch
     {
         { Engine: not null } => new QueryStatus(view.Name, view.Id, QueryState.External),
-        { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused),
+        { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused) { Findings = view.Findings },
         { Source: not null, Previous: { Source: null } previous } => TakingOver(Sources.StatusOf(view), previous),
         { Source: not null } => Sources.StatusOf(view),
         _ when _runners.TryGetValue(view.Id, out var runner) => runner.Status with { Node = host.NodeId },
@@ -168,6 +170,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
         var old = StatusOf(previous);
         return status.IsLive ? status : status with
         {
+            Findings = old.Findings,
             Warning = old.State == QueryState.Running ? old.Warning
                 : "its rows may be out of date while its source takes it over",
         };
@@ -191,6 +194,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
                 foreach (var runner in _runners.Values)
                     await SettleAsync(runner.Status, _stop.Token);
                 await SettleSourcesAsync(_stop.Token);
+                Lags.Sample(catalog.Current.Entries.Values.Where(entry => entry.IsContinuous).Select(StatusOf));
                 failures = 0;
             }
             catch (Exception e)

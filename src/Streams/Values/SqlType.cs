@@ -33,6 +33,9 @@ internal enum TypeVariant
     Varchar,
     Money,
     Hstore,
+
+    /// <summary>PostgreSQL's json, which keeps its text.</summary>
+    Json,
 }
 
 /// <summary>A field of a struct.</summary>

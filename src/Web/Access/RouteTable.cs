@@ -67,6 +67,7 @@ public static class RouteTable
         ("GET", "/connectors/{name}/dead-letters", OnConnector(Read)),
         ("POST", "/connectors/{name}/verify", OnConnector(Read)),
         ("POST", "/connectors/{name}/replay", OnConnector(Alter)),
+        ("GET", "/findings", LoggedIn), // It has only the objects that the caller may describe.
         ("GET", "/pipelines", LoggedIn),
         ("POST", "/pipelines", LoggedIn),
         ("GET", "/pipelines/{name}", OnConnector(DescribeConfigs)), // A pipeline has the name of its sink.

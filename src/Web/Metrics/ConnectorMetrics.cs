@@ -1,5 +1,6 @@
 using Millrace.Broker.Metrics;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Findings;
 using static Millrace.Broker.Metrics.MetricType;
 
 namespace Millrace.Web.Metrics;
@@ -10,6 +11,10 @@ internal static class ConnectorMetrics
     private static readonly MetricTable<ConnectorReport> Connectors = new(
         "Connectors", ["connector"], it => [it.Name])
     {
+        {
+            Gauge, "millrace_connector_healthy", "0 if the connector retries, has failed or has a wrong result that is "
+                + "not accepted; otherwise 1.", it => HealthReport.IsHealthy(it) ? 1 : 0
+        },
         { Counter, "millrace_connector_changes_total", "Row changes captured.", it => it.Changes },
         {
             Counter, "millrace_connector_transactions_total", "Source transactions committed to the log.",
@@ -26,7 +31,8 @@ internal static class ConnectorMetrics
         },
         {
             Gauge, "millrace_connector_lag_seconds", "Time since the connector's position was the end of the log. For "
-                + "a sink, the age of the oldest record that is not in the target.", it => it.LagSeconds
+                + "a sink, the age of the oldest record that is not in the target, plus the lag of its view.",
+                it => it.LagSeconds
         },
         {
             Gauge, "millrace_connector_retained_wal_bytes", "WAL that the source retains for the connector's slot.",

@@ -1,6 +1,8 @@
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Metrics;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Access;
+using Millrace.Web.Findings;
 using Millrace.Web.Sql;
 
 namespace Millrace.Web.Metrics;
@@ -11,17 +13,28 @@ public static class MetricCatalogue
     public static IReadOnlyList<MetricTable> Tables =>
     [
         .. BrokerMetrics.Tables, .. ConnectorMetrics.Tables, .. PipelineMetrics.Tables, .. ViewMetrics.Tables,
-        .. ProcessMetrics.Tables,
+        .. FindingMetrics.Tables, .. ProcessMetrics.Tables,
     ];
 
     /// <summary>Reads the current value of every metric. Thread-safe.</summary>
     public static IEnumerable<MetricFamily> Read(Node node, IConnectors connectors, SqlHosting? sql) =>
-    [
-        .. node.ReadMetrics(), .. Read(connectors),
-        .. sql is { IsStarted: true } ? ViewMetrics.Read(sql) : [], .. ProcessMetrics.Read(),
-    ];
+        Read(node, connectors, sql, caller: null);
+
+    /// <param name="caller">Gets only the wrong results of the objects that it may describe; null for all.</param>
+    internal static IEnumerable<MetricFamily> Read(Node node, IConnectors connectors, SqlHosting? sql, Caller? caller)
+    {
+        var health = (sql?.Health ?? new HealthReader(connectors)).Read(caller);
+        return
+        [
+            .. node.ReadMetrics(), .. Read(connectors, health),
+            .. sql is { IsStarted: true } ? ViewMetrics.Read(sql, health) : [], .. ProcessMetrics.Read(),
+        ];
+    }
 
     internal static IEnumerable<MetricFamily> Read(IConnectors connectors) =>
-        ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote)])
-            .Concat(PipelineMetrics.Read(connectors));
+        Read(connectors, new HealthReader(connectors).Read(caller: null));
+
+    private static IEnumerable<MetricFamily> Read(IConnectors connectors, HealthReport health) =>
+        ConnectorMetrics.Read([.. connectors.States.Where(it => !it.IsRemote).Select(health.Apply)])
+            .Concat(PipelineMetrics.Read(connectors)).Concat(FindingMetrics.Read(health));
 }

@@ -12,7 +12,7 @@ internal static class PipelineMetrics
     {
         {
             Gauge, "millrace_pipeline_healthy", "0 if the pipeline retries or has failed, a table is set aside, or a "
-                + "comparison has found differences; otherwise 1.", it => it.IsHealthy ? 1 : 0
+                + "wrong result is not accepted; otherwise 1.", it => it.IsHealthy ? 1 : 0
         },
         {
             Gauge, "millrace_pipeline_lag_seconds", "Time since the target was last known to be current.",

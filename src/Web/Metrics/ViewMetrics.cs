@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Millrace.Broker.Metrics;
 using Millrace.Streams.Queries;
+using Millrace.Web.Findings;
 using Millrace.Web.Sql;
 using static Millrace.Broker.Metrics.MetricType;
 
@@ -12,6 +13,11 @@ internal static class ViewMetrics
     private static readonly MetricTable<View> Views =
         new("Materialized views", ["view", "topic"], it => [it.Status.Name, it.Topic])
     {
+        {
+            Gauge, "millrace_sql_view_healthy", "0 if the view retries, has failed or has a wrong result that is not "
+                + "accepted; otherwise 1.",
+            it => it.IsWrong || it.Status.State is QueryState.Failed or QueryState.Retrying ? 0 : 1
+        },
         {
             Gauge, "millrace_sql_view_running", "1 if the view runs; 0 if it starts, is paused or has an error.",
             it => it.Status.State is QueryState.Running or QueryState.Replacing ? 1 : 0
@@ -47,10 +53,11 @@ internal static class ViewMetrics
 
     /// <summary>Not inlined, so that a server without SQL loads none of it.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public static IEnumerable<MetricFamily> Read(SqlHosting sql) => Views.Read(
+    public static IEnumerable<MetricFamily> Read(SqlHosting sql, HealthReport health) => Views.Read(
         from status in sql.Engine.Queries
         where status.State != QueryState.External && (status.Node is null || status.Node == sql.NodeId)
-        select new View(status, sql.Engine.TopicOf(status.Name) ?? ""));
+        let isWrong = health.UnhealthyOf(ObjectId.View, status.Name).Count > 0
+        select new View(status, sql.Engine.TopicOf(status.Name) ?? "", isWrong));
 
-    private sealed record View(QueryStatus Status, string Topic);
+    private sealed record View(QueryStatus Status, string Topic, bool IsWrong);
 }

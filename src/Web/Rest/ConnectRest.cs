@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Millrace.Base.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Findings;
 using static Millrace.Web.Rest.RestBodies;
 
 namespace Millrace.Web.Rest;
@@ -28,7 +29,7 @@ internal static class ConnectRest
         {
             // Just after a start, the answer would be that a stored connector does not exist.
             var path = context.Request.Path;
-            if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines"))
+            if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines") || path == "/findings")
                 await connectors.HasReadStore.WaitAsync(context.RequestAborted);
             if (path.StartsWithSegments("/pipelines"))
                 context.Response.Headers[Compatibility.Header] = connectors.Plugins.Context.Compatibility.Name;
@@ -36,8 +37,12 @@ internal static class ConnectRest
         });
         MapWorker(application, worker, console);
         var topics = new ActiveTopics();
-        MapReads(application, connectors, topics);
-        MapControls(application, connectors, topics);
+        var health = worker.Health ?? (() => new HealthReader(connectors).Read(caller: null));
+        MapReads(application, connectors, topics, health);
+        MapControls(application, connectors, topics, health);
+        application.MapRead("/findings", (string? kind, string? name) => Json(health().Results
+            .Where(it => (kind ?? it.Object.Kind) == it.Object.Kind && (name ?? it.Object.Name) == it.Object.Name)
+            .Select(FindingBody.Of)));
         new ConfigRoutes(connectors).Map(application);
         DataRoutes.Map(application, connectors);
         PipelineRoutes.Map(application, connectors, worker);
@@ -74,23 +79,28 @@ internal static class ConnectRest
             : Json(new { status = "healthy", message = Healthy }));
     }
 
-    private static void MapReads(IEndpointRouteBuilder routes, IConnectors connectors, ActiveTopics topics)
+    private static void MapReads(
+        IEndpointRouteBuilder routes, IConnectors connectors, ActiveTopics topics, Func<HealthReport> health)
     {
-        routes.MapRead("/connectors", (HttpRequest request) => request.Query["expand"] is { Count: > 0 } expand
-            ? Json(connectors.States.ToDictionary(report => report.Name, report =>
+        routes.MapRead("/connectors", (HttpRequest request) =>
+        {
+            if (request.Query["expand"] is not { Count: > 0 } expand)
+                return Json(connectors.States.Select(connector => connector.Name));
+            var (reports, now) = (connectors.States, health());
+            return Json(reports.ToDictionary(report => report.Name, report =>
             {
                 var views = new ConnectorViews(report, connectors.Properties(report.Name));
                 return expand.Where(part => part is "info" or "status").Distinct()
-                    .ToDictionary(part => part!, part => part == "info" ? views.Info() : views.Status());
-            }))
-            : Json(connectors.States.Select(connector => connector.Name)));
+                    .ToDictionary(part => part!, part => part == "info" ? views.Info() : views.Status(now));
+            }));
+        });
         routes.MapRead("/connectors/{name}", (string name) => Show(name, views => views.Info()));
         routes.MapRead("/connectors/{name}/config", (string name) => Show(name, views => views.Properties));
         routes.MapRead("/connectors/{name}/tasks", (string name) => Show(name, views => views.TaskConfigs()));
         routes.MapRead("/connectors/{name}/topics", (string name) => Show(name, views =>
             new Dictionary<string, object> { [name] = new { topics = topics.Of(views.Report) } }));
         routes.MapRead("/connectors/{name}/status", (string name) =>
-            Find(connectors, name) is { } views ? Json(views.Status()) : NoStatus(name));
+            Find(connectors, name) is { } views ? Json(views.Status(health())) : NoStatus(name));
         routes.MapRead("/connectors/{name}/tasks/{task:int}/status", (string name, int task) =>
             Find(connectors, name)?.Tasks.FirstOrDefault(found => found.Id == task) is { } report
                 ? Json(ConnectorViews.Status(report)) : Refused((404, $"No status found for task {name}-{task}")));
@@ -99,7 +109,8 @@ internal static class ConnectRest
             Find(connectors, name) is { } views && view(views) is { } body ? Json(body) : NotFound(name);
     }
 
-    private static void MapControls(IEndpointRouteBuilder routes, IConnectors connectors, ActiveTopics topics)
+    private static void MapControls(
+        IEndpointRouteBuilder routes, IConnectors connectors, ActiveTopics topics, Func<HealthReport> health)
     {
         routes.MapDelete("/connectors/{name}", async (string name, HttpRequest request) =>
         {
@@ -112,7 +123,7 @@ internal static class ConnectRest
         routes.MapPut("/connectors/{name}/resume", (string name) => TargetAsync(name, TargetState.Started, 202));
         routes.MapPut("/connectors/{name}/stop", (string name) => TargetAsync(name, TargetState.Stopped, 204));
         routes.MapPost("/connectors/{name}/restart", (string name, HttpRequest request) =>
-            RestartAsync(connectors, name, Flag(request, "includeTasks"), Flag(request, "onlyFailed")));
+            RestartAsync(connectors, health, name, Flag(request, "includeTasks"), Flag(request, "onlyFailed")));
         routes.MapPost("/connectors/{name}/tasks/{task:int}/restart", async (string name, int task) =>
             Find(connectors, name) is not { } views ? NotFound(name)
             : views.Tasks.All(found => found.Id != task) ? Refused((404, $"Task {name}-{task} not found"))
@@ -135,7 +146,7 @@ internal static class ConnectRest
 
     /// <summary>A restart of the connector always includes its tasks, because they are all that runs.</summary>
     private static async Task<IResult> RestartAsync(
-        IConnectors connectors, string name, bool includesTasks, bool isOnlyFailed)
+        IConnectors connectors, Func<HealthReport> health, string name, bool includesTasks, bool isOnlyFailed)
     {
         if (!includesTasks && !isOnlyFailed)
             return Respond(await connectors.RestartAsync(name), StatusCodes.Status204NoContent);
@@ -147,7 +158,8 @@ internal static class ConnectRest
         var refusal = isWhole ? await connectors.RestartAsync(name) : null;
         foreach (var task in isWhole ? [] : tasks)
             refusal ??= await RestartTaskAsync(connectors, views, task.Id);
-        return refusal is null ? Json(views.Status(isWhole, tasks), StatusCodes.Status202Accepted) : Refused(refusal);
+        return refusal is not null ? Refused(refusal)
+            : Json(views.Status(health(), isWhole, tasks), StatusCodes.Status202Accepted);
     }
 
     private static Task<ConnectorRefusal?> RestartTaskAsync(IConnectors connectors, ConnectorViews views, int task) =>

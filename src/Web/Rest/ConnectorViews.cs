@@ -1,4 +1,5 @@
 using Millrace.Connect.Runtime;
+using Millrace.Web.Findings;
 
 namespace Millrace.Web.Rest;
 
@@ -48,30 +49,37 @@ internal sealed class ConnectorViews(ConnectorReport report, IReadOnlyDictionary
             : new Dictionary<string, string>(properties) { ["task.class"] = name + "Task" },
     });
 
+    /// <param name="health">Has the wrong results that reach the connector, and the lag of its views.</param>
     /// <param name="isRestarting">Whether to show the connector as restarting.</param>
     /// <param name="restarting">The tasks to show as restarting.</param>
-    public object Status(bool isRestarting = false, IEnumerable<TaskReport>? restarting = null) => new
+    public object Status(HealthReport health, bool isRestarting = false, IEnumerable<TaskReport>? restarting = null)
     {
-        name = report.Name,
-        connector = new
+        var whole = health.Apply(report);
+        return new
         {
-            state = isRestarting ? Restarting : State,
-            worker_id = Worker(report.Worker, report.NodeId),
-            version = Version,
-        },
-        tasks = Tasks.Select(task =>
-            Status(restarting?.Contains(task) == true ? task with { State = Restarting } : task)),
-        type = Word(report.Type),
-        state = report.State,
-        trace = report.Trace,
-        lag_seconds = report.LagSeconds,
-        snapshot = report.Snapshot,
-        source = report.Source,
-        sink = report.Sink,
-        topics = report.Topics,
-        gaps = report.Gaps,
-        findings = report.Findings.Select(f => new { name = f.Name, problem = f.Problem, cure = f.Cure }),
-    };
+            name = report.Name,
+            connector = new
+            {
+                state = isRestarting ? Restarting : State,
+                worker_id = Worker(report.Worker, report.NodeId),
+                version = Version,
+            },
+            tasks = Tasks.Select(task =>
+                Status(restarting?.Contains(task) == true ? task with { State = Restarting } : task)),
+            type = Word(report.Type),
+            state = report.State,
+            is_healthy = HealthReport.IsHealthy(whole),
+            trace = report.Trace,
+            lag_seconds = whole.LagSeconds,
+            snapshot = report.Snapshot,
+            source = report.Source,
+            sink = whole.Sink,
+            topics = whole.Topics,
+            gaps = report.Gaps,
+            findings = health.Of(report).Select(FindingBody.Of)
+                .Concat(health.WarningsOf(report).Select(FindingBody.Of)),
+        };
+    }
 
     public static object Status(TaskReport task) => new
     {

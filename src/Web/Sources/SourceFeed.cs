@@ -3,6 +3,7 @@ using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Hosting;
 using Millrace.Pipelines.Products;
@@ -14,6 +15,7 @@ using Millrace.Streams.Importing;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
+using Millrace.Streams.Values;
 
 namespace Millrace.Web.Sources;
 
@@ -73,6 +75,7 @@ internal sealed class SourceFeed(
         var capture = await connectors.ConfigAsync(source.Connector, CancellationToken.None);
         using var notes = new StateTopic(capture, connectors.BootstrapServers);
         await notes.ForgetAsync(SqlSource.ReaderPrefix + source.Id, CancellationToken.None);
+        await new PipelineRemoval(connectors).NarrowAsync(source.Connector, SqlSource.ReaderPrefix + source.Id);
     }
 
     private async Task RunAsync(FedSource source, CancellationToken cancellation)
@@ -146,9 +149,22 @@ internal sealed class SourceFeed(
                 await source.ChangeAsync(
                     engine.Catalog, it => it.With(it.Capture with { Problem = problem }), cancellation)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await NoteFindingsAsync(now, report, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await NoteLagAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Delay(Tick, cancellation);
         }
+    }
+
+    /// <summary>A text that only counts something does not rewrite the catalog.</summary>
+    private Task NoteFindingsAsync(FedSource source, RunReport report, CancellationToken cancellation)
+    {
+        var wrong = report.Findings.Where(it => it.IsWrong)
+            .Select(it => new SqlFinding(it.Name, it.Problem, it.Cure) { Table = it.Table }).ToList();
+        var noted = (source.Entry.Findings ?? []).Select(it => (it.Name, it.Table));
+        return wrong.Select(it => (it.Name, it.Table)).ToHashSet().SetEquals(noted) ? Task.CompletedTask
+            : source.ChangeAsync(engine.Catalog,
+                it => it.Catalog.With(entry.Name, it.Entry with { Findings = wrong.Count > 0 ? wrong : null }),
+                cancellation);
     }
 
     /// <summary>Asks the broker only while the tables are behind. The pipeline's own report has the stored

@@ -59,7 +59,7 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         }
         if (look.Delay is null && look.SetAside?.GetValueOrDefault(table ?? "") is { } problem)
             return new SourceDelay($"{Subject} has set table {table} aside", problem);
-        return look is { Delay: null, Connector: { Findings.Count: > 0 } connector } && table is not null
+        return look is { Delay: null, Connector: { } connector } && table is not null
             ? FindingOf(connector, table) : look.Delay;
     }
 
@@ -188,20 +188,21 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         _ => null,
     };
 
+    /// <summary>The first wrong result of a table that the source has not accepted; null if there is none.</summary>
     private SourceDelay? FindingOf(ConnectorReport connector, string table)
     {
-        var finding = connector.Findings.FirstOrDefault(it => UnfollowedTables.TableOf(it)?.Name == table
-            || (it.Name switch
-            {
-                CaptureChecks.CascadeFinding => true,
-                "rows_left_behind" or "definition_changed" => !HasMigrations(),
-                _ => false,
-            } && SqlCaptures.Names(it, table)));
-        return finding is null ? null : new SourceDelay(
-            $"connector {connector.Name} has the finding {finding.Name} in its status",
-            SourceOptions.Reword(finding, entry.Name));
+        if (FedSource.In(engine.Catalog.Current, entry) is not { } source)
+            return null;
+        var ofCapture = connector.Findings.FirstOrDefault(
+            it => Concerns(it) && SqlObjects.ConcernsJournal(it, connector, connectors));
+        if (ofCapture is not null)
+            return new SourceDelay($"connector {connector.Name} has the finding {ofCapture.Name} in its status",
+                SourceOptions.Reword(ofCapture, entry.Name));
+        return (source.Entry.Findings ?? []).Select(SqlObjects.AsFinding).FirstOrDefault(Concerns) is { } own
+            ? new SourceDelay($"{Subject} has the finding {own.Name}", SourceOptions.Reword(own, entry.Name)) : null;
 
-        bool HasMigrations() => connectors.Properties(connector.Name) is { } it && MigrationProperties.AreProvided(it);
+        bool Concerns(Finding finding) => SqlObjects.NeedsWarning(finding) && (finding.Table ?? table) == table
+            && !SqlObjects.AcceptedBy(source.Capture).Any(finding.IsNamedBy);
     }
 
     private sealed record Look(long AtMs, ConnectorReport? Connector, SourceDelay? Delay)

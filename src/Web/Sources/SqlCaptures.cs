@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Running;
@@ -20,10 +20,6 @@ namespace Millrace.Web.Sources;
 /// <summary>Gives the SQL engine the databases behind the server's connectors.</summary>
 internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine) : ICaptures
 {
-    /// <summary>The findings after which a topic can differ from its table although its connector runs.</summary>
-    private static readonly string[] Alarming =
-        ["snapshot_failed", "rows_left_behind", "definition_changed", "foreign_key_cascade", "row_too_large"];
-
     private readonly ConcurrentDictionary<string, LogEnd> _ends = [];
     private readonly ConcurrentDictionary<string, SourceWatch> _watches = [];
     private readonly ConcurrentDictionary<string, Brake> _brakes = [];
@@ -67,7 +63,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
         TranslatedAsync<ISourceDatabase>(async () =>
         {
             var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
-            var capture = await connectors.ConfigAsync(source.Connector, cancellation);
+            var capture = await connectors.ConfigForAsync(source.Connector, fed.Pipeline.Reader, cancellation);
             var session = await connectors.Plugins.SourceOf(capture).OpenCatalogAsync(capture, cancellation);
             return new SourceDatabase(connectors, capture, session, fed, engine().Sources)
             {
@@ -97,15 +93,13 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
     internal static SourceDelay Unreachable(string connector, Exception error) =>
         new($"the position of connector {connector} cannot be compared with its database", error.Message);
 
-    /// <summary>A finding names its table only in its text.</summary>
-    internal static bool Names(Finding finding, string table) =>
-        Regex.IsMatch(finding.Problem, $@"(?<!\w){Regex.Escape(table)}(?!\w)");
-
+    /// <summary>The code of a finding by which a topic can differ from its table; null if there is none.</summary>
     internal static string? FindingOf(ConnectorReport connector, string topic) =>
         (from finding in connector.Findings
-         where Alarming.Contains(finding.Name)
+         where SqlObjects.NeedsWarning(finding)
          from written in connector.Topics
-         where written.Topic == topic && written.Table is { } table && Names(finding, table)
+         where written.Topic == topic
+         where finding.Table is null || finding.Table == written.Table || finding.Table == topic
          select finding.Name).FirstOrDefault();
 
     internal static SqlException ErrorOf(ConnectorRefusal refusal) => new(refusal.Kind switch

@@ -15,6 +15,7 @@ using Millrace.Streams.State;
 using Millrace.Streams.Values;
 using Millrace.Streams.Workers;
 using Millrace.Web.Access;
+using Millrace.Web.Findings;
 using Millrace.Web.Sources;
 
 namespace Millrace.Web.Sql;
@@ -85,6 +86,9 @@ public sealed class SqlHosting(
         }
     }
 
+    /// <summary>Reads the wrong results of the server's connectors and of SQL. It does not start the engine.</summary>
+    internal HealthReader Health => field ??= new HealthReader(connectors, () => IsStarted ? ReadObjects() : []);
+
     /// <summary>The engine calls it from its start until after this has stopped.</summary>
     private SqlCaptures Captures => field ??= new SqlCaptures(connectors, () => (SqlEngine?)_engine ?? Engine);
 
@@ -126,9 +130,18 @@ public sealed class SqlHosting(
         Client = ClientOf(caller.Principal, caller.Address),
         Audit = statement => SqlAudit.RecordAsync(caller, statement),
         Connectors = new SqlConnectors(new CallerConnectors(connectors, () => caller), connectors),
+        Findings = () => [.. Health.Read(caller).Results.Select(RowOf)],
         MayRead = topic => SqlAudit.MayRead(caller, topic),
         CheckModel = address => CheckModel(caller, address),
     });
+
+    private static ShownFinding RowOf(WrongResult result) => new(
+        result.Object.Kind, result.Object.Name, result.Finding.Id, result.Finding.IsAccepted, result.Finding.Problem)
+    {
+        Origin = result.Origin?.ToString(),
+        Fix = result.Finding.Cure,
+        Accept = result.Accept,
+    };
 
     private void CheckModel(Caller caller, Uri address)
     {
@@ -158,6 +171,9 @@ public sealed class SqlHosting(
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool EngineHasOutdatedImport(string topic) => Engine.HasOutdatedImport(topic);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private List<SqlObject> ReadObjects() => new SqlObjects(connectors, Engine).All();
 
     /// <summary>Of connectors that share a prefix, one counts only if they all encode values alike.</summary>
     private TopicSource? SourceOf(string topic)

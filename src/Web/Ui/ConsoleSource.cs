@@ -5,6 +5,7 @@ using Millrace.Admin;
 using Millrace.Base;
 using Millrace.Connect.Runtime;
 using Millrace.Web.Access;
+using Millrace.Web.Findings;
 using Millrace.Web.Rest;
 using Millrace.Web.Sql;
 using Millrace.Web.Subjects;
@@ -38,6 +39,9 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
 
     /// <summary>The schema registry client's settings, such as schema.registry.url, under Confluent's names.</summary>
     public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The wrong results that a user may see now.</summary>
+    internal HealthReport HealthOf(Caller caller) => Sql.Health.Read(caller);
 
     /// <summary>Opens a client that acts as the caller.</summary>
     internal KafkaCluster ClusterOf(Caller caller, HttpSecurity security) =>

@@ -126,6 +126,12 @@ tests:
         values: 0+50x120
       - series: 'millrace_pipeline_healthy{instance="a", pipeline="p"}'
         values: 0x120
+      - series: 'millrace_wrong_results{instance="a", kind="view", name="v", code="failed_rows"}'
+        values: 1x120
+      - series: 'millrace_wrong_results{instance="b", kind="view", name="v", code="failed_rows"}'
+        values: 1x120
+      - series: 'millrace_wrong_results{instance="a", kind="topic", name="v", code="failed_rows"}'
+        values: 1x120
       - series: 'millrace_pipeline_lag_seconds{instance="a", pipeline="p"}'
         values: 0+60x120
     promql_expr_test:
@@ -160,3 +166,4 @@ tests:
           - {labels: '{alertname="SinkRejectsRecords"}', value: 1}
           - {labels: '{alertname="SlotFillsDatabaseDisk"}', value: 1}
           - {labels: '{alertname="TransactionHangs"}', value: 1}
+          - {labels: '{alertname="WrongResult"}', value: 1}

@@ -15,6 +15,7 @@ public sealed class SourceTransactionTests
 
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UnixEpoch.AddYears(50));
     private readonly int[,] _balances = new int[2, 20];
+    private readonly List<(int Partition, string Value)> _lost = [];
     private int _transactions;
     private string? _lastEnd;
 
@@ -59,6 +60,28 @@ public sealed class SourceTransactionTests
         await WatchAsync(view, seconds: 6);
         Assert.True(view.IsCaughtUp);
         Assert.NotEqual([first], view.Rows);
+    }
+
+    [Fact]
+    public async Task ATransactionThatTimedOutIsKnownUntilItsEventsArrive()
+    {
+        var (random, topics) = Topics();
+        var first = Transfer(topics, random, transfers: 1);
+        var whole = Transfer(topics, random, transfers: 2, lost: "db.public.b");
+        using var view = Start(topics, random);
+        await WatchAsync(view, seconds: 20);
+        Assert.Equal([first], view.Rows);
+        Assert.Empty(view.Positions.MissingEvents);
+        await WatchAsync(view, seconds: 15);
+        view.Restore();
+        await WatchAsync(view, seconds: 0);
+        Assert.Equal(2, Assert.Single(view.Positions.MissingEvents).Value);
+        Assert.NotEqual([whole], view.Rows);
+
+        _lost.ForEach(it => topics.Add("db.public.b", it.Partition, null, it.Value));
+        await WatchAsync(view, seconds: 0);
+        Assert.Equal([whole], view.Rows);
+        Assert.Empty(view.Positions.MissingEvents);
     }
 
     [Fact]
@@ -159,7 +182,12 @@ public sealed class SourceTransactionTests
             """);
         return $"0|{Enumerable.Range(0, 20).Sum(account => _balances[0, account])}";
 
-        void Add(string topic, int partition, string value) => _ = topic == lost ? 0
-            : topics.Add(topic, partition, null, value);
+        void Add(string topic, int partition, string value)
+        {
+            if (topic == lost)
+                _lost.Add((partition, value));
+            else
+                topics.Add(topic, partition, null, value);
+        }
     }
 }

@@ -76,7 +76,7 @@ internal static class CdcCommand
         using var stop = new StopSignal();
         using var cancel = new CancellationTokenSource();
         await using var connector = Plugins.All.Of(config.Given).Create(config, "", null, Log.Line);
-        await using var server = port is null ? null : await ServeAsync(port, hostNames ?? "", config.Name, connector);
+        await using var server = port is null ? null : await ServeAsync(port, hostNames ?? "", config, connector);
         var running = Task.Run(() => connector.RunAsync(cancel.Token));
         await Task.WhenAny(running, stop.Requested);
         await cancel.CancelAsync();
@@ -114,12 +114,12 @@ internal static class CdcCommand
     /// <summary>Not inlined, so that ASP.NET is not loaded without --http.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static async Task<IAsyncDisposable> ServeAsync(
-        StandalonePortSettings port, string hostNames, string name, IConnector connector)
+        StandalonePortSettings port, string hostNames, ConnectorConfig config, IConnector connector)
     {
         try
         {
             var server = await Web.ConnectorServer.StartAsync(
-                port.Open(hostNames, Log.Line), name, () => connector.Status);
+                port.Open(hostNames, Log.Line), config.Name, () => connector.Status, config.Given);
             Log.Line(Notice.Info($"Serving health and metrics at {server.Address.As("http")}"));
             return server;
         }

@@ -19,7 +19,8 @@ internal static class CdcStatusCommand
         };
         var output = Answer.Option();
         var command = new DocumentedCommand(
-            "status", "Show the state of connectors and their lag per table. The exit code is 1 if one has failed.",
+            "status", "Show the state of connectors and their lag per table. The exit code is 1 if one has failed or "
+                + "has a wrong result.",
             "millrace cdc status", "millrace cdc status shop -o json")
         {
             connector, output,
@@ -53,7 +54,8 @@ internal static class CdcStatusCommand
                     states.Add(WithOneState(status));
             }
             output.Show(states, _ => Print(states));
-            return states.Any(s => Text(s!["connector"]!["state"]) == "FAILED") ? ExitCode.Failure : ExitCode.Success;
+            return states.Any(s => Text(s!["connector"]!["state"]) == "FAILED" || IsWrong(s))
+                ? ExitCode.Failure : ExitCode.Success;
         }
         catch (HttpRequestException away)
         {
@@ -77,19 +79,22 @@ internal static class CdcStatusCommand
         return status;
     }
 
+    private static bool IsWrong(JsonNode status) => WrongResults.In(status["findings"]).Count > 0;
+
     private static void Print(JsonArray states)
     {
         if (states.Count == 0)
             Console.WriteLine("The server has no connectors; add one with 'millrace server --connector FILE'.");
         foreach (var state in states)
         {
-            Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}");
+            var health = IsWrong(state!) ? ", unhealthy" : "";
+            Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}{health}");
             if (state["tasks"]![0]!["trace"] is { } trace)
                 Lines("why", $"{trace}".Split("\n  Fix: ").Select((part, i) => i == 0 ? part : $"  Fix: {part}"));
             if (state["gaps"] is JsonObject { Count: > 0 } gaps)
                 Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
             foreach (var finding in state["findings"] as JsonArray ?? [])
-                Lines("warning", $"{finding!["name"]}: {finding["problem"]}", $"To fix it: {finding["cure"]}");
+                PrintFinding(finding!);
             Line("snapshot", state["snapshot"]);
             if (state["source"] is { } source)
             {
@@ -113,6 +118,15 @@ internal static class CdcStatusCommand
                 Console.WriteLine($"  {Name(topic!).PadRight(width)} {topic!["committed"],12} {topic["lag_rows"],10} "
                     + $"{Size(topic["lag_bytes"]),10} {Seconds(topic["lag_seconds"]),8}");
         }
+    }
+
+    private static void PrintFinding(JsonNode finding)
+    {
+        if (WrongResults.IsUnhealthy(finding))
+            Lines("wrong", WrongResults.LinesOf(finding));
+        else
+            Lines(Text(finding["is_accepted"]) == "true" ? "accepted" : "warning",
+                $"{finding["name"]}: {finding["problem"]}", $"To fix it: {finding["cure"]}");
     }
 
     private static void Line(string name, JsonNode? value)

@@ -35,6 +35,12 @@ internal static class ServerHttp
         HelpName = "FILE",
     };
 
+    /// <summary>The options for a command that has those of a Kafka client already.</summary>
+    public static Option Address => Http;
+
+    /// <inheritdoc cref="Address"/>
+    public static Option Certificates => Authority;
+
     public static void AddTo(Command command)
     {
         command.Options.Add(Http);
@@ -72,23 +78,28 @@ internal static class ServerHttp
         return client;
     }
 
-    /// <summary>
-    /// Why a connector has failed; null if it has not, or if the server does not say. The default HTTP address counts
-    /// only for the default cluster, because another server may have a connector of the same name.
-    /// </summary>
+    /// <summary>Why a connector has failed; null if it has not, or if the server does not say.</summary>
     public static async Task<string?> FailureAsync(
-        ParseResult result, string connector, string bootstrap, CancellationToken cancelled)
+        ParseResult result, string connector, string bootstrap, CancellationToken cancelled) =>
+        await TryGetAsync(result, $"connectors/{Uri.EscapeDataString(connector)}/status", bootstrap, cancelled)
+            is JsonObject json && json["state"]?.ToString() == "FAILED" ? json["trace"]?.ToString() : null;
+
+    /// <summary>
+    /// Returns a response of a cluster's HTTP port; null if that is unknown or refuses. The default address counts only
+    /// for the default cluster, because another server may have objects of the same names.
+    /// </summary>
+    public static async Task<JsonNode?> TryGetAsync(
+        ParseResult result, string path, string bootstrap, CancellationToken cancelled)
     {
         try
         {
-            if (bootstrap is not ("127.0.0.1:9092" or "localhost:9092") && Variable("MILLRACE_HTTP_URL") is null
-                && !ClusterOptions.Read(result).ContainsKey("http.url"))
+            var isGiven = result.GetValue(Http) is not null || Variable("MILLRACE_HTTP_URL") is not null
+                || ClusterOptions.Read(result).ContainsKey("http.url");
+            if (!isGiven && bootstrap is not ("127.0.0.1:9092" or "localhost:9092"))
                 return null;
             using var client = Client(result);
-            client.Timeout = TimeSpan.FromSeconds(3);
-            var status = await client.GetStringAsync($"connectors/{Uri.EscapeDataString(connector)}/status", cancelled);
-            return JsonNode.Parse(status) is JsonObject json && json["state"]?.ToString() == "FAILED"
-                ? json["trace"]?.ToString() : null;
+            client.Timeout = TimeSpan.FromSeconds(isGiven ? 10 : 3);
+            return JsonNode.Parse(await client.GetStringAsync(path, cancelled));
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or UsageException
             || (e is OperationCanceledException && !cancelled.IsCancellationRequested))

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Cdc;
 
 namespace Millrace.Commands.ConnectApi;
 
@@ -31,6 +32,7 @@ internal static class ConnectorCommand
             State = StateOf(status),
             Tasks = status["tasks"]!.AsArray().Count,
             LagSeconds = Rounded(status["lag_seconds"]),
+            IsHealthy = status["is_healthy"],
         }));
         return ExitCode.Success;
     });
@@ -38,8 +40,10 @@ internal static class ConnectorCommand
     private static RestCommand Describe()
     {
         var command = new RestCommand("describe",
-            "Show a connector's state, tasks, lag and properties. The exit code is 1 if it has failed.",
+            "Show a connector's state, tasks, lag and properties. The exit code is 1 if it has failed or has a wrong "
+                + "result. Also named status.",
             "millrace connector describe cache", "millrace connector describe cache -o json");
+        command.Aliases.Add("status");
         var name = command.AddName();
         return command.Does(async call =>
         {
@@ -51,6 +55,7 @@ internal static class ConnectorCommand
                 Name = status["name"],
                 Type = status["type"],
                 State = StateOf(status),
+                IsHealthy = status["is_healthy"],
                 Trace = status["trace"],
                 LagSeconds = Rounded(status["lag_seconds"]),
                 Snapshot = status["snapshot"],
@@ -68,7 +73,8 @@ internal static class ConnectorCommand
             var document = RestCall.ToObject(summary);
             document["config"] = config?.DeepClone();
             call.Answer.Show(document, text => Print(text, RestCall.ToObject(summary), config as JsonObject));
-            return summary.State == "FAILED" ? ExitCode.Failure : ExitCode.Success;
+            return summary.State == "FAILED" || WrongResults.In(status["findings"]).Count > 0
+                ? ExitCode.Failure : ExitCode.Success;
         });
     }
 
@@ -78,10 +84,15 @@ internal static class ConnectorCommand
         var trace = summary["trace"]?.ToString();
         foreach (var task in summary["tasks"]!.AsArray().Where(task => $"{task!["trace"]}" == trace))
             task!["trace"] = null;
+        var wrong = WrongResults.In(summary["findings"]).SelectMany(WrongResults.LinesOf).ToArray();
+        summary["findings"] = new JsonArray([.. (summary["findings"] as JsonArray ?? []).OfType<JsonObject>()
+            .Where(it => !WrongResults.IsUnhealthy(it))
+            .Select(it => RestCall.ToObject(new { Name = it["name"], Problem = it["problem"], Cure = it["cure"] }))]);
         foreach (var (key, _) in summary.Where(field => field.Value is null or JsonArray { Count: 0 }).ToList())
             summary.Remove(key);
         summary.Remove("trace");
         new TextTable(text).Write(summary);
+        PrintSection(text, "wrong results", wrong);
         PrintSection(text, "trace", trace?.Split('\n') ?? []);
         PrintSection(text, "config",
             [.. (config ?? []).Select(p => $"{p.Key}={p.Value}").Order(StringComparer.Ordinal)]);

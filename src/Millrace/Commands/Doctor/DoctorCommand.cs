@@ -26,7 +26,7 @@ internal static class DoctorCommand
             "Diagnose a cluster and print the fixes. The exit code is 1 if something is broken.",
             "millrace doctor", "millrace doctor --bootstrap kafka:9092 --connector shop.properties -o json")
         {
-            connectors, GivenConnector.ServerFile, compliance,
+            connectors, GivenConnector.ServerFile, compliance, ServerHttp.Address, ServerHttp.Certificates,
         }.Runs(async run =>
         {
             if (run.Get(compliance))
@@ -36,6 +36,8 @@ internal static class DoctorCommand
             }
 
             List<Finding> findings = [.. await run.Cluster.CheckAsync(looksBack: true, run.Cancelled)];
+            var results = await ResultChecks.RunAsync(run);
+            findings.AddRange(results ?? []);
             var context = ConnectorContext.OfCommand with { OwnRegistry = _ => run.Cluster.Schemas.Own!() };
             foreach (var given in run.Get(connectors) ?? [])
             {
@@ -56,6 +58,8 @@ internal static class DoctorCommand
                     : "Nothing is broken.");
                 if (errors == 0 && run.Get(connectors) is null or [])
                     text.WriteLine("Connectors were not checked: give --connector FILE, or run 'cdc status'.");
+                if (results is null)
+                    text.WriteLine("Wrong results and pipelines were not checked: give the server's port with --http.");
             });
             return errors == 0 ? ExitCode.Success : ExitCode.Failure;
         });

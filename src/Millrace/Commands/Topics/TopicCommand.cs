@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Cdc;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Protocol;
@@ -68,10 +70,11 @@ internal static class TopicCommand
     private static ClusterCommand DescribeTopic()
     {
         var name = ClusterNames.Topic();
-        return new ClusterCommand("describe", "Show a topic's partitions, offsets and overridden settings.",
+        return new ClusterCommand("describe",
+            "Show a topic's partitions, offsets, overridden settings and wrong results.",
             "millrace topic describe orders")
         {
-            name,
+            name, ServerHttp.Address, ServerHttp.Certificates,
         }.Runs(async run =>
         {
             var topic = await run.Cluster.Topics.DescribeAsync(run.Get(name), run.Cancelled);
@@ -96,11 +99,27 @@ internal static class TopicCommand
             }, Answer.Json)!;
             if (TopicTiers.IsTiered(settings))
                 document["tiers"] = await TopicTiers.DescribeAsync(run, topic.Name);
+            await AddHealthAsync(document, run, topic.Name);
             run.Answer.Show(document);
 
             long? Found(Dictionary<TopicPartition, long> offsets, int partition) =>
                 offsets.TryGetValue(new TopicPartition(topic.Name, partition), out var offset) ? offset : null;
         });
+    }
+
+    /// <summary>Adds nothing unless the server's HTTP port responds, which another Kafka does not have.</summary>
+    private static async Task AddHealthAsync(JsonNode document, ClusterRun run, string topic)
+    {
+        var path = $"findings?kind=topic&name={Uri.EscapeDataString(topic)}";
+        if (await ServerHttp.TryGetAsync(run.Arguments, path, run.Cluster.BootstrapServers, run.Cancelled)
+            is not JsonArray findings)
+            return;
+        var wrong = WrongResults.In(findings);
+        document["is_healthy"] = wrong.Count == 0;
+        if (wrong.Count > 0)
+            document["wrong_results"] = JsonSerializer.SerializeToNode(wrong.Select(
+                it => new { Id = it["id"], Problem = it["problem"], Cure = it["cure"], Accept = it["accept"] }),
+                Answer.Json);
     }
 
     /// <summary>Null if the user may describe the topic but not its settings.</summary>

@@ -11,6 +11,7 @@ using Millrace.Pipelines.Targets;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Access;
+using Millrace.Web.Findings;
 using Millrace.Web.Ui.Connectors;
 using Millrace.Web.Ui.Groups;
 using Millrace.Web.Ui.Parts;
@@ -36,17 +37,18 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
     private int _fetches;
 
     /// <param name="view">The topics.</param>
+    /// <param name="health">The wrong results.</param>
     /// <param name="sql">Null if the server has no views.</param>
     /// <param name="withInternal">Whether to include the server's topics and the sources' internal topics.</param>
     /// <param name="cancellation">Cancels the requests.</param>
     public async Task<FlowGraph> ReadAsync(
-        ClusterView view, SqlSession? sql, bool withInternal, CancellationToken cancellation)
+        ClusterView view, HealthReport health, SqlSession? sql, bool withInternal, CancellationToken cancellation)
     {
         (_view, _fetches) = (view, 0);
         _nodes.Clear();
         _edges.Clear();
         _viewsByTopic.Clear();
-        var reports = connectors.States;
+        var reports = connectors.States.Select(health.Apply).ToList();
         var hidden = view.Topics.Values.Where(topic => topic.IsInternal).Select(topic => topic.Topic.Name)
             .Concat(connectors.Sources().Select(source => source.TransactionTopic).OfType<string>())
             .Concat(connectors.Sources().SelectMany(PipelineLinks.InternalTopicsOf))
@@ -58,7 +60,23 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         await AddGroupsAsync(reports, cancellation);
         _nodes.AddRange(view.Topics.Values
             .Where(it => !hidden.Contains(it.Topic.Name) && !_viewsByTopic.ContainsKey(it.Topic.Name)).Select(NodeOf));
-        return new FlowGraph(_nodes, _edges.Select(edge => new FlowEdge(Merged(edge.From), Merged(edge.To))));
+        return new FlowGraph(_nodes.Select(node => WithHealth(node, health)),
+            _edges.Select(edge => new FlowEdge(Merged(edge.From), Merged(edge.To))));
+    }
+
+    /// <summary>A failure comes before a wrong result, and a wrong result before any other state.</summary>
+    private static FlowNode WithHealth(FlowNode node, HealthReport health)
+    {
+        string[] kinds = node.Id.Kind switch
+        {
+            FlowKind.Source or FlowKind.Sink => [ObjectId.Connector, ObjectId.Pipeline],
+            FlowKind.Topic => [ObjectId.Topic],
+            FlowKind.View => [ObjectId.View],
+            _ => [],
+        };
+        var wrong = kinds.SelectMany(kind => health.UnhealthyOf(kind, node.Id.Name)).FirstOrDefault();
+        return wrong is null || node is { Tone: "bad", State: not ConnectorTag.Wrong } ? node
+            : node with { State = ConnectorTag.Wrong, Tone = "bad", Problem = wrong.Problem };
     }
 
     private static FlowId Topic(string name) => new(FlowKind.Topic, name);
@@ -147,7 +165,7 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         }
     }
 
-    private async Task AddGroupsAsync(IReadOnlyList<ConnectorReport> reports, CancellationToken cancellation)
+    private async Task AddGroupsAsync(List<ConnectorReport> reports, CancellationToken cancellation)
     {
         var ofSinks = reports.Where(report => report.Sink is not null)
             .Select(sink => SinkProperties.GroupOf(sink.Name, connectors.Properties(sink.Name)));

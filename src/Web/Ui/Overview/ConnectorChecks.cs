@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Findings;
 using Millrace.Web.Ui.Parts;
 
 namespace Millrace.Web.Ui.Overview;
@@ -15,6 +16,14 @@ internal static class ConnectorChecks
     /// A commit normally takes less than this, so a record that waits longer is delayed by the brokers.
     /// </summary>
     private const int CommitSeconds = 10;
+
+    /// <summary>Also has the wrong results that arise in SQL, which may reach no connector.</summary>
+    public static IEnumerable<Finding> Run(IEnumerable<ConnectorReport> connectors, HealthReport health) =>
+        Run(connectors.Select(health.Apply)).Concat(
+            from result in health.Results
+            where result is { Finding.IsUnhealthy: true, Object.Kind: not (ObjectId.Connector or ObjectId.Pipeline) }
+            where result.Origin == result.Object
+            select result.WithAccept with { Problem = $"In {result.Object}: {result.Finding.Problem}" });
 
     public static IEnumerable<Finding> Run(IEnumerable<ConnectorReport> connectors) =>
         connectors.SelectMany(connector => (connector.Sink is { } sink

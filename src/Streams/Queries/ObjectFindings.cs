@@ -1,0 +1,107 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.State;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Queries;
+
+/// <summary>The wrong results that arise in a view or a table, without those that it inherits. No I/O.</summary>
+internal static class ObjectFindings
+{
+    private const string Replace = "CREATE OR REPLACE MATERIALIZED VIEW";
+
+    /// <summary>What only the node that runs a view knows; null if there is nothing.</summary>
+    /// <param name="feed">Null for a source's view, which reads no topics.</param>
+    public static List<SqlFinding>? OfRun(Relation view, StaleRows stale, LastingFailures failures, Feed? feed)
+    {
+        var found = OfMeaning(view.Plan!, isOfNode: true);
+        if (failures.Warning is { } failed)
+            found.Add(new(SqlFinding.FailedRows, failed,
+                $"correct the rows, which topic {DroppedTopicOf(view)} lists, or the query"));
+        if (stale.Warning is { } reason)
+            found.Add(new(SqlFinding.StaleRows, reason,
+                $"write the rows again, as a new snapshot does. If they stay stale, run {Replace}"));
+        if (feed is { LostRecords: > 0 and var lost })
+            found.Add(new(SqlFinding.RecordsDropped,
+                $"its result lacks records of a stream: {lost} time(s) one failed, or was unreadable or deleted",
+                $"topic {DroppedTopicOf(view)} lists them. Write corrected records, and then accept this finding"));
+        if (feed is { MissingEvents.Count: > 0 })
+            found.Add(new(SqlFinding.TransactionIncomplete,
+                $"it has applied source transaction {feed.MissingEvents.Keys.First()} without some of its events",
+                "see why the connector has not written them. If it filters events on purpose, declare the tables "
+                + "with transaction_topic = ''"));
+        return found.Count > 0 ? found : null;
+    }
+
+    /// <summary>All findings of a materialized view or a continuous INSERT.</summary>
+    public static IEnumerable<SqlFinding> OfView(CatalogEntry entry, Catalog catalog, QueryStatus status)
+    {
+        var view = catalog.RelationOf(entry);
+        var plan = view.Plan!;
+        var imports = view.Uses.Select(catalog.Find).OfType<CatalogEntry>().Where(it => !it.IsContinuous).Append(entry);
+        var diverged = plan.Inputs.FirstOrDefault(it => entry.Source is null && it.Divergence is not null);
+        SqlFinding?[] found =
+        [
+            .. status.Findings ?? [],
+            .. OfMeaning(plan, isOfNode: false),
+            status.State != QueryState.Failed || entry.Previous is not null ? null
+                : new(SqlFinding.ViewFailed, $"it has stopped, so its rows are out of date: {status.Message}",
+                    $"correct the cause, and run PAUSE and RESUME, or {Replace}"),
+            imports.Select(it => OutdatedImports.ProblemOf(it, catalog)).FirstOrDefault(it => it is not null)
+                is { } problem ? new(SqlFinding.ImportOutdated, problem, OutdatedImports.Remedy) : null,
+            entry.IncompleteTopic is not { } topic ? null : new(SqlFinding.TopicIncomplete,
+                $"rows may be missing, because topic {topic} had lost its first records when the view was created",
+                "compact the topic, take a new snapshot of its table, and then accept this finding"),
+            diverged is null ? null : new(SqlFinding.TableDiffers, diverged.Divergence!,
+                $"correct \"{diverged.Name}\" as the problem says, and run {Replace}"),
+            view.IsExternal ? OfFlink(plan) : null,
+        ];
+        return found.OfType<SqlFinding>();
+    }
+
+    /// <summary>The finding of a table or a stream; null if it has none.</summary>
+    public static SqlFinding? OfTable(CatalogEntry entry, Relation table)
+    {
+        if (entry.Divergence is { } cause)
+            return new(SqlFinding.TableDiffers, cause,
+                "correct the rows or the table in the database, or change the table here")
+            {
+                Table = entry.CapturedTable,
+            };
+        var numeric = table.Columns.FirstOrDefault(it => it is { Computed: null, Type.Kind: TypeKind.Numeric });
+        if (numeric is null || entry.CapturedTable is not null || table.Encoding != Encoding.Json
+            || table.Connector() is not { LacksSchemas: true, Modes.Decimals: "precise" } connector)
+            return null;
+        return new(SqlFinding.ScaleUnchecked,
+            $"the decimals of connector {connector.Name} have no scale, so column \"{numeric.Name}\" is wrong unless "
+            + "it is declared with the database's",
+            "give the connector value.converter.schemas.enable=true and take a new snapshot, or compare the "
+            + "declaration with the database's table and accept this finding");
+    }
+
+    /// <summary>The finding of a plan that runs on Flink; null if no row can be late for it.</summary>
+    public static SqlFinding? OfFlink(QueryPlan plan)
+    {
+        // The operators get no rows, so the store never creates its file.
+        using var store = StateStore.Temporary("", new StateLimits());
+        var context = new OperatorContext(store, _ => { }, CancellationToken.None);
+        _ = new Dataflow(plan.Root, context, (_, _) => { });
+        return !context.ReadsWatermarks ? null : new(SqlFinding.LateRowsUnreported,
+            "Flink drops late rows and rows without a time, and does not list them",
+            "choose a watermark's delay that no row exceeds and accept this finding, or set engine = 'millrace'");
+    }
+
+    private static string DroppedTopicOf(Relation view) => view.OutputTopic + ViewWriter.DroppedSuffix;
+
+    /// <param name="isOfNode">Selects the differences that depend on the node's libraries, or else the others.</param>
+    private static List<SqlFinding> OfMeaning(QueryPlan plan, bool isOfNode) => plan.Meaning.Codes.Count == 0 ? [] :
+    [
+        .. from difference in plan.Meaning.Codes
+           where (difference.Value is SqlFinding.CollationMissing or SqlFinding.CollationVersion) == isOfNode
+           group difference.Key by difference.Value into same
+           select new SqlFinding(same.Key, $"its result can differ from the source's: {string.Join("; ", same)}",
+               $"do what the problem says; {Replace} changes the query"),
+    ];
+}

@@ -1,0 +1,56 @@
+using System.Runtime.CompilerServices;
+using Millrace.Client.Consuming;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>
+/// Each view over topics commits by itself, so a statement that reads one beside a related relation can see two
+/// moments. It has seen one if each view had processed, before the read, all that its inputs hold after the read.
+/// </summary>
+internal sealed class ViewPositions(SessionContext session, Catalog catalog)
+{
+    /// <summary>Returns the rows of a plan, and then warns if they may be of different moments.</summary>
+    /// <param name="rows">Reads nothing before it is enumerated.</param>
+    public async IAsyncEnumerable<SqlBatch> CheckAsync(
+        QueryPlan plan, IAsyncEnumerable<SqlBatch> rows, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var before = new Dictionary<string, (Relation View, QueryStatus Status)>();
+        var related = plan.Inputs.Where(view => IsOverTopics(view) && plan.Inputs.Any(other =>
+            other.Name != view.Name && other.Topic is not null && other.Origins.Intersect(view.Origins).Any()));
+        for (var open = new Queue<Relation>(related); open.TryDequeue(out var view);)
+        {
+            if (!before.TryAdd(view.Name, (view, session.Engine.Supervisor.StatusOf(catalog.Entries[view.Name]))))
+                continue;
+            foreach (var input in view.Plan!.Inputs.Where(IsOverTopics))
+                open.Enqueue(input);
+        }
+        await foreach (var batch in rows.WithCancellation(cancellation))
+            yield return batch;
+        foreach (var (view, status) in before.Values)
+        {
+            if (await WasCurrentAsync(view, status, cancellation))
+                continue;
+            session.Notice("the result can mix different moments, because a view that it reads was behind its inputs. "
+                + "A materialized view of this query has one moment");
+            break;
+        }
+    }
+
+    private static bool IsOverTopics(Relation view) => view is { Plan: not null, Source: null, IsExternal: false };
+
+    private async Task<bool> WasCurrentAsync(Relation view, QueryStatus status, CancellationToken cancellation)
+    {
+        foreach (var input in view.Plan!.Inputs)
+        {
+            var read = status.Offsets.GetValueOrDefault(catalog.FirstNameOf(input.Name)) ?? [];
+            var ends = await session.Engine.Server.OffsetsAsync(input.Topic!, OffsetSpec.LastStable, cancellation);
+            if (ends.Any(end => end.Value > read.GetValueOrDefault(end.Key)))
+                return false;
+        }
+        return true;
+    }
+}

@@ -1,0 +1,20 @@
+namespace Millrace.Streams.Values;
+
+/// <summary>
+/// Why the rows of an object are wrong, or may be. The server reports it as it does a connector's finding, whose type
+/// the engine does not know.
+/// </summary>
+/// <param name="Name">The stable code, by which a user accepts it.</param>
+public sealed record SqlFinding(string Name, string Problem, string Cure)
+{
+    public const string FailedRows = "failed_rows", StaleRows = "stale_rows", RecordsDropped = "records_dropped";
+    public const string ViewFailed = "view_failed", TableDiffers = "table_differs", ImportOutdated = "import_outdated";
+    public const string TopicIncomplete = "topic_incomplete", TransactionIncomplete = "transaction_incomplete";
+    public const string ScaleUnchecked = "scale_unchecked", DomainUnchecked = "domain_unchecked";
+    public const string LateRowsUnreported = "late_rows_unreported", TypeDiffers = "type_differs";
+    public const string CollationMissing = "collation_missing", CollationVersion = "collation_version";
+    public const string CollationDiffers = "collation_differs", SettingsIgnored = "settings_ignored";
+
+    /// <summary>The full name of the one table of a source that it concerns; null for the whole object.</summary>
+    public string? Table { get; init; }
+}

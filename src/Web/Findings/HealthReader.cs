@@ -1,0 +1,71 @@
+using Millrace.Connect;
+using Millrace.Connect.Runtime;
+using Millrace.Core.Authorization;
+using Millrace.Pipelines.Status;
+using Millrace.Web.Access;
+
+namespace Millrace.Web.Findings;
+
+/// <summary>
+/// Reads the health of all objects without I/O. Each node of a cluster has every connector's report and every view's
+/// status, so all nodes agree. Thread-safe.
+/// </summary>
+/// <param name="connectors">All connectors of the process, also those that a caller may not see.</param>
+/// <param name="sql">Returns SQL's objects; null in a process without SQL.</param>
+internal sealed class HealthReader(IConnectors connectors, Func<IReadOnlyList<SqlObject>>? sql = null)
+{
+    /// <summary>
+    /// A caller gets the results of the objects that it may describe. A finding can quote a record or name a host, so
+    /// its text needs the rights to its origin.
+    /// </summary>
+    /// <param name="caller">Null for the server itself.</param>
+    public HealthReport Read(Caller? caller)
+    {
+        var objects = sql?.Invoke() ?? [];
+        if (caller is not { Security.IsRequired: true })
+        {
+            var all = new PipelineStates(connectors).All();
+            var whole = new Lineage(connectors.States, all, objects, connectors.Properties);
+            return new HealthReport(whole.WrongResults(), whole.LagsOfTopics());
+        }
+
+        var permitted = new CallerConnectors(connectors, () => caller);
+        var shown = permitted.States.ToDictionary(report => report.Name);
+        var lineage = new Lineage(
+            [.. connectors.States.Select(
+                it => shown.GetValueOrDefault(it.Name) ?? it with { Findings = Withheld(it.Findings) })],
+            new PipelineStates(permitted).All(),
+            [.. objects.Select(it => it.QuotedTopics.All(MayRead) ? it : it with { Findings = Withheld(it.Findings) })],
+            connectors.Properties);
+        var described = objects.Where(it => it.Topics.Count > 0 ? it.Topics.All(MayDescribe) : caller.IsAdministrator)
+            .Select(it => it.Id).ToHashSet();
+        var results = lineage.WrongResults().Where(it => IsVisible(it.Object))
+            .Select(it => it.Origin is { } origin && IsVisible(origin) ? it : WithoutOrigin(it));
+        return new HealthReport([.. results], lineage.LagsOfTopics());
+
+        bool MayRead(string topic) => caller.May(new Permission(AclOperation.Read, ResourceType.Topic, topic));
+
+        bool MayDescribe(string topic) => caller.MayDescribe(ResourceType.Topic, topic);
+
+        bool IsVisible(ObjectId id) => id.Kind switch
+        {
+            ObjectId.Connector or ObjectId.Pipeline => shown.ContainsKey(id.Name),
+            ObjectId.Topic => MayDescribe(id.Name),
+            _ => described.Contains(id),
+        };
+    }
+
+    private static List<Finding> Withheld(IEnumerable<Finding> findings) => [.. findings.Select(Withheld)];
+
+    private static Finding Withheld(Finding finding) => finding.With("ask a user who has those rights") with
+    {
+        Problem = "a result is wrong, and the details need the rights to its origin and to the records there",
+    };
+
+    private static WrongResult WithoutOrigin(WrongResult result) => result with
+    {
+        Origin = null,
+        Finding = Withheld(result.Finding) with { Table = null },
+        Accept = $"accept {result.Finding.Name} by name",
+    };
+}
