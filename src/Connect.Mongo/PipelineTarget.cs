@@ -136,7 +136,12 @@ internal sealed class PipelineTarget(
             if (await _store.FindOtherAsync(uuids.GetValueOrDefault(name), cancellation) is { } other)
             {
                 retained[table] = retained[table] with { KeepsRows = true };
-                context.Found(SharedPlaces.FindingOf(other, $"collection {name}", table.FullName));
+                context.Found(SharedPlaces.FindingOf(
+                    new OtherWriter(other, IsPipeline: true), $"collection {name}", table.FullName, order));
+            }
+            else
+            {
+                context.Withdraw(it => it.Name == SharedPlaces.FindingName && it.Table == table.FullName);
             }
             if (!retained[table].KeepsRows && order.MayHaveUsersRows(table.FullName)
                 && await usersRows.AreKeptAsync(described, Owned(table), obstacles: [], order, cancellation))

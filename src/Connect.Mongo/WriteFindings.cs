@@ -24,17 +24,20 @@ internal sealed class WriteFindings(SinkContext context)
         $"collection {collection} has the ids of release 0.3.0, so a key's _id replaces that of its value",
         $"none is needed. {MongoProperties.OverwritesId}=true has the same effect, and ends this warning");
 
-    public void IdLeftOut(string collection) => Report("fields_left_out",
+    public void IdLeftOut(string collection) => ReportOnce(Finding.Wrong("fields_left_out", collection,
         $"rows for collection {collection} have a field _id that is not their key, so that field is left out",
-        "rename the field in the source or with a transform");
+        "rename the field in the source or with a transform, and copy the rows again"));
 
-    public void RowNotFound(string collection) => Report("row_not_found",
+    public void RowNotFound(string collection) => context.Found?.Invoke(Finding.Wrong("row_not_found", collection,
         $"collection {collection} lacks the old row of an event without a key, so it may differ from its table",
-        "empty the collection and take a snapshot of the table");
+        "empty the collection and take a snapshot of the table"));
 
-    private void Report(string name, string problem, string cure)
+    private void Report(string name, string problem, string cure) =>
+        ReportOnce(new Finding(name, problem, cure) { Severity = Severity.Hint });
+
+    private void ReportOnce(Finding finding)
     {
-        if (_reported.Count < MaxReported && _reported.Add(problem))
-            context.Found?.Invoke(new Finding(name, problem, cure) { Severity = Severity.Hint });
+        if (_reported.Count < MaxReported && _reported.Add(finding.Problem))
+            context.Found?.Invoke(finding);
     }
 }

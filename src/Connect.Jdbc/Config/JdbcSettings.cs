@@ -128,6 +128,8 @@ internal sealed class JdbcSettings
         _ => DocumentMode.None,
     };
 
+    public bool FlattensDocuments => Sinks.Tasks.SinkPipeline.FlattensDocuments(_config);
+
     /// <summary>A table of 0.3.0 may have columns that its user fills, so clearing them needs consent.</summary>
     public bool ClearsAbsentFields => Documents == DocumentMode.Whole || _config[JdbcProperties.ClearAbsentFields];
 

@@ -65,15 +65,6 @@ internal sealed class DocumentColumns(Database database, Action<Notice> log, boo
         return all;
     }
 
-    /// <summary>The table of a flattened document has its key in the column id.</summary>
-    public void ReportHiddenId(TableName table, Struct row)
-    {
-        if (database.Settings is { Documents: DocumentMode.Flattened, Keys: KeyMode.RecordKey }
-            && !row["id"].IsNull && row["id"] != row["_id"])
-            Report(table, "the documents' field id is not copied, because the column id has their _id. Create the "
-                + "pipeline again with an empty target, which then gets both");
-    }
-
     /// <summary>A reader expects NULL even where the writer may not write it, and so finds the stale values.</summary>
     private RecordField? AbsentField(Table table, Column column)
     {

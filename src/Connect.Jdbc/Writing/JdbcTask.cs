@@ -17,6 +17,7 @@ internal sealed class JdbcTask : ISinkTask
     private readonly BatchWriter _writer;
     private readonly OffsetTable? _offsets;
     private readonly Migrator? _migrator;
+    private readonly CascadedDeletes? _cascades;
 
     /// <summary>The offsets of migrations, which are stored with the next batch. Storing them at once would open a
     /// transaction that the next migration has to roll back in MySQL.</summary>
@@ -26,7 +27,8 @@ internal sealed class JdbcTask : ISinkTask
         Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log, Action<Finding>? found = null)
     {
         (_database, _partitions) = (database, partitions);
-        _tables = new Tables(database, log);
+        _tables = new Tables(database, log) { Found = found };
+        _cascades = found is not null && CascadedDeletes.Applies(database) ? new(database, _tables, found) : null;
         _writer = new BatchWriter(database, _tables, partitions, log);
         _offsets = database.Settings.OffsetsTable.Length > 0
             ? new OffsetTable(database, _tables, database.Settings.Connector) : null;
@@ -64,6 +66,8 @@ internal sealed class JdbcTask : ISinkTask
                 return;
             }
         }
+        if (_cascades is not null)
+            await _cascades.CheckAsync(batch.Records, cancellation);
         var offsets = _offsets?.Advance(_unstored.Count == 0 ? batch.Ranges : WithUnstored(batch.Ranges));
         await _writer.WriteAsync(batch.Records, offsets, batch.IsPartial, cancellation);
         _unstored.Clear();

@@ -29,12 +29,19 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly DocumentColumns _documents = new(database, log, isWriter: mayChange);
     private readonly IdColumn _id = new(database);
     private readonly Lazy<TransformChain?> _routers = new(database.Settings.NewRouters);
+    private readonly FlattenedDocuments? _flattened;
     private DocumentWidening? _widening;
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
 
     /// <summary>Whether a table is created by others, so that its absence is an error.</summary>
     public Func<TableName, bool> MustExist { get; init; } = _ => false;
+
+    /// <summary>Receives the ways in which written rows differ from their records.</summary>
+    public Action<Finding>? Found
+    {
+        init => _flattened = value is not null && _settings.FlattensDocuments ? new(_settings, value) : null;
+    }
 
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
 
@@ -73,8 +80,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         var shape = new Shape(NameOf(record.Topic, record.Source), record.Topic, operation,
             record.Key.Struct?.Schema ?? (record.Key.IsNull ? null : record.KeySchema),
                 (record.Row ?? record.Before)?.Schema);
-        return mayChange && IsDocument(record, operation) ? BindDocumentAsync(record, shape, cancellation)
+        var binding = mayChange && IsDocument(record, operation) ? BindDocumentAsync(record, shape, cancellation)
             : LayoutAsync(record, shape, cancellation);
+        return _flattened is null ? binding : CheckAsync(_flattened, record, binding);
     }
 
     /// <summary>Whether no later description of a table has replaced this one.</summary>
@@ -125,6 +133,15 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                 "check the user's privileges on the table, and the case of its names");
     }
 
+    private static async ValueTask<Layout?> CheckAsync(
+        FlattenedDocuments flattened, SinkRecord record, ValueTask<Layout?> binding)
+    {
+        var layout = await binding;
+        if (layout is not null)
+            flattened.Check(record, layout);
+        return layout;
+    }
+
     private static bool HasUntypedValue(Layout layout, SinkRecord record)
     {
         foreach (var field in layout.Untyped)
@@ -147,7 +164,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private async ValueTask<Layout?> BindDocumentAsync(SinkRecord record, Shape shape, CancellationToken cancellation)
     {
         _widening ??= new DocumentWidening(database, this);
-        _documents.ReportHiddenId(shape.Table, record.Row!);
         var layout = await LayoutAsync(record, shape, cancellation);
         while (await _widening.TryAsync(new Row(record, layout!), cancellation))
             layout = await BindAnewAsync(record, shape, cancellation);

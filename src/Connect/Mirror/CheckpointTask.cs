@@ -86,8 +86,17 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
                 .Select(route => route.Reversed()));
         }
         return new GroupSync(new(_source, source.ClusterId), new(_target, target.ClusterId),
-            routes.ToLookup(it => it.From), context.Log);
+            routes.ToLookup(it => it.From), context.Log)
+        {
+            Skipped = ReportSkipped,
+        };
     }
+
+    /// <summary>The connector's own offsets decide nothing, so their reset only ends its findings.</summary>
+    private void ReportSkipped(string group, TopicPartition id, string reason) => context.Found?.Invoke(Finding.Wrong(
+        "group_skips_records", id.Topic, $"group {group} has failed back to {id} beyond records there: {reason}",
+        "process those records, or rewind the group in both clusters. Then stop this connector, run "
+        + $"'millrace connector offsets {context.Name} --reset --execute', and resume it"));
 
     /// <summary>Returns the positions of the mirrors that write to the source.</summary>
     private async Task<List<Position>> SourcePositionsAsync(MetadataResponse source, CancellationToken cancellation)

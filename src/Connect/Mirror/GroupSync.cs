@@ -22,6 +22,9 @@ internal sealed class GroupSync(
 
     private readonly RecordMatcher _matcher = new(source.Router, target.Router);
 
+    /// <summary>Receives a group, a partition of the target, and why the group may miss records there.</summary>
+    public required Action<string, TopicPartition, string> Skipped { get; init; }
+
     public async Task RunAsync(string group, CancellationToken cancellation)
     {
         var offsets = await new GroupOffsets(source.Router, group).FetchAsync(cancellation);
@@ -48,6 +51,11 @@ internal sealed class GroupSync(
                 continue;
             }
             var translated = await _matcher.TranslateAsync(route, offset, firsts[route.To], cancellation);
+            if (route.IsReturn)
+            {
+                long? former = present.TryGetValue(route.To, out var own) ? own.Offset : null;
+                ReportSkipped(group, route, former, starts[route.From], (firsts[route.To], translated));
+            }
             var isConsumers = metadata.Length > 0 && !metadata.StartsWith(Mark, StringComparison.Ordinal);
             moved.Add(new(route.To, new(translated, isConsumers ? metadata : MarkOf(source, route.From, translated))));
         }
@@ -77,4 +85,22 @@ internal sealed class GroupSync(
     private static Task<Dictionary<TopicPartition, long>> StartsAsync(
         MirrorSide side, IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
         side.Router.OffsetsAsync(partitions.Distinct(), OffsetSpec.Earliest, cancellation);
+
+    /// <summary>Reports the original's records that a returning group passes, although the copy lacks them.</summary>
+    /// <param name="present">The group's offset in the original; null if it has none.</param>
+    /// <param name="copyStart">The copy's log start. The group may not have read what was before it.</param>
+    /// <param name="passed">From the original's log start to the group's new offset.</param>
+    private void ReportSkipped(string group, Route route, long? present, long copyStart, (long From, long To) passed)
+    {
+        var from = Math.Max(present ?? 0, passed.From);
+        var leftOut = route.Positions.SelectMany(position => position.LeftOut).Distinct().Order()
+            .Where(offset => offset >= from && offset < passed.To).ToList();
+        if (leftOut.Count > 0)
+            Skipped(group, route.To, $"the mirror has left out offsets such as {string.Join(", ", leftOut)}");
+
+        var expired = Math.Min(route.Runs.Where(run => run.Source < copyStart)
+            .Max(run => (long?)run.Target + Math.Min(copyStart - run.Source, run.Count)) ?? 0, passed.To);
+        if (present is not null && from < expired)
+            Skipped(group, route.To, $"the copies of offsets {from} to {expired - 1} have expired, perhaps unread");
+    }
 }

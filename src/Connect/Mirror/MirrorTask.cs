@@ -10,11 +10,16 @@ namespace Millrace.Connect.Mirror;
 /// <summary>Copies one assignment of partitions, and keeps the copies' settings in step.</summary>
 internal sealed class MirrorTask(SinkContext context) : ISinkTask
 {
+    /// <summary>A source needs at least this long to stop and to return from a disk snapshot.</summary>
+    private const long PauseMs = 10_000;
+
     private readonly RequestRouter _source = new(context.Cluster);
     private readonly RequestRouter _target =
         new(MirrorClusters.Settings(context.Config, MirrorClusters.Target, context.WorkerBootstrapServers));
 
     private readonly Dictionary<string, CopiedTopic> _copies = new(StringComparer.Ordinal);
+    private readonly Dictionary<TopicPartition, long> _writtenAtMs = [];
+    private readonly List<(TopicPartition Partition, long Offset)> _refusedRecords = [];
     private MirrorWriter? _writer;
     private Dictionary<string, Finding> _refused = [];
     private long? _syncedAt;
@@ -23,6 +28,9 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
     internal static string NoId { get; } = $"{new Protocol.Messages.MetadataResponse.Topic().TopicId}";
 
     private IEnumerable<TopicPartition> Accepted => context.Partitions.Where(id => !_refused.ContainsKey(id.Topic));
+
+    private string CopyAgain => "stop the connector, save what you need of the copies, and delete them. Then run "
+        + $"'millrace connector offsets {context.Name} --reset --execute', and resume it";
 
     private TargetTopics Topics => new(_target, context.Config);
 
@@ -35,10 +43,10 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
         {
             if (await RefusalOfAsync(topic, cancellation) is not { } reason)
                 continue;
-            var finding = new Finding("topic_not_mirrored", $"topic {topic.Key} is not copied: {reason}",
+            _refused[topic.Key] = Finding.Wrong("topic_not_mirrored", topic.Key,
+                $"topic {topic.Key} is not copied: {reason}",
                 "create its copy, or change replication.factor, config.properties.exclude or the user's rights. "
                 + "The mirror tries again by itself");
-            _refused[topic.Key] = finding with { Severity = Severity.Hint };
         }
         return _refused;
     }
@@ -65,10 +73,9 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
             if (before.SourceCluster is { } cluster && cluster != now.SourceCluster)
                 throw new ConnectorException(
                     $"the source has a new cluster id, as after a restore, so {now.Name} may have records that topic "
-                    + $"{id.Topic} has lost, and would lack those that get their offsets",
-                    "stop the connector, save what you need of the copies, and delete them. Then run "
-                    + $"'millrace connector offsets {context.Name} --reset --execute', and resume it");
+                    + $"{id.Topic} has lost, and would lack those that get their offsets", CopyAgain);
         }
+        await RequireSameHistoryAsync(writer, Accepted, cancellation);
         return writer.Latest.ToDictionary(latest => latest.Key, latest => latest.Value.Next);
     }
 
@@ -79,9 +86,11 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
         var writer = _writer ?? await OpenAsync(context.Partitions, cancellation);
         if (batch.Ranges.Any(range => writer.Latest.TryGetValue(range.Partition, out var at) && at.Next != range.From))
             throw new SinkUnavailableException("another task has copied records of these partitions");
+        await RequireSameHistoryAsync(writer, batch.Ranges.Select(range => range.Partition), cancellation);
         try
         {
-            await writer.WriteAsync(batch, _copies, cancellation);
+            await writer.WriteAsync(batch, _copies, _refusedRecords, cancellation);
+            _refusedRecords.RemoveAll(it => it.Offset < writer.Latest.GetValueOrDefault(it.Partition)?.Next);
         }
         catch (ClusterException e) when (IsFenced(e))
         {
@@ -92,6 +101,8 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
         {
             writer.Dispose();
             _writer = null;
+            if (batch is { IsReplay: false, Records: [var record] })
+                _refusedRecords.Add((record.Partition, record.Offset));
             throw new SinkRecordException(e.Message, cause: e);
         }
     }
@@ -139,6 +150,25 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
 
     private static bool IsFenced(ClusterException error) => error.Code is ErrorCode.ProducerFenced
         or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidTxnState or ErrorCode.InvalidProducerIdMapping;
+
+    /// <summary>Reads the last copied record again, for the partitions that begin or have paused.</summary>
+    private async Task RequireSameHistoryAsync(
+        MirrorWriter writer, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var (now, last) = (Environment.TickCount64, new Dictionary<TopicPartition, CopiedRecord>());
+        foreach (var id in partitions)
+        {
+            var isRecent = _writtenAtMs.TryGetValue(id, out var atMs) && now - atMs < PauseMs;
+            if (!isRecent && writer.Latest.GetValueOrDefault(id)?.Last is { } record)
+                last[id] = record;
+            _writtenAtMs[id] = now;
+        }
+        var areCommitted = context.Config[SinkProperties.IsolationLevel] == "read_committed";
+        if (await CopiedRecord.FindLostAsync(_source, last, areCommitted, cancellation) is { } lost)
+            throw new ConnectorException($"offset {last[lost].Offset} of {lost} no longer has the record that was "
+                + $"copied, as after the source has returned from a disk snapshot. So {_copies[lost.Topic].Name} has "
+                + "records that the source has lost, and would lack those that have their offsets now", CopyAgain);
+    }
 
     /// <summary>Returns why one of the partitions cannot get its copy; null if all have one.</summary>
     private async Task<string?> RefusalOfAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)

@@ -92,7 +92,9 @@ internal sealed class MirrorWriter : IDisposable
     }
 
     /// <param name="copies">The copy of each topic in the batch.</param>
-    public Task WriteAsync(SinkBatch batch, Dictionary<string, CopiedTopic> copies, CancellationToken cancellation) =>
+    /// <param name="refused">Records that the target has refused. The batch may have one of them again.</param>
+    public Task WriteAsync(SinkBatch batch, Dictionary<string, CopiedTopic> copies,
+        List<(TopicPartition Partition, long Offset)> refused, CancellationToken cancellation) =>
         BlockAsync(() =>
         {
             _appended.Clear();
@@ -106,9 +108,15 @@ internal sealed class MirrorWriter : IDisposable
             {
                 var (copy, before) = (copies[id.Topic], _latest.GetValueOrDefault(id));
                 var runs = RunsOf([.. records[id]], [.. appended[id with { Topic = copy.Name }]]);
+                var leftOut = refused.Where(it => it.Partition == id && it.Offset < to).Select(it => it.Offset)
+                    .Except(records[id].Select(record => record.Offset));
                 var position = _latest[id] = new Position(_context.Name, id.Topic, id.Partition,
                     before?.Number + 1 ?? 0, to, copy,
-                    runs.Count > 0 ? Position.Thinned(runs) : [.. before?.Runs.TakeLast(1) ?? []]);
+                    runs.Count > 0 ? Position.Thinned(runs) : [.. before?.Runs.TakeLast(1) ?? []])
+                {
+                    Last = records[id].LastOrDefault() is { } last ? CopiedRecord.Of(last.Raw) : before?.Last,
+                    LeftOut = [.. (before?.LeftOut ?? []).Union(leftOut).TakeLast(Position.MaxLeftOut)],
+                };
                 _log.Write(_producer, PositionLog.KeyOf(position), position, cancellation);
             }
             _producer.Commit(cancellation);

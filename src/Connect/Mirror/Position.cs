@@ -15,7 +15,15 @@ internal sealed record Position(
     string Connector, string Topic, int Partition, long Number, long Next, CopiedTopic Copy, OffsetRun[] Runs)
 {
     public const int MaxRuns = 256;
+    public const int MaxLeftOut = 16;
     private const int SlotsPerLevel = 32;
+
+    /// <summary>Null before the first record, and in the positions of release 0.5.0 and before.</summary>
+    public CopiedRecord? Last { get; init; }
+
+    /// <summary>The offsets of the latest records so far that the target has refused, and the mirror has skipped.
+    /// </summary>
+    public long[] LeftOut { get; init; } = [];
 
     /// <summary>
     /// The part of the record's key by which compaction thins out the past: it keeps the last 64 positions, every

@@ -116,10 +116,16 @@ public sealed record SinkContext(
     /// <summary>The connector's name, under which a target keeps its offsets.</summary>
     public string Name => Config.Name;
 
-    /// <summary>Receives what the task finds out about its target, for the connector's status and the log.</summary>
+    /// <summary>
+    /// Receives what the task finds out about its target, for the connector's status and the log. A wrong result also
+    /// outlasts the task.
+    /// </summary>
     public Action<Finding>? Found { get; init; }
 
-    /// <summary>Takes a finding out of the status again.</summary>
+    /// <summary>The same for a finding that each start finds again while its cause lasts.</summary>
+    internal Action<Finding>? Ongoing { get; init; }
+
+    /// <summary>Takes the findings of this code and table out of the status again.</summary>
     internal Action<Finding>? Resolved { get; init; }
 
     /// <summary>What the task's offsets are positions in; null for a replay or a change of offsets.</summary>

@@ -13,6 +13,9 @@ namespace Millrace.Connect.Transforms;
 /// </summary>
 internal sealed class ExtractNewDocumentState : ITransform
 {
+    /// <summary>For a relational sink: the header of a whole document that may have lost fields.</summary>
+    public const string RemovesHeader = "__millrace.removes";
+
     private const string Id = "_id";
     private readonly DocumentEvents _events;
     private readonly DocumentValues _values;
@@ -21,6 +24,7 @@ internal sealed class ExtractNewDocumentState : ITransform
     private readonly string? _delimiter;
     private readonly bool _refusesIncrements;
     private readonly bool _keepsTruncates;
+    private readonly bool _marksRemovals;
     private readonly Action<Finding>? _found;
     private readonly FieldReference[] _fields;
     private readonly FieldReference[] _headers;
@@ -32,6 +36,7 @@ internal sealed class ExtractNewDocumentState : ITransform
         _rewritesWithId = options.Flag("delete.tombstone.handling.mode.rewrite-with-id", false);
         _refusesIncrements = !options.MayTruncate;
         _keepsTruncates = options.KeepsDrops;
+        _marksRemovals = options.KeepsRemovedFields;
         _found = options.IsInPipeline ? options.Found : null;
         var delimiter = options.Text("flatten.struct.delimiter", "_");
         _delimiter = options.Flag("flatten.struct", false) ? delimiter : null;
@@ -71,17 +76,26 @@ internal sealed class ExtractNewDocumentState : ITransform
         if (isPartial && record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))
             return null;
         var value = operation == "d" && !Rewrites ? null : RowOf(record, envelope, isDeleted: operation == "d");
+        var marks = isPartial ? Partial(envelope) : _marksRemovals && operation == "u" ? Removing(envelope) : [];
         return WithKey(record) with
         {
             ValueSchema = value?.Schema,
             Value = Value.Of(value),
-            Headers = _headers.Length == 0 && !isPartial ? record.Headers
-                : [.. record.Headers, .. _headers.Select(h => h.Header(envelope)), .. isPartial ? Partial(envelope)
-                    : []],
+            Headers = _headers.Length + marks.Length == 0 ? record.Headers
+                : [.. record.Headers, .. _headers.Select(h => h.Header(envelope)), .. marks],
         };
     });
 
     public ConnectRecord? Locate(ConnectRecord row) => _deletes is "drop" or "rewrite" ? null : WithKey(row);
+
+    /// <summary>A replacement has no description of its change.</summary>
+    private RecordHeader[] Removing(Struct envelope)
+    {
+        var removed = envelope.Child("updateDescription")?["removedFields"];
+        var mayRemove = removed is not { } paths || (!paths.IsNull
+            && paths.Items.Any(path => _delimiter is not null || !path.Text!.Contains('.', StringComparison.Ordinal)));
+        return mayRemove ? [RecordHeader.Text(RemovesHeader, null)] : [];
+    }
 
     /// <summary>Tells sinks that the row has only the changed fields, and whether those say all of the change.
     /// </summary>

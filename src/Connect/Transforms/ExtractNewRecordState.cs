@@ -15,6 +15,7 @@ internal sealed class ExtractNewRecordState : ITransform
 
     private readonly SchemaCache _schemas = new();
     private readonly Action<Finding>? _found;
+    private readonly bool _mustFollowTruncates;
     private readonly string _deletes;
     private readonly bool _rewrites;
     private readonly string? _topicField;
@@ -32,6 +33,7 @@ internal sealed class ExtractNewRecordState : ITransform
         if (options.Flag("operation.header", false))
             options.Refuse("operation.header", "was removed from Debezium; use add.headers=op");
         _rewrites = _deletes.StartsWith("rewrite", StringComparison.Ordinal);
+        _mustFollowTruncates = options is { IsInSink: true, IsInPipeline: false } && _deletes != "drop" && !_rewrites;
         _topicField = options.Optional("route.by.field");
         _replaceNull = options.ReplacesNull();
         _fields = FieldReference.Of(options, "add.fields");
@@ -62,7 +64,7 @@ internal sealed class ExtractNewRecordState : ITransform
             _found?.Invoke(new Finding("truncate_skipped",
                 $"ExtractNewRecordState has dropped a truncate in topic {record.Topic}, so copies keep its rows",
                 "delete those rows from the target. To apply truncates, give the sink the events without flattening")
-            { Severity = Severity.Hint });
+            { Severity = Severity.Hint, IsWrong = _mustFollowTruncates, Table = record.Topic });
         if (envelope["op"].Text != "d" || _deletes == "drop")
             return null;
         return _rewrites && envelope.Child("before") is { } before

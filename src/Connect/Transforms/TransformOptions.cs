@@ -55,6 +55,12 @@ internal sealed class TransformOptions(
     /// </summary>
     public bool KeepsDrops => values.ContainsKey("pipeline.drops");
 
+    /// <summary>Whether the sink is relational, leaves an absent field's column as it is, and stores no headers.
+    /// </summary>
+    public bool KeepsRemovedFields =>
+        bool.TryParse(values.GetValueOrDefault("documents.clear.absent.fields"), out var clears) && !clears
+        && values.GetValueOrDefault("primary.key.mode") != "record_header";
+
     /// <summary>Whether a part of a value may be dropped. A source's events stay Debezium's.</summary>
     public bool MayTruncate => !IsInSink
         || values.GetValueOrDefault(Sinks.Losses.Property, "").Contains("truncation", StringComparison.Ordinal);

@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Backups.Owning;
 using Millrace.Backups.Points;
+using Millrace.Backups.Restoring;
 using Millrace.Backups.Stored;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io.Disk;
@@ -27,6 +28,7 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly RequestRouter _router;
     private readonly BackupHost _host;
+    private readonly BackupStore _store;
     private readonly ClusterBackup _backup;
     private BackupShutdown? _shutdown;
 
@@ -47,8 +49,8 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
             Choices = new(ServiceTables.SourceOffsets, row => RestoredPosition.AddedTablesIn(row.Value)
                 .Select(table => $"{Encoding.UTF8.GetString(row.Key)} {table}")),
         };
-        _backup = new ClusterBackup(
-            _host, new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys) { Place = place });
+        _store = new BackupStore(new RemoteObjects(store.Unguarded), settings.MasterKeys) { Place = place };
+        _backup = new ClusterBackup(_host, _store);
         store.Use(_backup.Ownership);
     }
 
@@ -73,9 +75,18 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
     public TimeSpan LogHoldTime() =>
         _host.Tiering.RestorePointAge?.Invoke() is { } age && age < MaxLogHold ? age : MaxLogHold;
 
-    public async Task<object> StatusAsync() => await _backup.StatusAsync();
+    public async Task<object> StatusAsync()
+    {
+        var status = await _backup.StatusAsync();
+        return await FindDamageAsync() is { } damage ? status with { Problem = $"{damage} {status.Problem}".Trim() }
+            : status;
+    }
 
-    public Task SaveNowAsync(CancellationToken cancellation) => _backup.SaveNowAsync(MaxUploadWait, cancellation);
+    public async Task<object> SaveNowAsync(CancellationToken cancellation)
+    {
+        await _backup.SaveNowAsync(MaxUploadWait, cancellation);
+        return await FindDamageAsync() is { } damage ? throw new IOException(damage) : await _backup.StatusAsync();
+    }
 
     Task<TResponse> IBrokerCalls.CallAsync<TResponse>(int broker, Request<TResponse> request) =>
         _router.BrokerAsync(broker, request, CancellationToken.None);
@@ -86,4 +97,6 @@ internal sealed class ServerBackup : IBackupControl, IBrokerCalls, IDisposable
         _router.Dispose();
         _stopping.Dispose();
     }
+
+    private Task<string?> FindDamageAsync() => MissingObjects.DescribeAsync(_store, () => _host.Metadata.Image);
 }

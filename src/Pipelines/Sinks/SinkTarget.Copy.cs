@@ -40,6 +40,7 @@ internal sealed partial class SinkTarget
         {
             _owners.Claim(Owned(table), order);
             _progress.Restart(table.Topic);
+            _ids?.Forget(table.FullName);
         }
         await _owners.StoreAsync(cancellation);
         await _places.AddAsync(tables.Select(NameOf), cancellation);
@@ -92,17 +93,20 @@ internal sealed partial class SinkTarget
             order.Progress.Advance(table.FullName, rows.Count);
             count += rows.Count;
         }
-        if (!isFilled || emptiesFirst)
-            return;
-        if (mayDelete && count == 0)
+        var isEmptied = mayDelete && count == 0 && !emptiesFirst;
+        if (isEmptied)
             await TruncateAsync(table, cancellation);
+        if (!isFilled || emptiesFirst || isEmptied)
+            WithdrawKeptRows(table.FullName);
         else if (other is not null)
-            _context.Found(SharedPlaces.FindingOf(other, PlaceOf(table), table.FullName));
+            _context.Found(SharedPlaces.FindingOf(other, PlaceOf(table), table.FullName, order));
         else if (retention.KeepsRows)
             Rules.Drops.ReportExtraRows(table.FullName, await CountAsync(Owned(table), cancellation) - count);
+        else if (!KeepsHistory && await CountAsync(Owned(table), cancellation) <= count)
+            WithdrawKeptRows(table.FullName);
         else
             ReportOldRows(table.FullName);
-        if (!KeepsHistory && !order.Incomplete.Contains(table.FullName))
+        if (isFilled && !KeepsHistory && !order.Incomplete.Contains(table.FullName))
             _context.Repaired(table.FullName, count);
     }
 
@@ -128,9 +132,8 @@ internal sealed partial class SinkTarget
                 + "r. It has got no delete for a row that was removed while the table was not followed",
                 "derive the table's present rows from its last copy and the changes after that");
         else
-            Warn("rows_left_behind", table, $"table {table} was copied again, but the sink's settings do not let it be "
-                + "replaced, so the target keeps the rows that only it has",
-                "empty its table there, and run " + Remedy.Resync(_context.Config.Name, table));
+            ReportKeptRows(LeftBehind, table, $"table {table} was copied again, but the sink's settings do not let it "
+                + "be replaced, so the target keeps the rows that only it has", "empty its table there");
     }
 
     private async Task SwapAsync(List<TableLoader> loaders, CopyOrder order, CancellationToken cancellation)
@@ -143,6 +146,7 @@ internal sealed partial class SinkTarget
             await loader.DisposeAsync();
             _writer.Forget(loader.Table.Topic);
             Rules.Drops.ReportExtraRows(loader.Table.FullName, rows: 0);
+            WithdrawKeptRows(loader.Table.FullName);
             if (!loader.Order.IsFirst)
                 _context.Altered($"replace {PlaceOf(loader.Table)} with {loader.Rows} rows");
         }
@@ -234,7 +238,8 @@ internal sealed partial class SinkTarget
         private async ValueTask LoadAsync(TableLoader loader, ISinkTables tables, CancellationToken cancellation)
         {
             await using var kept = await target.KeptValuesAsync(loader.Target.KeptColumns, cancellation);
-            await loader.StageAsync(tables, target.NewRecords(), kept, cancellation);
+            await using var replaced = await target.ReplacedRowsAsync(loader, order, cancellation);
+            await loader.StageAsync(tables, target.NewRecords(), kept, replaced, cancellation);
         }
     }
 }

@@ -2,7 +2,9 @@ using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Sinks;
@@ -57,11 +59,31 @@ internal sealed partial class SinkTarget
         const string Name = "own_values_reset";
         if (columns is null || Tables?.MergesColumns == true)
             return;
-        var problem = $"copies keep your own columns of {PlaceOf(table)} ({string.Join(", ", columns)}), but an update "
-            + "in the source resets them in its row";
-        _context.Withdraw(it => it.Name == Name && it.Table == table.FullName && it.Problem != problem);
+        var finding = Finding.Wrong(Name, table.FullName,
+            $"copies keep your own columns of {PlaceOf(table)} ({string.Join(", ", columns)}), but an update in the "
+            + "source resets them in its row", "move such values to a table of your own, and drop the columns");
+        _context.Withdraw(
+            it => it.Id == finding.Id && (it.Problem != finding.Problem || !it.IsWrong || columns is []));
         if (columns is not [])
-            Warn(Name, table.FullName, problem, "keep such values in a table of your own");
+            _context.Found(finding);
+    }
+
+    /// <summary>
+    /// Null if the user has asked for the copy, or the target cannot list its rows. Old rows may also have the values
+    /// of hidden columns, which no topic may get.
+    /// </summary>
+    private async Task<ReplacedRows?> ReplacedRowsAsync(
+        TableLoader loader, CopyOrder order, CancellationToken cancellation)
+    {
+        var (table, hidden) = (loader.Table.FullName, new TableSelection(_context.Capture));
+        if (!order.MayHaveLostRows(table) || loader.OldRows is 0 or > ReplacedRows.MaxRows
+            || Rules.Known.Of(table)?.Names.Any(it => hidden.Masks(table, it) || hidden.Omits(table, it)) == true)
+            return null;
+        var reader = await _sink.OpenReaderAsync(_context.Config, cancellation);
+        if (reader is IRowRemover { RowsExpire: false, RowsMove: false } remover)
+            return new(remover, loader.Target, new ExtraRowLog(_context, loader.Table), _context.Log);
+        await (reader?.DisposeAsync() ?? default);
+        return null;
     }
 
     private async Task<KeptValues?> KeptValuesAsync(IReadOnlyList<string> columns, CancellationToken cancellation) =>
@@ -120,7 +142,9 @@ internal sealed partial class SinkTarget
     private void ReportDeletedRows(TableLoader loader, CopyOrder order)
     {
         var table = loader.Table.FullName;
-        if (loader.Deleted is { } exact)
+        if (loader.Replaced is { Count: { } listed, Log: var saved } && (loader.Deleted ?? listed) <= listed)
+            saved.Report(order, loader.Deleted ?? listed);
+        else if (loader.Deleted is { } exact)
             Rules.Drops.ReportDeletedRows(table, exact);
         else if (loader.OldRows - loader.Rows is > 0 and var fewer)
             Rules.Drops.ReportDeletedRows(table, $"at least {ExtraRowLog.Rows(fewer)}");

@@ -112,6 +112,7 @@ internal sealed partial class SinkTarget
             _progress.Restart(table.Names.Topic);
             _writer.Forget(table.Names.Topic);
             await _progress.NoteAsync(cancellation);
+            _context.Withdraw(finding => finding.IsWrong && finding.Table == table.Names.FullName);
             var dropped = WithNotes(new SinkTable(table.RoutedTopic, new(table.Names.Topic, 0)), table.Names);
             if (table.Fate == TableFate.Renamed && await LeavesRenamedAsync(tables, table, dropped, cancellation))
                 continue;

@@ -12,6 +12,8 @@ namespace Millrace.Pipelines.Sinks;
 /// </summary>
 internal sealed partial class SinkTarget : ITarget
 {
+    private const string TruncateSkipped = "truncate_skipped", LeftBehind = "rows_left_behind";
+
     private readonly ISink _sink;
     private readonly TargetContext _context;
     private readonly SinkNotes _notes;
@@ -21,6 +23,7 @@ internal sealed partial class SinkTarget : ITarget
     private readonly TableOwners _owners;
     private readonly SharedPlaces _places;
     private readonly UsersRows _usersRows;
+    private readonly MixedIds? _ids;
     private readonly HashSet<string> _claimed = [];
 
     private SinkTarget(ISink sink, TargetContext context)
@@ -29,6 +32,7 @@ internal sealed partial class SinkTarget : ITarget
         _notes = new SinkNotes(context.Notes);
         _progress = new SinkProgress(_notes, context.Config[SinkProperties.VersionEpoch]);
         _writer = new SinkWriter(sink, context, topic => _notes[topic].Limit) { HasGotAllColumns = HasGotAllColumns };
+        _ids = sink.IsKeyed(context.Config) && SinkPipeline.FlattensDocuments(context.Config) ? new(context) : null;
         _records = NewRecords();
         _owners = new TableOwners(context);
         _places = new SharedPlaces(context);
@@ -63,6 +67,7 @@ internal sealed partial class SinkTarget : ITarget
     {
         await _notes.ReadAsync(cancellation);
         await _owners.ReadAsync(cancellation);
+        await (_ids?.ReadAsync(cancellation) ?? Task.CompletedTask);
         await _writer.OpenAsync(_notes.Topics.Keys, cancellation);
         await Rules.Known.ReadAsync(cancellation);
         if (_notes.HasOffsets && !(_writer.HasMark && _progress.Fits(_writer.Stored)))
@@ -109,7 +114,7 @@ internal sealed partial class SinkTarget : ITarget
         return _writer.DisposeAsync();
     }
 
-    private TableRecords NewRecords() => new(_sink, _context.Config, _context);
+    private TableRecords NewRecords() => new(_sink, _context.Config, _context) { Ids = _ids };
 
     private async Task ApplyAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
@@ -186,19 +191,27 @@ internal sealed partial class SinkTarget : ITarget
     private async Task<bool> PassesTruncateAsync(JournalTable table, ChangeEntry change, CancellationToken cancellation)
     {
         if (!AppliesTruncates(table))
-            Warn("truncate_skipped", table.FullName,
+            ReportKeptRows(TruncateSkipped, table.FullName,
                 $"a truncate of {table.FullName} was skipped, so the target keeps its rows",
-                "delete those rows from the target, and enable truncates in the sink");
+                "enable truncates in the sink or delete those rows from the target");
         else if (!await _context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
             return false;
         else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
-            throw SharedPlaces.TruncateRefusal(other, PlaceOf(table), table.FullName);
+        {
+            if (other.IsPipeline)
+                throw SharedPlaces.TruncateRefusal(other.Name, PlaceOf(table), table.FullName);
+            ReportKeptRows(TruncateSkipped, table.FullName,
+                $"a truncate of {table.FullName} was skipped, because {other} also writes {PlaceOf(table)}",
+                SharedPlaces.Separate);
+            return false;
+        }
         (_writer.Current as ITableSinkTask)?.BeforeTruncate(WithNotes(_records.Describe(table), table));
         return true;
     }
 
     private async Task FlushAsync(bool isFinal, CancellationToken cancellation)
     {
+        await (_ids?.StoreAsync(cancellation) ?? Task.CompletedTask);
         await _writer.FlushAsync(isFinal, cancellation);
         _progress.Advance(_writer.IsDurable);
     }
@@ -230,6 +243,15 @@ internal sealed partial class SinkTarget : ITarget
             throw TableRecords.Refusal(table, "", invalid.Message, invalid);
         }
     }
+
+    /// <summary>Reports rows that the source has removed. They are wrong unless the target is an archive.</summary>
+    private void ReportKeptRows(string name, string table, string problem, string fix) => _context.Found(
+        Finding.Wrong(name, table, problem, $"{fix}, and run " + Remedy.Resync(_context.Config.Name, table))
+            with { IsWrong = !_context.Deletions.SkipsDeletes });
+
+    /// <summary>Call it when a copy has left a table only the source's rows.</summary>
+    private void WithdrawKeptRows(string table) => _context.Withdraw(
+        it => it.Name is TruncateSkipped or LeftBehind or SharedPlaces.FindingName && (it.Table ?? table) == table);
 
     private void Warn(string name, string? table, string problem, Remedy remedy) =>
         _context.Found(new Finding(name, problem, remedy) { Severity = Severity.Hint, Table = table });

@@ -14,6 +14,7 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     private ITableLoad? _load;
     private KeptValues? _kept;
+    private ReplacedRows? _replaced;
 
     public required SinkTable Target { get; init; }
 
@@ -29,16 +30,22 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
     /// <inheritdoc cref="ITableLoad.Deleted"/>
     public long? Deleted => Load.Deleted;
 
+    /// <summary>Null if the load does not save the rows that it deletes.</summary>
+    public ReplacedRows? Replaced => _replaced;
+
     private ITableLoad Load => _load ?? throw new InvalidOperationException("The load has not begun.");
 
     /// <param name="records">Used by no other task meanwhile.</param>
     public async Task StageAsync(
-        ISinkTables tables, TableRecords records, KeptValues? kept, CancellationToken cancellation)
+        ISinkTables tables, TableRecords records, KeptValues? kept, ReplacedRows? replaced,
+        CancellationToken cancellation)
     {
-        _kept = kept;
+        (_kept, _replaced) = (kept, replaced);
         await RunAsync(
             isSlow: true, async () => _load = await tables.BeginLoadAsync(Target, order, cancellation), cancellation);
         await WriteAllAsync(records, cancellation);
+        if (replaced is not null)
+            await RunAsync(isSlow: true, () => replaced.SaveAsync(cancellation), cancellation);
         await RunAsync(isSlow: true, () => Load.CompleteAsync(cancellation), cancellation);
     }
 
@@ -97,6 +104,8 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
             var marked = _kept is null ? rows : await _kept.MarkAsync(rows, cancellation);
             if (rows.Count > 0)
                 await Load.WriteAsync(new SinkBatch(marked, [], RejectAsync), cancellation);
+            if (_replaced is not null)
+                await _replaced.TakeAsync(rows, cancellation);
             Rows += rows.Count;
         }
         copy.Progress.Advance(Table.FullName, Rows - before);

@@ -25,6 +25,9 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
         new(config, context?.Log ?? (_ => { }), sink, sink.IsKeyed(config) ? context?.Found : null);
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, _ => { });
 
+    /// <summary>Gets each change that is converted with a version; null unless documents are flattened.</summary>
+    public MixedIds? Ids { get; init; }
+
     /// <summary>Whether each change reaches the sink, with the row that the source has.</summary>
     public bool DeliversAll => SinkPipeline.OnlyRoutes(config) && !config.ToleratesErrors;
 
@@ -76,6 +79,8 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
     public SinkItem Convert(JournalTable table, ChangeEntry change, long version)
     {
         var item = _pipeline.Convert(new TopicPartition(table.Topic, 0), change, version);
+        if (item.Record is { Kind: ChangeKind.Upsert })
+            Ids?.Take(table, change);
         return item.Record is { } row && row.Version != version
             ? item with { Record = row with { Version = version } } : item;
     }

@@ -62,6 +62,9 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     public Func<string, CancellationToken, Task<Dictionary<string, string>>> NotesOfOthers { get; init; } =
         (_, _) => Task.FromResult(new Dictionary<string, string>());
 
+    /// <summary>Returns the names of the cluster's plain sinks, by their consumer groups.</summary>
+    public Func<ILookup<string, string>>? PlainSinks { get; init; }
+
     public SourceTest IsOfOwnSource { get; init; } = (_, _) => Task.FromResult(false);
 
     public DeletionRule Deletions => DeletionRule.Of(Config, Capture);

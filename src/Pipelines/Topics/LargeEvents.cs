@@ -20,6 +20,8 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
     /// <summary>A topic that refuses smaller records is set up wrongly, and stops the topics' target.</summary>
     public const int CheckedFrom = 64 << 10;
 
+    public const string FindingName = "row_too_large";
+
     /// <summary>The header of a replacement, with the size of the event in bytes.</summary>
     private const string Header = "__millrace.omitted";
 
@@ -46,12 +48,13 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
         if (fits || EventText.WithoutRows(record.ValueBytes) is not { } value)
             return record;
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(record.Key));
-        context.Found(new Finding("row_too_large",
+        var fix = size <= MaxBytes ? $"raise {SizeLimit} of the topic"
+            : "make the row smaller or exclude its large column";
+        context.Found(Finding.Wrong(FindingName, table.FullName,
             $"topic {change.Topic} lacks a change of {table.FullName} with the key {key}: its event has "
             + $"{record.Length} bytes, and the limit is {limit}",
-            (size <= MaxBytes ? $"raise {SizeLimit} of the topic" : "make the row smaller or exclude its large column")
-            + ", and then copy the tables again. Only readers of the topic are affected")
-        { Severity = Severity.Hint });
+            $"{fix}, and run " + Remedy.Resync(context.Capture[CaptureProperties.TopicPrefix], table.FullName)
+            + ". Only readers of the topic are affected"));
         return record with { ValueBytes = value, Headers = [new(Header, Encoding.UTF8.GetBytes($"{record.Length}"))] };
     }
 

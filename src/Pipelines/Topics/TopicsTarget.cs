@@ -145,6 +145,10 @@ internal sealed class TopicsTarget : ITarget
         Invariant.That(order.Missed.Count == 0); // The migrations before the view have come as changes.
         var tables = order.Tables.Select(described => described.Table.Names).ToList();
         await LookAsync(tables, cancellation);
+
+        // The copy writes each row that a topic lacks, and so finds those again that are still too large.
+        var names = tables.ConvertAll(string? (table) => table.FullName);
+        _context.Withdraw(finding => finding.Name == LargeEvents.FindingName && names.Contains(finding.Table));
         return new TopicsCopy(order, _output, _access, _router)
         {
             Repaired = _context.Repaired,

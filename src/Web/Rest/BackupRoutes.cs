@@ -9,8 +9,8 @@ public interface IBackupControl
 {
     Task<object> StatusAsync();
 
-    /// <summary>Returns once a complete restore point has all that was committed before the call.</summary>
-    Task SaveNowAsync(CancellationToken cancellation);
+    /// <summary>Returns the status once a complete point has all that was committed before the call.</summary>
+    Task<object> SaveNowAsync(CancellationToken cancellation);
 }
 
 /// <summary>/backup: GET returns the status, and POST first takes a restore point.</summary>
@@ -33,9 +33,8 @@ internal sealed class BackupRoutes(IBackupControl? backup)
 
         try
         {
-            if (takesPoint)
-                await backup.SaveNowAsync(aborted);
-            return Results.Json(await backup.StatusAsync(), RestBodies.SnakeCase);
+            var status = await (takesPoint ? backup.SaveNowAsync(aborted) : backup.StatusAsync());
+            return Results.Json(status, RestBodies.SnakeCase);
         }
         catch (IOException failure)
         {

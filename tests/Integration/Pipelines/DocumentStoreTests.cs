@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Sinks.Objects;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Integration.Sinks.Warehouses;
@@ -48,7 +49,21 @@ public sealed class DocumentStoreTests(DocumentServers source) : IClassFixture<D
             """);
         await CommandAsync(0, "verify", "--repair");
         Assert.Equal("5\nx", await target.QueryAsync("SELECT _id FROM things FINAL ORDER BY _id"));
+
+        await CommandAsync(0, "pause");
+        await CommandAsync(0, "resume");
+        await InsertAsync("{_id: '5'}");
+        await UntilIdsAsync(areReported: true);
+        await CommandAsync(1, "status");
+        await Database.GetCollection<BsonDocument>("things").DeleteOneAsync("{_id: '5'}", Token);
+        await CommandAsync(0, "resync", "--tables", $"{_name}.things", "--wait");
+        await UntilIdsAsync(areReported: false);
+        Assert.Equal("5\nx", await target.QueryAsync("SELECT _id FROM things FINAL ORDER BY _id"));
         await CommandAsync(0, "delete");
+
+        Task UntilIdsAsync(bool areReported) => Poll.Until(async () => areReported
+            == (await InProcess.Try("", "pipeline", "status", _name, "--http", source.Server!.Http)).ToString()
+                .Contains("ids of two types", StringComparison.Ordinal), () => source.Server!.Errors);
     }
 
     [Fact(Explicit = true)]

@@ -79,14 +79,18 @@ public sealed class DocumentTableTests(Servers servers, BinlogServers binlogs, D
         await target.RunAsync("ALTER TABLE things ADD own int", "UPDATE things SET own = 3");
         await Collection("things").UpdateOneAsync("{_id: 1}", "{$unset: {x: 1}}", cancellationToken: Token);
         Assert.Contains("key 1 differs in x, own", await CommandAsync(1, "verify"));
+        Assert.Contains("although its field was removed", await CommandAsync(1, "status"));
         await SetAsync("field.exclude.list", "own");
         await SetAsync("documents.clear.absent.fields", "true");
-        await CommandAsync(0, "verify", "--repair");
+        await CommandAsync(0, "resync", "--wait");
+        await CommandAsync(0, "verify");
+        Assert.DoesNotContain("although its field was removed", await CommandAsync(0, "status"));
 
         Assert.Equal(["_id=1|id=1|own=3|p=10|x=NULL|zip=10115", "_id=2|id=2|own=3|p=10.5|x=NULL|zip=01067"],
             await target.LinesAsync("SELECT * FROM things", withNames: true));
         await InsertAsync("{_id: 3, id: 7}");
         Assert.Contains("key 3 differs in id", await CommandAsync(1, "verify"));
+        Assert.Contains("field id is not copied", await CommandAsync(1, "status"));
         await CommandAsync(0, "delete");
     }
 

@@ -150,6 +150,16 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         Assert.Contains("row_too_large", _sql.Notices);
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
 
+        Assert.Contains($"pipeline resync {_name} --tables public.orders", await _pipeline.CommandAsync(1, "status"));
+        await Admin.AlterConfigsAsync(new()
+        {
+            [new() { Type = ResourceType.Topic, Name = Orders }] =
+                [new() { Name = "max.message.bytes", Value = "1000000" }],
+        });
+        await _pipeline.CommandAsync(0, "resync", "--tables", "public.orders");
+        await _pipeline.UntilAsync(status => Task.FromResult(!status.Contains("row_too_large")), () => "no finding");
+        Assert.Contains("11 rows, 0 differences", await _server.RunAsync(0, "connector", "verify", $"{_name}-source"));
+
         await Admin.DeleteTopicsAsync([Orders]);
         await _postgres.RunAsync("UPDATE orders SET price = 5 WHERE id = 1");
         await Poll.Until(() => Admin.GetMetadata(Librdkafka.Timeout).Topics.Exists(it => it.Topic == Orders)

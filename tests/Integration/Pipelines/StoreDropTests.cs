@@ -1,3 +1,5 @@
+using System.Net.Http.Json;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Life.Databases;
 using Millrace.Integration.Life.Stores;
@@ -242,9 +244,8 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "verify");
 
         Assert.Equal("1\tn1\t7", await target.QueryAsync("SELECT id, n, mine FROM t FINAL"));
-        var status = await CommandAsync(0, "status");
-        Assert.All(["your column mine", "(mine), but an update", "has deleted at least 1 row"],
-            warning => Assert.Contains(warning, status));
+        Assert.Contains("has deleted at least 1 row", await UntilStatusAsync(0, "your column mine"));
+        Assert.Contains("(mine), but an update", Server.Errors);
         await CommandAsync(0, "delete");
     }
 
@@ -256,14 +257,49 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
 
         await target.QueryAsync(
             "ALTER TABLE t ADD COLUMN mine Int32, ADD COLUMN other String, ADD COLUMN twice Int64 ALIAS 2 * id");
-        await Poll.Until(() => WarnsAsync("(mine, other), but an update in the source resets"), () => Server.Errors);
+        await UntilStatusAsync(1, "(mine, other), but an update in the source resets");
 
         await target.QueryAsync("ALTER TABLE t DROP COLUMN mine, DROP COLUMN other");
-        await Poll.Until(async () => !await WarnsAsync("your own columns"), () => Server.Errors);
+        Assert.DoesNotContain("your own columns", await UntilStatusAsync(0, "following"));
         await CommandAsync(0, "delete");
+    }
 
-        async Task<bool> WarnsAsync(string text) =>
-            (await CommandAsync(0, "status")).Contains(text, StringComparison.Ordinal);
+    [Fact]
+    public async Task ACopySavesAnotherProgramsRowsAndKeepsThoseOfAPlainSink()
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await ReplicateAsync(
+            $"redis://127.0.0.1:{redis.Port}", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+        await redis.Database.HashSetAsync("t:8", "id", 8);
+        await SqlAsync("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD n int PRIMARY KEY DEFAULT 1");
+        await UntilStatusAsync(0, $"has deleted 1 row that only the target had. Topic {_name}-millrace-removed has a");
+        Assert.Contains("t:8", Assert.Single(TopicReader.Read(Server.Bootstrap, [$"{_name}-millrace-removed"])).Value);
+
+        await new CommandLine(Server.Bootstrap).Run("topic create t");
+        await new CommandLine(Server.Bootstrap).Feed("9|{\"n\":9}\n", "produce t --key-separator |");
+        using var http = new HttpClient();
+        using var created = await http.PutAsJsonAsync(new Uri($"http://{Server.Http}/connectors/plain/config"),
+            new Dictionary<string, string>
+            {
+                ["connector.class"] = "com.redis.kafka.connect.RedisSinkConnector",
+                ["redis.uri"] = $"redis://127.0.0.1:{redis.Port}",
+                ["redis.type"] = "HASH",
+                ["redis.keyspace"] = "${topic}",
+                ["topics"] = "t",
+                ["key.converter"] = "StringConverter",
+                ["value.converter.schemas.enable"] = "false",
+            }, TestContext.Current.CancellationToken);
+        created.EnsureSuccessStatusCode();
+        await Poll.Until(() => redis.Database.KeyExistsAsync("t:9"), () => Server.Errors);
+        await CommandAsync(0, "resync", "--wait");
+        await SqlAsync("TRUNCATE t");
+        await UntilStatusAsync(1, "was skipped, because connector plain also writes");
+        Assert.True(await redis.Database.KeyExistsAsync("t:9"));
+
+        await CommandAsync(0, "alter", "--rename", "t=u");
+        Assert.DoesNotContain("also writes", await UntilStatusAsync(0, "following"));
+        Assert.True(await redis.Database.KeyExistsAsync("t:9"));
+        await CommandAsync(0, "delete");
     }
 
     [Fact]
@@ -313,6 +349,15 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
 
     private Task<string> CommandAsync(int code, string verb, params string[] options) =>
         Server.RunAsync(code, ["pipeline", verb, _name, .. options]);
+
+    private async Task<string> UntilStatusAsync(int code, string text)
+    {
+        (int Code, string Output, string Errors) last = default;
+        string[] status = ["pipeline", "status", _name, "--http", Server.Http];
+        await Poll.Until(async () => (last = await InProcess.Try("", status)).Code == code
+            && (last.Output + last.Errors).Contains(text, StringComparison.Ordinal), () => $"{last}\n{Server.Errors}");
+        return last.Output + last.Errors;
+    }
 
     private Task SqlAsync(string sql) => servers.Postgres.SqlAsync(_name, $"SET ROLE {_name}; {sql}; RESET ROLE");
 }

@@ -102,6 +102,22 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
     }
 
     [Fact]
+    public async Task APipelineWithoutAChoiceWarnsThatCodeOfTheSourceRunsAsSuperuser()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql", Shop);
+        await pipeline.ReplicateAsync();
+        var name = new Uri(pipeline.SourceUrl).AbsolutePath[1..];
+
+        // Release 0.4.0 has not stored the property.
+        await pipeline.SendAsync(HttpMethod.Patch, $"connectors/{name}/config",
+            new Dictionary<string, string?> { ["migrations.code.enabled"] = null });
+        await pipeline.UntilStatusAsync("source_code_runs");
+
+        await pipeline.CommandAsync(0, "alter", "--allow-source-code=false");
+        await pipeline.UntilAsync(status => Task.FromResult(!status.Contains("source_code_runs")), () => "no warning");
+    }
+
+    [Fact]
     public async Task CodeOfTheSourceDoesNotRunAsTheTargetsSuperuser()
     {
         await using var pipeline = await NewAsync("postgresql", "postgresql", Shop);

@@ -104,6 +104,7 @@ public sealed class RestorePointTests : IDisposable
         Directory.Move(unmounted, store);
         old.Process.Thaw();
         await InProcess.Run("", "backup", "now", "--http", old.Http);
+        await ADeletedSegmentFailsTheCommandsAsync(old);
         Assert.Equal(0, await old.Terminate());
 
         await File.WriteAllTextAsync(_bucket.Objects("cluster/points")[^1], "", TestContext.Current.CancellationToken);
@@ -168,5 +169,20 @@ public sealed class RestorePointTests : IDisposable
         await using var restored = await _bucket.StartAsync("new");
         Assert.Equal(["paid"], Values(restored.Bootstrap, "payments"));
         Assert.Equal(1, Committed(restored.Bootstrap, "billing", "payments"));
+    }
+
+    private async Task ADeletedSegmentFailsTheCommandsAsync(MillraceServer server)
+    {
+        var (segment, version) = (_bucket.Objects().First(it => Path.GetExtension(it) == ".log"), _bucket.PathOf("v"));
+        File.Move(segment, version);
+        foreach (var command in (string[])["status", "now"])
+        {
+            var (code, _, errors) = await InProcess.Try("", "backup", command, "--http", server.Http);
+            Assert.NotEqual(0, code);
+            Assert.Contains($"{Path.GetFileName(segment)} is missing", errors);
+        }
+
+        File.Move(version, segment);
+        await InProcess.Run("", "backup", "status", "--http", server.Http);
     }
 }

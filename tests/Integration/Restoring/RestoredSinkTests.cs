@@ -62,6 +62,7 @@ public sealed class RestoredSinkTests
         if (obstacle is not null)
         {
             await Poll.Until(() => server.Errors.Contains(obstacle), () => server.Errors);
+            await UntilFindingsAsync(server, "target_ahead");
             var rewritten = saved.Append(ahead.Single(row => row.Contains("lost"))).Order().ToList();
             Assert.Equal(obstacle == OnlyWrites ? rewritten : ahead, await RowsAsync());
             properties["restore.repair"] = obstacle == OnlyWrites ? "own" : "all";
@@ -72,6 +73,15 @@ public sealed class RestoredSinkTests
         Assert.Equal(saved, await RowsAsync());
         var removed = $"millrace-removed-{topic.Name}";
         Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [removed])).Value);
+        if (obstacle is null)
+        {
+            // Nothing shows that the removed row was the sink's, so the user confirms that.
+            await UntilFindingsAsync(server, "rows_removed");
+            properties["restore.repair"] = "own";
+            await ConfigureAsync(server, properties);
+        }
+
+        await UntilFindingsAsync(server);
 
         async Task WriteAsync(params string[] ids)
         {
@@ -100,6 +110,18 @@ public sealed class RestoredSinkTests
         string[] verify = ["connector", "verify", "copy", "--http", server.Http];
         return Poll.Until(
             async () => (last = await InProcess.Try("", verify)).Code == 0, () => $"{last}\n{server.Errors}");
+    }
+
+    private static async Task UntilFindingsAsync(MillraceServer server, params string[] wrong)
+    {
+        using var http = new HttpClient();
+        var (url, status) = (new Uri($"http://{server.Http}/connectors/copy/status"), "");
+        string[] names = ["rows_removed", "target_ahead"];
+        await Poll.Until(async () =>
+        {
+            status = await http.GetStringAsync(url);
+            return names.Where(status.Contains).SequenceEqual(wrong);
+        }, () => status + server.Errors);
     }
 
     private static async Task ConfigureAsync(MillraceServer server, Dictionary<string, string> properties)

@@ -1,6 +1,7 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -29,7 +30,7 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
                 unknown.Select(range => (range.Partition, Math.Max(0, range.From - LookBack), range.From)),
                 cancellation))
             {
-                if (pipeline.Convert(id, raw).Record is { Kind: not ChangeKind.Skip } record)
+                if (pipeline.Convert(id, raw).Record is { } record)
                     ShapeOf(id).Take(record);
             }
         }
@@ -38,8 +39,6 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
         var (partition, shape) = (default(TopicPartition), default(Shape));
         foreach (var record in batch.Records)
         {
-            if (record.Kind == ChangeKind.Skip)
-                continue;
             if (shape is null || partition != record.Partition)
                 (partition, shape) = (record.Partition, ShapeOf(record.Partition));
             var (key, row) = (shape.Key, shape.Row);
@@ -59,12 +58,11 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
     private void CompareKeys(SinkRecord record, string before, string now)
     {
         if (before != now && _reported.Add((record.Partition.Topic, null)))
-            context.Found?.Invoke(new Finding("key_changed",
+            Report(record, isWrong: true, new Finding("key_changed",
                 $"the key of topic {record.Partition.Topic} changes from ({before}) to ({now}) at offset "
                 + $"{record.Offset} of partition {record.Partition.Partition}, so later records may not find the rows "
                 + "that were written before",
-                "change the target's primary key likewise. If it has none, empty it and take an incremental snapshot")
-            { Severity = Severity.Hint });
+                "change the target's primary key likewise. If it has none, empty it and take an incremental snapshot"));
     }
 
     /// <summary>A type that does not hold all values of the former one means that the source has rewritten them.
@@ -78,13 +76,24 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
             if (former is not null && (former == type || former.IsInferred || type.IsInferred || type.Covers(former)))
                 continue;
             var change = former is null ? "is new" : $"changes from {former} to {type}";
+
+            // Old rows are right without an optional field, and a new column gives them its default.
+            var hasOldValues = !field.Schema.Optional || field.Schema.Default is not (null or "null");
+            var isWrong = record.Operation is not null
+                && (former is not null || (hasOldValues && !sink.KeepsAbsentFields));
             if (_reported.Count < MaxReported && _reported.Add((record.Partition.Topic, $"{field.Name} {change}")))
-                context.Found?.Invoke(new Finding(former is null ? "column_added" : "column_changed",
+                Report(record, isWrong, new Finding(former is null ? "column_added" : "column_changed",
                     $"column {field.Name} {change} in topic {record.Partition.Topic}, so its value in older rows may "
-                    + "differ from the source's", "take an incremental snapshot of the source table")
-                { Severity = Severity.Hint });
+                    + "differ from the source's", "take an incremental snapshot of the source table"));
         }
     }
+
+    private void Report(SinkRecord record, bool isWrong, Finding finding) => context.Found?.Invoke(finding with
+    {
+        Severity = Severity.Hint,
+        IsWrong = isWrong && !ShapeOf(record.Partition).IsRefilled,
+        Table = record.Partition.Topic,
+    });
 
     /// <summary>The last schemas in a partition. Rows without a declared schema may each have other fields.</summary>
     private sealed class Shape
@@ -93,8 +102,15 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
 
         public Schema? Row { get; private set; }
 
+        /// <summary>Whether all rows follow the last migration again.</summary>
+        public bool IsRefilled { get; private set; }
+
         public void Take(SinkRecord record)
         {
+            if (record.IsMigration)
+                IsRefilled = Migration.Parse(record.Raw.Header(Migration.Header)).IsBackfilled;
+            if (record.Kind == ChangeKind.Skip)
+                return;
             Key = record.Key.Struct?.Schema ?? Key;
             if ((record.Row ?? record.Before)?.Schema is { IsInferred: false } row)
                 Row = row;

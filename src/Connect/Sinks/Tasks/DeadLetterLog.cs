@@ -16,6 +16,9 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed record StoredLetter(DeadLetter Letter, ReadRecord Original)
 {
     public TopicPartition Origin => new(Letter.Topic, Letter.Partition);
+
+    /// <summary>The id that the record's topic had; null in the letters of release 0.5.0 and before.</summary>
+    public string? TopicId { get; init; }
 }
 
 /// <summary>
@@ -32,7 +35,9 @@ internal sealed class DeadLetterLog(RequestRouter router, ConnectorConfig config
     /// <summary>
     /// The letter has the time of the failure, so that retention does not count from an old record's.
     /// </summary>
-    public SourceRecord Encode(RecordFailure failure, int task) => new(topic, failure.Raw.Key!, failure.Raw.Value!,
+    /// <param name="topicId">The id of the record's topic; null if it is not known.</param>
+    public SourceRecord Encode(RecordFailure failure, int task, string? topicId) => new(
+        topic, failure.Raw.Key!, failure.Raw.Value!,
     [
         .. failure.Raw.Headers,
         Header(Connect + "topic", failure.Partition.Topic),
@@ -47,6 +52,7 @@ internal sealed class DeadLetterLog(RequestRouter router, ConnectorConfig config
         Header(Connect + "exception.stacktrace", failure),
         Header(Own + "field", failure.Field),
         Header(Own + "timestamp", failure.Raw.Timestamp.ToUnixTimeMilliseconds()),
+        Header(Own + "topic.id", topicId),
     ])
     {
         Partition = failure.Partition.Partition,
@@ -144,7 +150,10 @@ internal sealed class DeadLetterLog(RequestRouter router, ConnectorConfig config
         var added = record.Headers.Select(header => header.Key).ToList().LastIndexOf(Connect + "topic");
         return new StoredLetter(letter, new ReadRecord(letter.Partition, offset,
             Number(Own + "timestamp") is { } ms ? Timestamps.Of(ms) : record.Timestamp, record.Key, record.Value,
-            [.. record.Headers.Take(added)]));
+            [.. record.Headers.Take(added)]))
+        {
+            TopicId = Text(Own + "topic.id"),
+        };
 
         string? Text(string name) => record.Header(name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
 

@@ -30,6 +30,9 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     /// <summary>Whether the records are pending dead letters, which then need new ones.</summary>
     public bool IsReplay { get; init; }
 
+    /// <summary>The topics of the records, whose ids the letters get.</summary>
+    public IReadOnlyList<SubscribedTopic> Subscribed { get; init; } = [];
+
     /// <summary>Receives the number of rejected records.</summary>
     public Action<int>? Counted { get; init; }
 
@@ -76,6 +79,9 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     private static (TopicPartition, long, int) IdOf(TopicPartition partition, ReadRecord record) =>
         (partition, record.Offset, HashCode.Combine(Value.OfBytes(record.Key), Value.OfBytes(record.Value)));
 
+    private string? TopicIdOf(RecordFailure failure) =>
+        Subscribed.Where(topic => topic.Name == failure.Partition.Topic).Select(topic => topic.Id).FirstOrDefault();
+
     /// <summary>Returns the failures that had no letter yet.</summary>
     private async Task<List<RecordFailure>> WriteAsync(
         string topic, IReadOnlyList<RecordFailure> failures, CancellationToken cancellation)
@@ -88,7 +94,7 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
         await Task.Factory.StartNew(() =>
         {
             var (headers, now) = (new EncodedHeaders(), DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            foreach (var record in fresh.Select(failure => letters.Encode(failure, task)))
+            foreach (var record in fresh.Select(failure => letters.Encode(failure, task, TopicIdOf(failure))))
                 producer.Produce(topic, record.Encoded(headers, 0, now), record.Partition, cancellation);
             producer.Commit(cancellation);
         }, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);

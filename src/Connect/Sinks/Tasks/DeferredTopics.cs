@@ -36,7 +36,7 @@ internal sealed class DeferredTopics(ISinkTask task, SinkContext context) : IDis
         foreach (var finding in _refused.Values.Except(refused.Values))
             context.Resolved?.Invoke(finding);
         foreach (var finding in refused.Values)
-            context.Found?.Invoke(finding);
+            context.Ongoing?.Invoke(finding);
         _refused = refused;
     }
 }

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 
 namespace Millrace.Connect.Sinks.Tasks;
@@ -23,6 +24,7 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
     private const string Stage = "/stage";
     private const int MaxKeys = 1_000_000;
     private const int MaxStages = 10;
+    private const int SampledOffsets = 100;
 
     /// <summary>So few records are written before a later one can overtake them.</summary>
     private const int SmallBacklog = 1000;
@@ -42,9 +44,10 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
         var marks = new Dictionary<string, TopicIdentity?>();
         foreach (var topic in unknown)
         {
-            if (history.GetValueOrDefault(topic.Name) is { } before && before.Id == topic.Id
-                && before.Count < topic.Count)
-                marks[topic.Name + Mark] = history[topic.Name + Mark] = before;
+            var hasGrown = history.GetValueOrDefault(topic.Name) is { } before && before.Id == topic.Id
+                ? before.Count < topic.Count : await HadFewerPartitionsAsync(topic, cancellation);
+            if (hasGrown)
+                marks[topic.Name + Mark] = history[topic.Name + Mark] = new(_epoch, topic.Id, topic.Count);
         }
         await _history.WriteAsync(marks, cancellation);
         foreach (var topic in unknown)
@@ -73,11 +76,8 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
                 yield break;
             if (limits is null || (begun is null && limits.All(limit => limit.Value <= from[limit.Key])))
             {
-                context.Found?.Invoke(new Finding("keys_moved",
-                    $"{names} was given more partitions, and the sink cannot order the unread records of the keys that "
-                    + "have moved, so their rows may get old values",
-                    "take an incremental snapshot once the sink has caught up")
-                { Severity = Severity.Hint });
+                foreach (var topic in partitions.Select(id => id.Topic).Distinct())
+                    context.Found?.Invoke(KeysMoved(topic));
                 yield break;
             }
             if (usesVersions && !isLast && begun is null)
@@ -95,11 +95,37 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
         }
     }
 
+    private static Finding KeysMoved(string topic) => Finding.Wrong(StoredFindings.KeysMoved, topic,
+        $"{topic} was given more partitions, and the sink cannot order the unread records of the keys that have moved, "
+        + "so their rows may get old values", "take an incremental snapshot once the sink has caught up");
+
     private static UInt128 HashOf(byte[] key)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(key, hash);
         return BinaryPrimitives.ReadUInt128LittleEndian(hash);
+    }
+
+    /// <summary>
+    /// For a topic that the sink has not read yet: whether the first keys of its partitions are where Kafka's
+    /// partitioner puts them among fewer partitions. A key that fits no number shows another partitioner.
+    /// </summary>
+    private async Task<bool> HadFewerPartitionsAsync(SubscribedTopic topic, CancellationToken cancellation)
+    {
+        List<TopicPartition> partitions = [.. topic.Partitions];
+        var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
+        var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
+        var samples = partitions.Select(id => (id, firsts[id], Math.Min(ends[id], firsts[id] + SampledOffsets)));
+        var hasMoved = false;
+        await foreach (var (id, record) in router.ScanAsync(samples, cancellation))
+        {
+            if (record.Key is not { } key || Murmur2.PartitionOf(key, topic.Count) == id.Partition)
+                continue;
+            if (Enumerable.Range(1, topic.Count).All(count => Murmur2.PartitionOf(key, count) != id.Partition))
+                return false;
+            hasMoved = true;
+        }
+        return hasMoved;
     }
 
     private async Task<Dictionary<TopicPartition, long>> PositionsAsync(

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Connect.Runtime;
@@ -44,7 +45,9 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
 
     private async Task WriteAsync(List<StoredLetter> chunk, string? topic, CancellationToken cancellation)
     {
-        var items = chunk.DistinctBy(stored => (stored.Origin, stored.Original.Offset))
+        var topics = await new Subscription(router, context.Config).ReadAsync(cancellation);
+        var items = (sink.IsKeyed(context.Config) ? WithoutFormerTopics(chunk, topics) : chunk)
+            .DistinctBy(stored => (stored.Origin, stored.TopicId, stored.Original.Offset))
             .OrderBy(stored => (stored.Origin, stored.Original.Offset))
             .Select(stored => _pipeline.Convert(stored.Origin, stored.Original)).ToArray();
         _total += items.Length;
@@ -53,9 +56,9 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         using var letters = new DeadLetterWriter(router, context.Config, context.Task, context.Log)
         {
             IsReplay = true,
+            Subscribed = topics,
             Counted = count => Interlocked.Add(ref _failed, count),
         };
-        var topics = await new Subscription(router, context.Config).ReadAsync(cancellation);
         await using (var task = await sink.OpenAsync(context, cancellation))
         {
             var delivery = new Delivery(task, context.Config[SinkProperties.ConnectorClass], null,
@@ -70,6 +73,22 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
             await task.FlushAsync(isFinal: true, cancellation);
         }
         await _letters.MarkAsync(chunk, topic, cancellation);
+    }
+
+    /// <summary>No offset shows which records are later than a letter of a topic that was created again since.
+    /// </summary>
+    private List<StoredLetter> WithoutFormerTopics(List<StoredLetter> chunk, IReadOnlyList<SubscribedTopic> topics)
+    {
+        var ids = topics.ToDictionary(topic => topic.Name, topic => topic.Id);
+        var isFormer = chunk.ToLookup(stored =>
+            stored.TopicId is { } id && ids.GetValueOrDefault(stored.Letter.Topic, id) != id);
+        foreach (var (name, count) in isFormer[true].CountBy(stored => stored.Letter.Topic))
+        {
+            context.Log($"the replay leaves out {count.As("letters")} dead letters of topic {name.As("topic")}, which "
+                + $"was created again since, because they could replace newer rows");
+            (_total, _superseded) = (_total + count, _superseded + count);
+        }
+        return [.. isFormer[false]];
     }
 
     /// <summary>

@@ -9,14 +9,16 @@ namespace Millrace.Connect.Sinks.Tasks;
 ///   have run since the restore point.
 /// - TOPIC, a doubt: how many lost records the target may have, why it is not repaired, and with what force.
 /// - TOPIC/TABLE/empty or /filled: how the table was before the topic of that id first wrote it.
+/// - /removed/TOPIC: the sink has removed rows that may be another program's, and restore.repair was not given.
 /// - "/repairs": the sink repairs by default. Release 0.5.0 wrote no such entry, so a table's entry counts too.
 /// - "/held": the last restore may be a rehearsal. Repairs wait until restore.repair differs from the noted value.
 /// </summary>
 internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRouter router)
 {
-    public const string FindingName = "target_ahead";
+    public const string FindingName = "target_ahead", RemovalName = "rows_removed";
     public const int UnknownCount = int.MaxValue;
     private const string Prefix = "/ahead/", Restored = "*", AnyId = "*", Repairs = "/repairs", Held = "/held";
+    private const string Removed = "/removed/";
     private const string NotCompared = "the sink has yet to compare them";
 
     private static readonly TopicIdentity Present = new(0, AnyId, 0);
@@ -47,8 +49,12 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
             : config;
 
     public List<Finding> Findings => IsUnexamined
-        ? [FindingOf("its topics", NotCompared)]
-        : Doubted.ConvertAll(topic => FindingOf($"topic {topic}", Uri.UnescapeDataString(_entries[topic]?.Id ?? "")));
+        ? [FindingOf(topic: null, NotCompared)]
+        : Doubted.ConvertAll(topic => FindingOf(topic, Uri.UnescapeDataString(_entries[topic]?.Id ?? "")));
+
+    /// <summary>The removals that the user has neither chosen nor confirmed. No comparison shows them.</summary>
+    public IEnumerable<Finding> Removals =>
+        HasChosenRepair ? [] : RemovalEntries.Select(name => RemovalOf(name[Removed.Length..]));
 
     /// <summary>Whether the user has accepted the target since the last restore.</summary>
     public bool IsAccepted => config[SinkProperties.RestoreAccepted] == Number;
@@ -58,7 +64,7 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
 
     /// <summary>Whether the sink may be made for a release without repairs, and its user has not chosen one since.
     /// </summary>
-    public bool PredatesRepairs => !config.Given.ContainsKey(SinkProperties.RestoreRepair)
+    public bool PredatesRepairs => !HasChosenRepair
         && !(config.Context.Compatibility.RepairsRestoredSinks && _entries.Keys.Any(IsOfRepairingSink));
 
     /// <summary>Whether the restore may be a rehearsal, and the user has not changed restore.repair since.</summary>
@@ -68,8 +74,15 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     public string Repair =>
         IsHeld || (PredatesRepairs && _entries.ContainsKey(Restored)) ? "none" : config[SinkProperties.RestoreRepair];
 
-    private string GivenRepair =>
-        config.Given.ContainsKey(SinkProperties.RestoreRepair) ? config[SinkProperties.RestoreRepair] : "default";
+    private bool HasChosenRepair => config.Given.ContainsKey(SinkProperties.RestoreRepair);
+
+    private string GivenRepair => HasChosenRepair ? config[SinkProperties.RestoreRepair] : "default";
+
+    private List<string> RemovalEntries =>
+    [
+        .. _entries.Where(it => it.Value is not null && it.Key.StartsWith(Removed, StringComparison.Ordinal))
+            .Select(it => it.Key),
+    ];
 
     private int Number => (_entries.GetValueOrDefault(Restored)?.Epoch ?? 0) + 1;
 
@@ -126,6 +139,17 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
     public Task UpdateHoldAsync(CancellationToken cancellation) =>
         WriteAsync(Held, IsHeld ? Present with { Id = GivenRepair } : null, cancellation);
 
+    /// <summary>Call it before rows of a topic are removed from the target.</summary>
+    public Task NoteRemovalAsync(string topic, CancellationToken cancellation) =>
+        HasChosenRepair ? Task.CompletedTask : WriteAsync(Removed + topic, Present, cancellation);
+
+    /// <summary>Any value of restore.repair confirms the earlier removals.</summary>
+    public async Task UpdateRemovalsAsync(CancellationToken cancellation)
+    {
+        foreach (var name in HasChosenRepair ? RemovalEntries : [])
+            await WriteAsync(name, null, cancellation);
+    }
+
     public int LostRecordsOf(string topic) => _entries.GetValueOrDefault(topic)?.Count ?? 0;
 
     public Task DoubtAsync(string topic, long lostRecords, CancellationToken cancellation)
@@ -155,12 +179,18 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
         WriteAsync(NameOf(topic, table, isEmpty), new(0, topic.Id, topic.Count), cancellation);
 
     private static bool IsOfRepairingSink(string name) =>
-        name == Repairs || name.Split('/') is [_, _, "empty" or "filled"];
+        name == Repairs || name.Split('/') is [not "", _, "empty" or "filled"];
 
     private static string NameOf(SubscribedTopic topic, string table, bool isEmpty) =>
         $"{topic.Name}/{table}/{(isEmpty ? "empty" : "filled")}";
 
-    private Finding FindingOf(string topics, string obstacle)
+    private static Finding RemovalOf(string topic) => Finding.Wrong(RemovalName, topic,
+        $"after a restore, the sink has removed rows from the target that topic {topic} lacks. It cannot tell them "
+        + "from rows that another program has added",
+        $"if only the sink adds rows, set {SinkProperties.RestoreRepair.Name}=own. Otherwise put the other program's "
+        + $"rows back from the topic that the log names, and set {SinkProperties.RestoreRepair.Name}=write");
+
+    private Finding FindingOf(string? topic, string obstacle)
     {
         var property = SinkProperties.RestoreRepair.Name;
         var mayForce = HasKeys && !IsHeld && config[SinkProperties.RestoreRepair] != "all"
@@ -173,8 +203,9 @@ internal sealed class RestoreNotes(ISink sink, ConnectorConfig config, RequestRo
             : "";
         var cure = obstacle == NotCompared ? "none is needed while the sink and its source run"
             : $"{repair}correct the target yourself{search}, and set {SinkProperties.RestoreAccepted.Name}={Number}";
-        var problem = $"the target may have changes that a restore has lost in {topics}: {obstacle}";
-        return new Finding(FindingName, problem, cure) { Severity = Severity.Hint };
+        var topics = topic is null ? "its topics" : $"topic {topic}";
+        return Finding.Wrong(
+            FindingName, topic, $"the target may have changes that a restore has lost in {topics}: {obstacle}", cure);
     }
 
     private async Task WriteAsync(string name, TopicIdentity? value, CancellationToken cancellation)

@@ -37,6 +37,7 @@ internal sealed class RestoreWatch(ISink sink, SinkContext context, RequestRoute
         Dictionary<TopicPartition, StartOffset> starts, CancellationToken cancellation)
     {
         await notes.UpdateHoldAsync(cancellation);
+        await notes.UpdateRemovalsAsync(cancellation);
         if (notes.IsUnexamined && topics.SelectMany(topic => topic.Partitions).All(starts.ContainsKey))
         {
             var showsLosses = task.Origins is not null && !sink.UsesVersions(context.Config) && !notes.MayLackDoubts;
@@ -57,7 +58,7 @@ internal sealed class RestoreWatch(ISink sink, SinkContext context, RequestRoute
                 _due.TryAdd(topic, default);
         }
 
-        notes.Findings.ForEach(finding => context.Found?.Invoke(finding));
+        notes.Findings.ForEach(finding => context.Ongoing?.Invoke(finding));
         foreach (var topic in _notesTables && context.Config[SinkProperties.Transforms] is [] ? topics : [])
             await NoteTableAsync(task, topic, first: null, cancellation);
     }

@@ -32,7 +32,6 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
 
     private readonly long _startedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
     private readonly Dictionary<string, Resync> _seen = [];
-    private readonly Dictionary<string, Finding> _findings = [];
     private long _dueAtMs;
     private int _attempts;
 
@@ -63,7 +62,10 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
             if (id > LastOf(done.GetValueOrDefault(topic.Name)))
             {
                 if (!willWriteAll)
-                    Report(topic.Name, await RefillAsync(new() { [partition] = position }, confirm, cancellation));
+                {
+                    var obstacle = await RefillAsync(new() { [partition] = position }, confirm, cancellation);
+                    await ReportAsync(topic.Name, obstacle, cancellation);
+                }
                 _attempts = 0;
                 await _history.WriteAsync(new() { [topic.Name] = new(0, $"{id}", topic.Count) }, cancellation);
             }
@@ -143,17 +145,20 @@ internal sealed class ResyncWatch(ISink sink, SinkContext context, RequestRouter
         }
     }
 
-    private void Report(string topic, string? obstacle)
+    private async Task ReportAsync(string topic, string? obstacle, CancellationToken cancellation)
     {
-        if (_findings.Remove(topic, out var earlier))
-            context.Resolved?.Invoke(earlier);
-        if (obstacle is null)
-            return;
-        _findings[topic] = new Finding("target_not_refilled",
+        var finding = Finding.Wrong(StoredFindings.NotRefilled, topic,
             $"after a resync, the target may lack rows of topic {topic}: {obstacle}",
-            "send all rows again with 'millrace cdc snapshot'")
-        { Severity = Severity.Hint };
-        context.Found?.Invoke(_findings[topic]);
+            "send all rows again with 'millrace cdc snapshot'");
+        if (obstacle is not null)
+        {
+            context.Found?.Invoke(finding);
+            return;
+        }
+        var stored = new StoredFindings(sink, context.Config, router);
+        await stored.ReadAsync(cancellation);
+        await stored.EndAsync(it => it.Id == finding.Id, cancellation);
+        context.Resolved?.Invoke(finding);
     }
 
     /// <param name="End">An offset before which the topic has the resync's records.</param>

@@ -76,10 +76,9 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
             }
             var truncates = record.Kind == ChangeKind.Truncate && target.AppliesTruncates;
             if (record.Kind == ChangeKind.Truncate && !truncates && _isKeyed)
-                context.Found?.Invoke(new Finding("truncate_skipped",
+                context.Found?.Invoke(Finding.Wrong(StoredFindings.TruncateSkipped, origin.Topic,
                     $"a truncate in topic {origin.Topic} was skipped, so {target.Stored} keeps its rows",
-                    "delete those rows from the target, and enable truncates in the sink")
-                { Severity = Severity.Hint });
+                    "delete those rows from the target, and enable truncates in the sink"));
 
             // A topic that was empty at the last sample may have been written by another task since.
             var needsSample = !ReferenceEquals(_sampledFor, topics) || (!hasSampled && !_recorded.Contains(origin));

@@ -28,7 +28,8 @@ internal sealed class SinkConnector(
     private Dictionary<(TopicPartition, long), DateTimeOffset?> _oldest = [];
     private volatile IReadOnlyList<TopicLag> _lags = [];
     private volatile bool _isResting;
-    private bool _hasReadDoubts;
+    private List<Finding> _stored = [];
+    private long? _historyEnd;
     private Task _watching = Task.CompletedTask;
 
     public ConnectorFindings Findings { get; } = new();
@@ -99,8 +100,11 @@ internal sealed class SinkConnector(
     {
         using var router = new RequestRouter(_cluster);
         var subscription = new Subscription(router, config);
+        var history = new TopicHistory(router, config, _ => { });
         for (var keptAt = DateTimeOffset.MinValue; ; await Task.Delay(subscription.Interval, cancellation))
         {
+            await ReadFindingsAsync(router, history, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await MeasureAsync(router, subscription, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (config.DeadLetterTopic is not { } topic || DateTimeOffset.UtcNow - keptAt < ProgressInterval)
@@ -111,15 +115,21 @@ internal sealed class SinkConnector(
         }
     }
 
+    /// <summary>Shows what the tasks have stored, on any node and before any restart.</summary>
+    private async Task ReadFindingsAsync(RequestRouter router, TopicHistory history, CancellationToken cancellation)
+    {
+        var end = await history.EndAsync(cancellation);
+        if (end == _historyEnd && !Findings.Current.Any(IsDoubt))
+            return;
+        var notes = await new RestoreNotes(plugin.Sink, config, router).ReadAsync(cancellation);
+        List<Finding> stored =
+            [.. notes.Removals, .. await new StoredFindings(plugin.Sink, config, router).ReadAsync(cancellation)];
+        Findings.Replace(it => IsDoubt(it) || _stored.Contains(it), [.. notes.Findings, .. stored], log);
+        (_stored, _historyEnd) = (stored, end);
+    }
+
     private async Task MeasureAsync(RequestRouter router, Subscription subscription, CancellationToken cancellation)
     {
-        if (!_hasReadDoubts || Findings.Current.Any(IsDoubt))
-        {
-            var notes = await new RestoreNotes(plugin.Sink, config, router).ReadAsync(cancellation);
-            Findings.Replace(IsDoubt, notes.Findings, log);
-            _hasReadDoubts = true;
-        }
-
         var partitions = await subscription.PartitionsAsync(cancellation);
         if (partitions.Count > 0 && !config[SinkProperties.Topics].Except(partitions.Select(id => id.Topic)).Any())
             Findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight

@@ -56,6 +56,9 @@ internal sealed class SinkOffsets(ISink sink, SinkContext context, RequestRouter
         await _group.CommitAsync(changes.Where(change => change.Value is not null)
             .ToDictionary(change => change.Key, change => new GroupOffset(change.Value!.Value)), cancellation);
 
+        if (offsets is null)
+            await EndFindingsAsync(cancellation);
+
         // Versions stay in the target, whatever the offsets are.
         if (sink.UsesVersions(context.Config))
             return;
@@ -63,6 +66,14 @@ internal sealed class SinkOffsets(ISink sink, SinkContext context, RequestRouter
         var known = await history.ReadAsync(cancellation);
         await history.WriteAsync(renewed.Where(topic => known.GetValueOrDefault(topic) is not null)
             .ToDictionary(topic => topic, _ => default(TopicIdentity)), cancellation);
+    }
+
+    /// <summary>The sink reads all records again, and so finds again what still applies.</summary>
+    private async Task EndFindingsAsync(CancellationToken cancellation)
+    {
+        var findings = new StoredFindings(sink, context.Config, router);
+        await findings.ReadAsync(cancellation);
+        await findings.EndAsync(_ => true, cancellation);
     }
 
     /// <summary>An origin is removed last, and also takes the offsets of partitions that only its topic had.</summary>

@@ -242,7 +242,7 @@ internal sealed class SinkPipeline(
     public static bool OnlyRoutes(ConnectorConfig config) => config[SinkProperties.Transforms].All(name => config.All
         .GetValueOrDefault($"transforms.{name}.type", "").Trim().EndsWith(".RegexRouter", StringComparison.Ordinal));
 
-    private static bool FlattensDocuments(ConnectorConfig config) => config.Family("transforms.")
+    public static bool FlattensDocuments(ConnectorConfig config) => config.Family("transforms.")
         .Any(property => property.Value.Trim().EndsWith(nameof(ExtractNewDocumentState), StringComparison.Ordinal));
 
     /// <summary>Marks the unchanged and the verbatim fields, before a transform can rename or convert them.</summary>

@@ -38,9 +38,9 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         var context = ContextOf(config, bootstrapServers, id, log);
         return new SinkTask(sink, context with
         {
-            // A task that runs on another node than its connector has only the log.
+            // From another node, only the stored findings reach the connector's status.
             Found = finding => (Running.GetValueOrDefault(config.Name)?.Findings ?? new()).Add(finding, context.Log),
-            Resolved = old => Running.GetValueOrDefault(config.Name)?.Findings.Replace(old.Equals, [], context.Log),
+            Resolved = old => Withdraw(config, it => it.Id == old.Id),
         });
     }
 
@@ -73,6 +73,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         await using var reader = await OpenReaderAsync(sink, config, cancellation);
         using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
         var tables = new List<ScannedSource>();
+        var stored = new StoredFindings(sink, config, router);
+        var earlier = await stored.ReadAsync(cancellation);
         try
         {
             foreach (var source in sources)
@@ -82,6 +84,9 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
             }
             using var verification = new SinkVerification(sink, reader, router, config, report);
             var wrong = await verification.RunAsync(tables, cancellation);
+            var disproved = earlier.FindAll(it => wrong == 0 && (sources.Count > 0 || stored.ShowsInTopics(it)));
+            await stored.EndAsync(disproved.Contains, cancellation);
+            Withdraw(config, disproved.Contains);
             var doubts = (await new RestoreNotes(sink, config, router).ReadAsync(cancellation)).Findings;
             doubts.ForEach(doubt => report($"{doubt.Problem}. Fix: {doubt.Cure}"));
             return wrong + doubts.Count;
@@ -194,6 +199,9 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
             $"in connector {source.Name}, {profile}change the settings whose effect is not intended")
         { Severity = Severity.Hint };
     }
+
+    private void Withdraw(ConnectorConfig config, Predicate<Finding> hasEnded) =>
+        Running.GetValueOrDefault(config.Name)?.Findings.Replace(hasEnded, [], _ => { });
 
     /// <summary>Runs a check, and turns its failure into a finding.</summary>
     private async Task<IReadOnlyList<Finding>> CheckAsync(

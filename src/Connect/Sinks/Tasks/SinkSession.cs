@@ -39,6 +39,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
 
     public required RowGuards Guards { get; init; }
 
+    public required StoredFindings Findings { get; init; }
+
     public required IReadOnlyList<SubscribedTopic> Topics { get; init; }
 
     /// <summary>Called when the target has taken a batch, or there is nothing to write.</summary>
@@ -117,8 +119,11 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     private async Task WriteAsync(
         ISinkTask task, SinkFeed feed, DeferredTopics deferred, CancellationToken ended, CancellationToken abort)
     {
-        using var letters =
-            new DeadLetterWriter(router, context.Config, context.Task, context.Log) { Counted = Rejected };
+        using var letters = new DeadLetterWriter(router, context.Config, context.Task, context.Log)
+        {
+            Counted = Rejected,
+            Subscribed = Topics,
+        };
         var delivery = new Delivery(task, context.Config[SinkProperties.ConnectorClass], _written, async failures =>
         {
             await ConfirmAsync(abort);
@@ -126,7 +131,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         })
         {
             Confirm = () => ConfirmAsync(abort),
-            Check = batch => Guards.CheckAsync(task, Topics, batch, abort),
+            Check = batch => CheckAsync(task, batch, abort),
             CheckConflicts = _conflicts.CheckAsync,
             Pending = _pending,
             Tolerates = context.Config.ToleratesErrors,
@@ -161,6 +166,12 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         }
     }
 
+    private async Task CheckAsync(ISinkTask task, SinkBatch batch, CancellationToken cancellation)
+    {
+        await Guards.CheckAsync(task, Topics, batch, cancellation);
+        await Findings.StoreAsync(cancellation);
+    }
+
     private long? PositionOf(TopicPartition id) =>
         _durable.TryGetValue(id, out var offset) && offset == _written[id] ? offset : null;
 
@@ -169,7 +180,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     {
         await ConfirmAsync(cancellation);
         var hasAdvanced = false;
-        foreach (var (id, flushed) in await task.FlushAsync(isFinal, cancellation) ?? _written)
+        var durable = await task.FlushAsync(isFinal, cancellation) ?? _written;
+        await Findings.StoreAsync(cancellation);
+        foreach (var (id, flushed) in durable)
         {
             if (_pending.Acknowledge(id, flushed) is > 0 and var count)
                 Written(count);

@@ -53,7 +53,13 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             {
                 KeysByOffset = sink.KeysByOffset(_config),
             };
-            var guards = new RowGuards(sink, context with { Config = notes.Config }, router, notes);
+            var findings = new StoredFindings(sink, _config, router);
+            var guards = new RowGuards(sink, context with
+            {
+                Config = notes.Config,
+                Found = finding => context.Found?.Invoke(findings.Take(finding)),
+                Ongoing = context.Found,
+            }, router, notes);
             while (true)
             {
                 await RetryAsync(async () =>
@@ -61,7 +67,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
                     await confirm(cancellation);
                     if (_config.Context.Node is { } node)
                         await member.ReplacePredecessorsAsync(node, cancellation);
-                    await RunAssignmentAsync(router, member, starts, guards, cancellation);
+                    await RunAssignmentAsync(router, member, starts, guards, findings, cancellation);
                 }, cancellation, cancellation);
                 cancellation.ThrowIfCancellationRequested();
             }
@@ -90,8 +96,8 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
     }
 
     /// <summary>Joins the group, and writes the assigned partitions until the next rebalance.</summary>
-    private async Task RunAssignmentAsync(
-        RequestRouter router, GroupConsumer member, StartOffsets starts, RowGuards guards, CancellationToken stop)
+    private async Task RunAssignmentAsync(RequestRouter router, GroupConsumer member, StartOffsets starts,
+        RowGuards guards, StoredFindings findings, CancellationToken stop)
     {
         var subscription = new Subscription(router, _config);
         var topics = await subscription.ReadAsync(stop);
@@ -127,6 +133,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             {
                 Starts = starts,
                 Guards = guards,
+                Findings = findings,
                 Topics = topics,
                 Succeeded = Recover,
                 Written = count => Update(report => report with { Written = report.Written + count }),

@@ -71,8 +71,15 @@ internal sealed class TableWriters(SinkContext context, RequestRouter router)
         return isNew ? others : [];
     }
 
-    public string IdOf(SinkTargetName target) => Convert.ToHexString(
-        SHA256.HashData(Encoding.UTF8.GetBytes($"{target.Address ?? _group}\0{target.Stored}")), 0, 16);
+    /// <summary>The groups that have written to each table, by the table's id.</summary>
+    public async Task<ILookup<string, string>> GroupsAsync(CancellationToken cancellation) =>
+        (await ReadAsync(cancellation)).ToLookup(writer => writer.Target, writer => writer.Group);
+
+    public string IdOf(SinkTargetName target) => IdOf(target, _group);
+
+    /// <param name="group">Stands for the address of a target that has none.</param>
+    public static string IdOf(SinkTargetName target, string group) => Convert.ToHexString(
+        SHA256.HashData(Encoding.UTF8.GetBytes($"{target.Address ?? group}\0{target.Stored}")), 0, 16);
 
     /// <summary>Whether the writer's group has offsets of its topic, or may not be read.</summary>
     public async Task<bool> CountsAsync(WriterEntry writer, CancellationToken cancellation)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Millrace.Base;
 using Millrace.Client;
+using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Client.Tables;
@@ -57,6 +58,14 @@ internal sealed class TopicHistory(
             }, cancellation);
         });
         return found;
+    }
+
+    /// <summary>The topic's end offset, which moves with each change; null if it is missing or refused.</summary>
+    public async Task<long?> EndAsync(CancellationToken cancellation)
+    {
+        long? end = null;
+        await TryAsync(async () => end = (await router.RangesAsync(Topic, cancellation))?.Values.Max(it => it.End));
+        return end;
     }
 
     /// <summary>Stores identities after a <see cref="ReadAsync"/>. Null deletes one.</summary>

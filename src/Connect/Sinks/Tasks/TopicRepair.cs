@@ -121,6 +121,7 @@ internal sealed class TopicRepair(
             await removed.KeepAsync(await remover.ReadWholeAsync(table.Name, keys, cancellation), cancellation);
             context.Log($"removing {keys.Length.As("rows")} rows from the target that restored topic "
                 + $"{topic.Name.As("topic")} lacks. Topic {removed.Topic.As("kept_in")} keeps them");
+            await notes.NoteRemovalAsync(topic.Name, cancellation);
             await Confirm();
             await remover.RemoveAsync(table.Name, keys, cancellation);
             _changed += keys.Length;

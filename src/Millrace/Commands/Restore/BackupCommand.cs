@@ -13,7 +13,7 @@ internal static class BackupCommand
         "backup", "Take a restore point, and check the backup in tiered storage.", "millrace backup status")
     {
         Calling(HttpMethod.Post, "now", "Upload all committed records, and store a complete restore point."),
-        Calling(HttpMethod.Get, "status", "Show the last restore point, and fail if it is overdue or partial."),
+        Calling(HttpMethod.Get, "status", "Show the last restore point. Fail if it is overdue, partial or damaged."),
         BackupVerifyCommand.Create(),
     };
 

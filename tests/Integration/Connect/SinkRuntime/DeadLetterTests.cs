@@ -81,6 +81,27 @@ public sealed class DeadLetterTests
     }
 
     [Fact]
+    public async Task ALetterOfAFormerTopicReplacesNoRow()
+    {
+        await using var rig = await StartAsync();
+        rig.Target.BeforeWrite = RefuseNegativeAsync;
+        await rig.ProduceAsync([.. Rows(0, 5), ("a", """{"n":-1}""")]);
+        await rig.PutAsync(Tolerant);
+        await rig.UntilAsync(() => rig.Report.Sink is { DeadLetters: 1, Written: 5 });
+        await rig.Worker.TargetAsync(Name, TargetState.Stopped);
+        await rig.Cluster.Topics.DeleteAsync(["orders"], Cancellation);
+        await rig.Broker.CreateTopicAsync("orders");
+        await rig.ProduceAsync([("a", """{"n":7}""")]);
+        Assert.Null(await rig.Worker.AlterOffsetsAsync(Name, null));
+        await rig.Worker.TargetAsync(Name, TargetState.Started);
+        await rig.WrittenAsync(6);
+
+        rig.Target.BeforeWrite = (_, _) => Task.CompletedTask;
+        Assert.Equal(new(new ReplayResult(0, 1, 0)), await rig.Worker.ReplayAsync(Name, null));
+        Assert.Equal("7", rig.Target.Rows["a"]["n"]);
+    }
+
+    [Fact]
     public async Task VerifyNamesEveryKindOfDifference()
     {
         await using var rig = await StartAsync();

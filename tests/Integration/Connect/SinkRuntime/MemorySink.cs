@@ -30,7 +30,6 @@ internal sealed class MemorySink : ISink
 
     public bool IsVersioned { get; init; }
 
-    /// <summary>What the sink declares to the runtime.</summary>
     public bool AppliesTruncates { get; init; } = true;
 
     /// <summary>False leaves the offsets to the consumer groups, of which each connector has its own.</summary>
@@ -85,7 +84,7 @@ internal sealed class MemorySink : ISink
             _batches.Add(batch.Records.Count);
             foreach (var record in batch.Latest())
             {
-                if (record.Kind == ChangeKind.Truncate)
+                if (record.Kind == ChangeKind.Truncate && AppliesTruncates)
                     _rows.Clear();
                 else if (record.Row is { } row && record.Kind == ChangeKind.Upsert)
                     _rows[$"{record.Key}"] = row.Schema.Fields!.Zip(row.Values).ToDictionary(

@@ -11,6 +11,8 @@ public sealed class RowGuardTests
 {
     private static readonly string[] JsonKeys = ["key.converter=JsonConverter", "key.converter.schemas.enable=false"];
 
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
     [Fact]
     public async Task TwoNamesThatTheTargetFoldsStopTheTaskUntilTheyAreRoutedToOne()
     {
@@ -83,12 +85,40 @@ public sealed class RowGuardTests
     }
 
     [Fact]
-    public async Task ATruncateThatTheTargetSkipsIsAFinding()
+    public async Task ASkippedTruncateIsWrongAcrossRestartsUntilAComparisonPasses()
     {
         await using var rig = await StartAsync(target: new MemorySink { AppliesTruncates = false });
         await rig.ProduceAsync([("1", Event("c", "orders", "{}")), (null, Event("t", "orders"))]);
         await rig.PutAsync();
-        await rig.UntilAsync(() => rig.Report.Findings.Any(finding => finding.Name == "truncate_skipped"));
+        await rig.WrittenAsync(2);
+        await rig.CaughtUpAsync();
+        await rig.PutAsync("batch.size=7");
+        await rig.UntilAsync(() => rig.Report.Findings is [{ Id: "truncate_skipped:orders", IsUnhealthy: true }]);
+
+        Assert.Equal(["1"], rig.Target.Rows.Keys);
+        Assert.NotEqual(0, await rig.Worker.VerifyAsync(Name, [], _ => { }, Cancellation));
+        Assert.Single(rig.Report.Findings);
+
+        rig.Target.Rows.Clear();
+        Assert.Equal(0, await rig.Worker.VerifyAsync(Name, [], _ => { }, Cancellation));
+        await rig.PutAsync("batch.size=8");
+        await rig.CaughtUpAsync();
+        Assert.Empty(rig.Report.Findings);
+    }
+
+    [Fact]
+    public async Task KeysKeepTheirOrderInATopicThatGrewBeforeTheSinkBegan()
+    {
+        await using var rig = await StartAsync(partitions: 2);
+        await rig.ProduceAsync(Rows(0, 3000).Select(row => row with { Value = """{"n":"old"}""" }));
+        await rig.Cluster.Topics.AddPartitionsAsync("orders", 3, Cancellation);
+        await rig.ProduceAsync(Rows(0, 3000).Reverse().Select(row => row with { Value = """{"n":"new"}""" }));
+        await rig.PutAsync("batch.size=50", "tasks.max=3");
+        await rig.WrittenAsync(6000);
+        await rig.CaughtUpAsync();
+
+        Assert.Equal(["new"], rig.Target.Rows.Values.Select(row => row["n"]).Distinct());
+        Assert.Empty(rig.Report.Findings);
     }
 
     [Fact]
@@ -106,6 +136,15 @@ public sealed class RowGuardTests
         Assert.Single(rig.Log, line => line.Contains("column_added: column shop is new", Ordinal));
         await rig.UntilAsync(() => rig.Report.Findings.Select(finding => finding.Name).Order()
             .SequenceEqual(["column_added", "column_changed", "key_changed"]));
+        Assert.Equal(["key_changed:orders"], rig.Report.Findings.Where(it => it.IsWrong).Select(it => it.Id));
+
+        // Only the source can show that the old rows are right.
+        await rig.CaughtUpAsync();
+        Assert.Equal(0, await rig.Worker.VerifyAsync(Name, [], _ => { }, Cancellation));
+        await rig.Worker.TargetAsync(Name, TargetState.Stopped);
+        await rig.UntilAsync(() => rig.Report.Findings is [{ Name: "key_changed" }]);
+        Assert.Null(await rig.Worker.AlterOffsetsAsync(Name, null));
+        await rig.UntilAsync(() => rig.Report.Findings is []);
     }
 
     [Fact]

@@ -59,6 +59,8 @@ internal sealed class JdbcRig : IAsyncDisposable
 
     public List<string> Log { get; } = [];
 
+    public List<Finding> Found { get; } = [];
+
     /// <summary>Opens a session.</summary>
     public Func<Task<Database>> Connect { get; set; }
 
@@ -80,7 +82,7 @@ internal sealed class JdbcRig : IAsyncDisposable
     /// <summary>Opens a task and claims the partition. The caller owns the task.</summary>
     public async Task<(JdbcTask Task, long? Stored)> OpenAsync()
     {
-        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text));
+        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text), Found.Add);
         var stored = await task.StoredOffsetsAsync(Cancellation);
         return (task, stored.TryGetValue(Partition, out var offset) ? offset : null);
     }

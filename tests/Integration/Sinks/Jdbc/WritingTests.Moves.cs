@@ -63,6 +63,27 @@ public sealed partial class WritingTests
     }
 
     [Fact]
+    public async Task ADeleteThatCascadesToGrandchildrenIsWrongUnlessForeignKeysAreOff()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var first = new JdbcRig(target);
+        await using var family = await CreateFamilyAsync(target, first);
+        var table = $"collection.name.format={first.Table}";
+
+        await using var off = new JdbcRig(
+            $"{target.Url}?options=-c%20session_replication_role=replica", target.User, table);
+        await off.WriteAsync(Event(off, "d", "first"), Event(off, "c", "other"));
+        Assert.Empty(off.Found);
+        Assert.Equal(["2"], await target.LinesAsync($"SELECT id FROM {first.Table}_grandchild"));
+
+        await target.QueryAsync($"UPDATE {first.Table}_child SET parent = 'other'");
+        await using var on = new JdbcRig(target, table);
+        await on.WriteAsync(Event(on, "d", "other"));
+        Assert.Empty(await target.LinesAsync($"SELECT id FROM {first.Table}_grandchild"));
+        Assert.True(on.Found is [{ Name: "deletes_cascade", IsWrong: true }], string.Join('\n', on.Found));
+    }
+
+    [Fact]
     public async Task AChangedKeyKeepsItsValuesWhateverTheSessionsSettings()
     {
         var target = await databases.OfAsync("postgres");

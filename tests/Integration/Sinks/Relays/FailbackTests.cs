@@ -4,6 +4,8 @@ using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Mirror;
 using Millrace.Integration.Commands;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Sinks.Relays;
@@ -78,6 +80,67 @@ public sealed class FailbackTests : IAsyncLifetime
         Assert.Equal([0], Read(_east, "rewound", 1));
         await ARefusedTopicWaitsAloneAsync();
         await GapsAreMatchedAndOtherRecordsAreNotAsync();
+    }
+
+    [Fact]
+    public async Task AGroupThatFailsBackBeyondRecordsWhichTheCopyLacksIsReported()
+    {
+        var (east, west) = (new CommandLine(_east.Server.Bootstrap), new CommandLine(_west.Server.Bootstrap));
+        await east.Run("topic create orders -p 1");
+        await west.Run("topic create east.orders -p 1 -c max.message.bytes=1000");
+        await east.Feed($"0\n1\n2\n{new string('3', 2000)}\n4\n5\n", "produce orders");
+        await ConnectAsync(_east, _west, "Source", ("errors.tolerance", "all"), ("config.properties.exclude", ".*"));
+        Assert.Equal([0, 1, 2, 4, 5], Read(_west, "app", 5));
+        Read(_west, "later", 5);
+        await CommitAsync(_east, "app", 1);
+        await CommitAsync(_east, "later", 4);
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = _west.Server.Bootstrap })
+            .Build();
+        var third = TopicReader.Read(_west.Server.Bootstrap, ["east.orders"])[2].Offset;
+        await admin.DeleteRecordsAsync([new("east.orders", 0, third)]);
+
+        await ConnectAsync(_west, _east, "Source");
+        await ConnectAsync(_west, _east, "Checkpoint",
+            ("sync.group.offsets.enabled", "true"), ("sync.group.offsets.interval.seconds", "1"));
+        await SyncedAsync(_west, _east);
+        await _east.Server.RunAsync(0, "connector", "stop", "west-Checkpoint");
+        var status = "";
+        await Poll.Until(async () => (status = await StatusAsync(_east, "west-Checkpoint")).Contains("expired"), Logs);
+        Assert.Matches("group app [^\"]*left out offsets such as 3\"", status);
+        Assert.Matches("group app [^\"]*copies of offsets 1 to 1 ", status);
+        Assert.DoesNotContain("group later", status);
+
+        await _east.Server.RunAsync(0, "connector", "offsets", "west-Checkpoint", "--reset", "--execute");
+        await Poll.Until(async () => !(await StatusAsync(_east, "west-Checkpoint")).Contains("group app"), Logs);
+    }
+
+    [Fact]
+    public async Task AMirrorStopsIfItsSourceReturnsFromADiskSnapshot()
+    {
+        var (east, west) = (new CommandLine(_east.Server.Bootstrap), new CommandLine(_west.Server.Bootstrap));
+        var copy = _east with { Topic = "west.orders" };
+        await west.Run("topic create orders -p 1");
+        await west.Feed("0\n", "produce orders");
+        await _west.Server.Terminate();
+        using var snapshot = await DataBackup.Of(_west.Server.Data);
+        await _west.Server.StartAgain();
+        await west.Feed("1\n", "produce orders");
+        await ConnectAsync(_west, _east, "Source");
+        Assert.Equal([0, 1], Read(copy, "before", 2));
+        await _east.Server.RunAsync(0, "connector", "stop", "west-Source");
+
+        await _west.Server.Terminate();
+        await snapshot.RestoreTo(_west.Server.Data);
+        await _west.Server.StartAgain();
+        await west.Feed("2\n3\n", "produce orders");
+        await _east.Server.RunAsync(0, "connector", "resume", "west-Source");
+        await Poll.Until(async () => (await StatusAsync(_east, "west-Source")).Contains("a disk snapshot"), Logs);
+
+        await _east.Server.RunAsync(0, "connector", "stop", "west-Source");
+        await east.Run("topic delete west.orders");
+        await _east.Server.RunAsync(0, "connector", "offsets", "west-Source", "--reset", "--execute");
+        await _east.Server.RunAsync(0, "connector", "resume", "west-Source");
+        Assert.Equal([0, 2, 3], Read(copy, "after", 3));
     }
 
     private static Task<MillraceServer> StartAsync(params string[] settings) => MillraceServer.Start(
@@ -215,6 +278,9 @@ public sealed class FailbackTests : IAsyncLifetime
             $"http://{to.Server.Http}/connectors/{from.Alias}-{kind}/config", properties, Cancellation);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Cancellation));
     }
+
+    private Task<string> StatusAsync(Site site, string connector) =>
+        _http.GetStringAsync(new Uri($"http://{site.Server.Http}/connectors/{connector}/status"), Cancellation);
 
     private string Logs() => _east.Server.AllErrors + _west.Server.Errors;
 

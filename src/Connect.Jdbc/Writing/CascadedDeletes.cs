@@ -1,0 +1,59 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
+
+namespace Millrace.Connect.Jdbc.Writing;
+
+/// <summary>
+/// Reports deletes that cascade over two foreign keys, in a sink whose topics have no common order. If a row has moved
+/// to another parent, the former parent's delete may come first. The row's update then brings the row back, but not the
+/// rows that referred to it. Owned by one task.
+/// </summary>
+internal sealed class CascadedDeletes(Database database, Tables tables, Action<Finding> found)
+{
+    /// <summary>Foreign keys are often added after the initial copy, while the task runs.</summary>
+    private const long MaxAgeMs = 10_000;
+
+    private readonly Dictionary<string, long> _checkedAtMs = [];
+
+    public static bool Applies(Database database) =>
+        database.Settings is { Deletes: true, FollowsTransactions: false, IsPipeline: false }
+        && KeyMoves.Supports(database.Settings.Url.Product);
+
+    /// <summary>Call it before the records are written.</summary>
+    public async Task CheckAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        var now = Environment.TickCount64;
+        foreach (var record in records)
+        {
+            if (record.Kind != ChangeKind.Delete || UnchangedValues.BeginsKeyChange(record)
+                || (_checkedAtMs.TryGetValue(record.Partition.Topic, out var last) && now - last < MaxAgeMs))
+                continue;
+            _checkedAtMs[record.Partition.Topic] = now;
+            var table = tables.NameOf(record.Topic, record.Source);
+            if (await FindGrandchildAsync(table, cancellation) is not { } grandchild)
+                continue;
+            found(Finding.Wrong(StoredFindings.DeletesCascade, record.Partition.Topic,
+                $"a delete in table {table} cascades to table {grandchild} over two foreign keys. Topics have no "
+                + "common order, so it may have changed rows there that the source still has",
+                $"create the sink again with transactions.topic, or {database.ReactionsRemedy}"));
+        }
+    }
+
+    private static bool Acts(ForeignKey key) => key.OnDelete is ForeignKey.Cascade or ForeignKey.SetNull;
+
+    /// <summary>A table's foreign key to itself counts only further down, because its own records are in order.
+    /// </summary>
+    private async Task<TableName?> FindGrandchildAsync(TableName table, CancellationToken cancellation)
+    {
+        var cascades = new Cascades(database, inEffect: true);
+        foreach (var key in await cascades.ReferringToAsync(table, cancellation))
+        {
+            if (key.OnDelete == ForeignKey.Cascade && key.Table.Name.Name != table.Name
+                && (await cascades.ReferringToAsync(key.Table.Name, cancellation)).Find(Acts) is { } next)
+                return next.Table.Name;
+        }
+        return null;
+    }
+}

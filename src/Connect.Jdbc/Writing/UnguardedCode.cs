@@ -1,0 +1,38 @@
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Connect.Jdbc.Writing;
+
+/// <summary>
+/// Warns of a pipeline from 0.4.0 or earlier, which runs its source's functions as the target's superuser although no
+/// user has chosen that. Its rows are right, so this is no wrong result.
+/// </summary>
+internal static class UnguardedCode
+{
+    private const string FindingName = "source_code_runs";
+
+    private const string PowerfulRoles = """
+        SELECT 1 FROM pg_roles WHERE pg_has_role(session_user, oid, 'MEMBER')
+          AND (rolsuper OR rolname IN ('pg_execute_server_program', 'pg_write_server_files'))
+        """;
+
+    public static async Task CheckAsync(Database database, TargetContext context, CancellationToken cancellation)
+    {
+        var isUnguarded = database.Settings is { Url.Product: Product.Postgres, FollowsMigrations: true }
+            && context.Config.Given.GetValueOrDefault(PipelineSettings.FromProperty, "")
+                .StartsWith("postgres", StringComparison.Ordinal)
+            && !context.Config.Given.ContainsKey(JdbcProperties.MigrationsCodeEnabled.Name);
+        if (!isUnguarded || await database.QueryAsync(PowerfulRoles, cancellation) is [])
+        {
+            context.Withdraw(finding => finding.Name == FindingName);
+            return;
+        }
+
+        context.Found(new Finding(FindingName,
+            "the owners of the source's tables can run their functions as the target's superuser",
+            $"run 'millrace pipeline alter {context.Config.Name} --allow-source-code=false', or give "
+            + "--allow-source-code if you trust them")
+        { Severity = Severity.Hint });
+    }
+}
