@@ -91,10 +91,15 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         VerificationPass pass, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(pass.Config, cancellation);
-        await using var source =
-            pass.Source.NewVerification(pass.Capture, pass.Connectors.BootstrapServers).NewScanner();
+        await using var source = pass.NewScanner();
         return await new ChecksumVerification(database, source, pass).RunAsync(tables, cancellation);
     }
+
+    bool IChecksumTarget.HasChecksums(ConnectorConfig config) =>
+        new JdbcSettings(config, flavor).Url.Product is Product.Postgres or Product.MySql;
+
+    ISliceReader IChecksumTarget.NewSliceReader(VerificationPass pass) =>
+        new ChecksumSlices(NewDatabase(pass.Config), pass);
 
     async Task<SchemaPlan> ISchemaPlanner.PlanAsync(ConnectorConfig sink, ConnectorConfig capture,
         IReadOnlyList<DescribedTable> tables, SourceScheme scheme, SourceTest isOfOwnSource, bool adopts,

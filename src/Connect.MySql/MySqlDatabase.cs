@@ -13,10 +13,14 @@ namespace Millrace.Connect.MySql;
 
 /// <summary>A MySQL or MariaDB server as a source of the CDC core.</summary>
 /// <param name="connector">The name in source.connector: mysql or mariadb.</param>
-internal sealed class MySqlDatabase(Server server, string connector) : ISourceDatabase
+internal sealed class MySqlDatabase(Server server, string connector) : ISourceDatabase, IGuestDatabase
 {
     private const string OfUsers = "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')";
 
+    private const string ReadLimits =
+        "SET lock_wait_timeout = 1 /*!50708 , max_execution_time = 10000 */ /*M! , max_statement_time = 10 */";
+
+    private bool _limitsReads;
     private TableSchemas? _schemas;
     private ReadSession? _reads;
 
@@ -101,7 +105,7 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
         var isVisible = await Visibility.WaitAsync(server, (BinlogPosition)published, cancellation);
         var schemas = await SchemasAsync(cancellation);
         return await TableReader.OpenAsync(await AcquireReadsAsync(cancellation), schemas, query, null,
-            isVisible || query.Limit is null ? "" : " LOCK IN SHARE MODE", cancellation);
+            isVisible || _limitsReads || query.Limit is null ? "" : " LOCK IN SHARE MODE", cancellation);
     }
 
     public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
@@ -120,12 +124,20 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
         }
     }
 
+    public void LimitReads() => _limitsReads = true;
+
+    public async Task<TimeSpan?> UptimeAsync(CancellationToken cancellation) =>
+        await server.QueryAsync("SHOW GLOBAL STATUS LIKE 'Uptime'", cancellation) is [[_, var seconds]]
+            ? TimeSpan.FromSeconds(Server.Number(seconds)) : null;
+
     private async Task<ReadSession> AcquireReadsAsync(CancellationToken cancellation)
     {
         if (_reads is { IsBroken: true })
             await _reads.DisposeAsync();
         if (_reads is null or { IsBroken: true })
             _reads = await ReadSession.OpenAsync(server, cancellation);
+        if (_limitsReads)
+            await _reads.Connection.QueryAsync(ReadLimits, cancellation);
         return await _reads.AcquireAsync(cancellation);
     }
 

@@ -24,6 +24,8 @@ public sealed class MySqlScheme(string name) : SourceScheme(name)
 
     internal override bool HidesCascades => true;
 
+    internal override bool MayRunWithoutLog => true;
+
     internal override FilterDialect Filters => new MySqlFilters();
 
     internal override Dictionary<string, string> LoginOf(DatabaseUrl url) => new(RelationalLoginOf(url))

@@ -11,6 +11,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
     internal static TargetLimits Declared { get; } = new("ClickHouse")
     {
         Visibility = "each table's batch at once, with FINAL",
+        TakesLateWrites = true,
         Swap = "EXCHANGE TABLES",
         StandIn = "its engine (chdb) behind an HTTP front",
         Alters = Alterations.All,

@@ -9,6 +9,7 @@ public sealed class SnowflakeScheme() : TargetScheme("snowflake")
     internal static TargetLimits Declared { get; } = new("Snowflake")
     {
         Visibility = "each table, once a minute, with a warehouse",
+        HasCostlyReads = true,
         Swap = "one statement replaces the rows",
         StandIn = "a stand-in",
         MaxDigits = SnowflakeTable.MaxDigits,

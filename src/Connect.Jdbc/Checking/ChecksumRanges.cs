@@ -51,18 +51,50 @@ internal sealed class ChecksumRanges(CheckedPair table, RowLookups<CheckedRow, C
         {
             var range = new KeyRange(
                 after, table.SortsAlike ? await table.Source.BoundAsync(after, RangeRows, cancellation) : null);
-            var sums = await Task.WhenAll(
-                table.Source.ChecksumAsync(range, cancellation), table.Target.ChecksumAsync(range, cancellation));
-            table.Result.Rows += sums[0].Rows;
-            await pass.RestAsync(cancellation);
-            if (sums[0] != sums[1])
-            {
-                await CompareRowsAsync(range, ofSource: true, cancellation);
-                await CompareRowsAsync(range, ofSource: false, cancellation);
-            }
+            await CompareAsync(range, seeksExtraRows: true, cancellation);
             after = range.UpTo;
         }
         while (after is not null);
+    }
+
+    /// <summary>Compares one range, of which neither database has many rows. Returns null after the last one.</summary>
+    public async Task<SliceStart?> CompareSliceAsync(SliceStart start, CancellationToken cancellation)
+    {
+        var side = start.Stage == SliceStage.TargetKeys ? table.Target : table.Source;
+        var after = start.After?.ToArray();
+        var range = new KeyRange(after, await side.BoundAsync(after, start.Rows, cancellation));
+        if (side == table.Target)
+        {
+            await CompareRowsAsync(range, ofSource: false, cancellation);
+        }
+        else if ((table.SortsAlike || range == default)
+            && !await table.Target.HasMoreAsync(range, 2 * start.Rows, cancellation))
+        {
+            await CompareAsync(range, !start.IgnoresExtraRows, cancellation);
+        }
+        else
+        {
+            await CompareRowsAsync(range, ofSource: true, cancellation);
+            start = start with { NeedsTargetKeys = true };
+        }
+        if (side == table.Target && start.IgnoresExtraRows)
+            return null;
+        return range.UpTo is not null ? start with { After = range.UpTo }
+            : start is { Stage: SliceStage.Ranges, NeedsTargetKeys: true, IgnoresExtraRows: false }
+                ? start.Begin(SliceStage.TargetKeys) : null;
+    }
+
+    private async Task CompareAsync(KeyRange range, bool seeksExtraRows, CancellationToken cancellation)
+    {
+        var sums = await Task.WhenAll(
+            table.Source.ChecksumAsync(range, cancellation), table.Target.ChecksumAsync(range, cancellation));
+        table.Result.Rows += sums[0].Rows;
+        await pass.RestAsync(cancellation);
+        if (sums[0] == sums[1])
+            return;
+        await CompareRowsAsync(range, ofSource: true, cancellation);
+        if (seeksExtraRows)
+            await CompareRowsAsync(range, ofSource: false, cancellation);
     }
 
     /// <summary>Looks one side's rows up in the other. Of the target's, only those without a match count.</summary>

@@ -26,10 +26,18 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
     /// <summary>The source's last refusal for lack of a right.</summary>
     private ConnectorException? _denied;
 
+    /// <summary>Runs the target's queries.</summary>
+    public CheckedDatabase Target { get; init; } = CheckedDatabase.Of(target);
+
+    /// <summary>Whether a table so far has columns that checksums cannot compare.</summary>
+    public bool HasUnread => _unread.Count > 0;
+
     /// <inheritdoc cref="IChecksumTarget.CompareAsync"/>
     public async Task<List<JournalTable>> RunAsync(IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
     {
         await SchemaComparison.ReportAsync(target, tables, pass.ResultOf, cancellation);
+        foreach (var result in pass.Tables.Values)
+            result.Mismatches = result.Problems;
         var hasChecksums = target.Settings.Url.Product is Product.Postgres or Product.MySql;
         if (!hasChecksums || tables.Any(table => table.Creation is null))
             return [.. tables.Select(table => table.Table.Names)];
@@ -67,7 +75,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
     }
 
     /// <summary>Returns null if checksums cannot compare the table's rows.</summary>
-    private async Task<CheckedPair?> PairAsync(DescribedTable table, TableResult result, CancellationToken cancellation)
+    public async Task<CheckedPair?> PairAsync(DescribedTable table, TableResult result, CancellationToken cancellation)
     {
         var names = table.Table.Names;
         if (table.Creation is not { } creation
@@ -104,7 +112,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
         var filter = pass.Rules.ConditionOf(table);
         return new CheckedPair(result,
             Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source, filter),
-            Side(CheckedDatabase.Of(target), copy.Name, column => column.Target, rows: null),
+            Side(Target, copy.Name, column => column.Target, rows: null),
             columns.Take(key.Count).All(SortsAlike));
 
         CheckedTable Side(CheckedDatabase database, TableName name, Func<PairedColumn, Column> side, string? rows) =>

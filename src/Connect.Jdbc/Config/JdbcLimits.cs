@@ -25,8 +25,12 @@ internal static class JdbcLimits
         MaxKeyBytes = 900,
     };
 
-    public static TargetLimits Redshift { get; } =
-        OfRows("Redshift") with { MaxColumns = 1600 - StageColumns, MaxValueBytes = RedshiftTextBytes };
+    public static TargetLimits Redshift { get; } = OfRows("Redshift") with
+    {
+        HasCostlyReads = true,
+        MaxColumns = 1600 - StageColumns,
+        MaxValueBytes = RedshiftTextBytes,
+    };
 
     /// <summary>Other migrations alter such a table too, but its rows are then copied again.</summary>
     private static TargetLimits OfRows(string product) => Of(product) with

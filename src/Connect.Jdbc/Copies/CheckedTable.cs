@@ -90,6 +90,11 @@ internal sealed partial class CheckedTable
         return found is [var row] ? Array.ConvertAll(row, text => text!) : null;
     }
 
+    /// <summary>Whether a range has more than so many rows. It reads no further.</summary>
+    public async Task<bool> HasMoreAsync(KeyRange range, int rows, CancellationToken cancellation) =>
+        await _database.QueryAsync($"SELECT 1 FROM {OwnRows} WHERE {Within(range)} "
+            + $"{(_key.Length == 0 ? "" : $"ORDER BY {_order} ")}LIMIT 1 OFFSET {rows}", cancellation) is [_];
+
     public async Task<(long Rows, string? Sum)> ChecksumAsync(KeyRange range, CancellationToken cancellation)
     {
         var found = await _database.QueryAsync(

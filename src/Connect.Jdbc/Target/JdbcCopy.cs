@@ -1,6 +1,7 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Fitting;
+using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Sinks;
@@ -9,15 +10,21 @@ using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Target;
 
-/// <summary>Copies tables in sessions of its own, and switches to their rows in the pipeline's session.</summary>
+/// <summary>
+/// Copies tables in sessions of its own, and switches to their rows in the pipeline's session. An atomic copy does all
+/// in that session, and holds its transaction until the switch.
+/// </summary>
 internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, TargetObjects objects, CopyOrder order)
     : ITableCopy
 {
+    /// <summary>The code of the finding of a table that gets no rows.</summary>
+    public const string Keyless = "table_without_key";
+
     private readonly TargetSchema _schema = target.NewSchema();
 
     /// <summary>Redshift's serializable transactions would fail each other at their fences.</summary>
-    private readonly Loaders _loaders =
-        new(sessions, target, target.Database.Settings.Url.Product == Product.Redshift ? 1 : order.Jobs);
+    private readonly Loaders _loaders = order.IsAtomic ? Loaders.InOwnSession(sessions, target)
+        : Loaders.Open(sessions, target, target.Database.Settings.Url.Product == Product.Redshift ? 1 : order.Jobs);
 
     private readonly List<TableLoad> _loads = [];
 
@@ -34,6 +41,12 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     public async Task PrepareAsync(CancellationToken cancellation)
     {
+        if (order.IsAtomic && !Database.IsInTransaction)
+            await Database.BeginAsync(cancellation);
+        Database.IsHeld = order.IsAtomic;
+        var copied = order.Tables.Select(table => table.Table.Names.FullName).ToHashSet();
+        target.Context.Withdraw(it => it is { Name: Keyless or StepRunner.Incomplete, Table: { } table }
+            && copied.Contains(table));
         var own = await target.Claims.ClaimAsync(order, cancellation);
         await _loaders.RegisterAsync(cancellation);
         await Stage.DropAllAsync(Database, cancellation);
@@ -66,7 +79,10 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
             target.Context.Found(caveat);
         var keyless = _loads.Where(load => load.Table is { Row: not null, Key.Count: 0 }).Select(it => it.FullName);
         if (keyless.Any() && !order.View.Position.Covers(await order.View.EndAsync(cancellation)))
-            target.Context.Found(TableCaveats.OfOverlap(keyless));
+        {
+            foreach (var table in keyless)
+                target.Context.Found(TableCaveats.OfOverlap(Database.Settings.Connector, table));
+        }
     }
 
     public Task StageAsync(CancellationToken cancellation) =>
@@ -88,9 +104,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     private bool LacksKey(DescribedTable table) =>
         table is { Row: not null, Key.Count: 0 } && !Database.Settings.TakesKeyless;
 
-    private static Finding WithoutKey(string table) => new(
-        "table_without_key", $"table {table} has no key, so it gets no rows", "give it a primary key in the source")
-    { Severity = Severity.Hint };
+    private static Finding WithoutKey(string table) => Finding.Wrong(
+        Keyless, table, $"table {table} has no key, so it gets no rows", "give it a primary key in the source");
 
     private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
 
@@ -107,12 +122,13 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     {
         if (!Database.IsInTransaction)
             await Database.BeginAsync(cancellation);
-        if (await target.Store.CopiedCommitsAsync(cancellation) != _loaders.Commits)
+        if (!order.IsAtomic && await target.Store.CopiedCommitsAsync(cancellation) != _loaders.Commits)
             throw new SinkUnavailableException("the target has lost rows of the copy, or another session writes");
         await Suspension.SuspendAsync(cancellation);
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
             await load.SwitchAsync(Database, cancellation);
         await target.AcceptCopyAsync(order.Tables.Select(NameOf), cancellation);
+        Database.IsHeld = false;
     }
 
     private async Task FinishAllAsync(CancellationToken cancellation)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Millrace.Connect.Jdbc.Folding;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Target;
@@ -8,7 +9,6 @@ namespace Millrace.Connect.Jdbc.Target;
 /// <summary>Counts and reports the updates and deletes whose rows the target lacked. Owned by one session.</summary>
 internal sealed class MissingRows(Database database, TargetContext context)
 {
-    private const string FindingName = "rows_missing";
     private const int KeysAtOnce = 500;
     private const long ReportIntervalMs = 1000;
 
@@ -49,7 +49,7 @@ internal sealed class MissingRows(Database database, TargetContext context)
         foreach (var table in _unreported)
         {
             Withdraw(table);
-            context.Found(Finding.Wrong(FindingName, table,
+            context.Found(Finding.Wrong(TableCheck.RowsMissing, table,
                 $"{_counts[table]} of the updates and deletes of {table} since {_since:u} found no row in the target, "
                 + "which may lack further rows. The updated rows were inserted",
                 "run " + Remedy.Resync(database.Settings.Connector, table)
@@ -68,5 +68,5 @@ internal sealed class MissingRows(Database database, TargetContext context)
     }
 
     private void Withdraw(string table) =>
-        context.Withdraw(finding => finding.Name == FindingName && finding.Table == table);
+        context.Withdraw(finding => finding.Name == TableCheck.RowsMissing && finding.Table == table);
 }

@@ -8,6 +8,7 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
     internal static TargetLimits Declared { get; } = new("Iceberg")
     {
         Visibility = "each table, once a minute",
+        HasCostlyReads = true,
         Swap = "one commit for each table",
         Alters = Alterations.All,
         MaxTimeDigits = Columns.ColumnTypes.Timestamp.Scale,

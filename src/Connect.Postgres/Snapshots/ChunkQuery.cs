@@ -52,7 +52,8 @@ internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, T
         : $"abs(hashtext(ROW({read.Columns})::text)::bigint) "
             + $"% {Math.Max(Page(progress.Maximum), 1)} BETWEEN {Page(progress.Last)} AND {NextPage - 1}";
 
-    private string UpToMaximum => IsUniform ? CompareRow(KeyComparison.LessOrEqual, progress.Maximum!)
+    private string? UpToMaximum => progress.Maximum is null ? null
+        : IsUniform ? CompareRow(KeyComparison.LessOrEqual, progress.Maximum)
         : string.Join(" OR ", key.Select((_, column) => CompareAt(
             column, column == key.Count - 1 ? KeyComparison.LessOrEqual : KeyComparison.Less, progress.Maximum!)));
 

@@ -2,6 +2,7 @@ using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -11,8 +12,10 @@ using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Connect.Postgres.Snapshots;
 using Millrace.Connect.Postgres.Snapshots.Io;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Postgres.Verification.Io;
 
 namespace Millrace.Connect.Postgres.Verification;
@@ -32,6 +35,11 @@ internal sealed class PostgresScanner : ITableScanner
           UNION ALL SELECT xmin FROM pg_enum
           UNION ALL SELECT xmin FROM pg_namespace WHERE NOT starts_with(nspname, 'pg_')) writers
         """;
+
+    /// <summary>The lock timeout is below deadlock_timeout, so a migration never loses a deadlock to a guest.
+    /// </summary>
+    private const string GuestLimits = "SET lock_timeout = '200ms'; SET statement_timeout = '10s'; "
+        + "SET idle_in_transaction_session_timeout = '10s'; SET max_parallel_workers_per_gather = 0";
 
     private readonly ConnectorConfig _config;
 
@@ -73,6 +81,16 @@ internal sealed class PostgresScanner : ITableScanner
             await new SourceFacts(Session.Sql)
                 .RowFiltersAsync(_config[PostgresProperties.PublicationName], cancellation);
     }
+
+    public async Task OpenAsGuestAsync(IEnumerable<string> added, CancellationToken cancellation)
+    {
+        await Session.OpenAsync(cancellation);
+        await using (var limits = new Npgsql.NpgsqlCommand(GuestLimits, Session.Sql))
+            await limits.ExecuteNonQueryAsync(cancellation);
+        await OpenAsync(added, cancellation);
+    }
+
+    public bool FiltersRowsOf(string table) => _rowFilters.GetValueOrDefault(table) is not null;
 
     public async Task<IReadOnlyCollection<string>> MatchAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation) =>
@@ -119,6 +137,31 @@ internal sealed class PostgresScanner : ITableScanner
             CopyText.Parse(line, change.After);
             take(view.Read.Schema, change);
         }, pause, cancellation), cancellation);
+    }
+
+    public async Task<IReadOnlyList<string>?> ScanAsync(string table, IReadOnlyList<string>? after, int rows,
+        Action<TableSchema, RowChange> take, CancellationToken cancellation)
+    {
+        var (change, count) = (new RowChange { Operation = Operation.Read }, 0);
+        IReadOnlyList<string>? last = null;
+        await ReadAsync(table, async view =>
+        {
+            if (ChunkQuery.KeyOf(view.Read, surrogate: null) is not [_, ..] names)
+                throw new UnreadableTableException("NO_PRIMARY_KEY", $"{table} has no key", "give it a primary key");
+            var key = await KeyOperators.ReadAsync(Session.Sql, view.Read.Source, names, cancellation);
+            var query = new ChunkQuery(view.Read, key, new TableSnapshot(table, Signal: "") { Last = after });
+            foreach (var range in query.Ranges.TakeWhile(_ => count < rows))
+            {
+                await Session.CopyAsync(query.Rows(range, rows - count), line =>
+                {
+                    CopyText.Parse(line, change.After);
+                    if (++count >= rows)
+                        last = [.. query.KeyPositions.Select(at => ServerEncoding.ExactText(change.After.Text(at)))];
+                    take(view.Read.Schema, change);
+                }, cancellation);
+            }
+        }, cancellation);
+        return last;
     }
 
     /// <summary>Runs <paramref name="read"/> in a transaction, for the rows that the publication has.</summary>

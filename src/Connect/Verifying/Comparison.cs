@@ -52,13 +52,15 @@ internal sealed class Comparison(Func<CancellationToken, Task>? recheck) : IDisp
     /// <summary>Notes a key whose rows differ. A recheck only confirms the suspects so far.</summary>
     /// <param name="line">Names the key and the difference in the report.</param>
     /// <param name="hasChanged">Whether a side has changed since the last reading.</param>
-    public void Differs(TableResult table, string id, string line, bool hasChanged = false)
+    /// <param name="isSurplus">Whether only the copy has the row.</param>
+    public void Differs(TableResult table, string id, string line, bool hasChanged = false, bool isSurplus = false)
     {
         var (keys, key) = (KeysOf(table), DigestStore.DigestOf(id));
         var suspect = IsRechecking ? keys.Suspects.Find(key) : default(Suspect);
         if (suspect is not { IsSettled: false } open)
             return;
-        keys.Suspects.Set(key, open with { FoundIn = _round, SteadySince = hasChanged ? _round : open.SteadySince });
+        var steadySince = hasChanged ? _round : open.SteadySince;
+        keys.Suspects.Set(key, new Suspect(_round, steadySince, isSurplus, IsSettled: false));
         if (keys.Lines.ContainsKey(key) || keys.Lines.Count < DefaultShown || _named++ < MaxNamed)
             keys.Lines[key] = line;
     }
@@ -133,6 +135,7 @@ internal sealed class Comparison(Func<CancellationToken, Task>? recheck) : IDisp
             return true;
         }
         table.Different++;
+        table.Surplus += suspect.IsSurplus ? 1 : 0;
         if (keys.Lines.TryGetValue(key, out var line) && keys.Shown++ < MaxShown)
             table.Lines.Add(line);
         return true;
@@ -140,7 +143,7 @@ internal sealed class Comparison(Func<CancellationToken, Task>? recheck) : IDisp
 
     /// <param name="FoundIn">The last round in which the key differed. The first reading is round 0.</param>
     /// <param name="SteadySince">The last round that found a side changed.</param>
-    private readonly record struct Suspect(int FoundIn, int SteadySince, bool IsSettled);
+    private readonly record struct Suspect(int FoundIn, int SteadySince, bool IsSurplus, bool IsSettled);
 
     private sealed class TableKeys(DigestStore store)
     {

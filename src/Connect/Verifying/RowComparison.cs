@@ -73,7 +73,10 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
         ComparedTopic topic, IReadOnlyList<string> fields, CancellationToken cancellation)
     {
         if (fields.Count > 0 && await reader.MissingColumnsAsync(topic.Name, fields, cancellation) is [_, ..] missing)
+        {
             topic.AddProblem($"{topic.Name}: the target lacks these columns: {string.Join(", ", missing)}");
+            topic.Mismatches++;
+        }
     }
 
     /// <summary>Judges the differences, once all changes since the start of the comparison are known.</summary>

@@ -65,7 +65,8 @@ internal sealed class RowLookups<TKey, TRow> : IDisposable
         if (table.DifferenceOf(rows.Own, rows.Copy) is not { } difference)
             return;
         _suspects.Add(suspect);
-        _comparison.Differs(table.Result, table.IdOf(key), $"{table.SubjectOf(key)} {difference}", hasChanged);
+        _comparison.Differs(table.Result, table.IdOf(key), $"{table.SubjectOf(key)} {difference}", hasChanged,
+            isSurplus: difference == Comparison.Extra);
     }
 
     /// <summary>The copy is right if it has the original's row from before the wait, or that from after it.</summary>

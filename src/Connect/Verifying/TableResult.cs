@@ -12,6 +12,9 @@ internal class TableResult(string name)
 
     public long Different { get; set; }
 
+    /// <summary>Of <see cref="Different"/>, the keys that only the copy has.</summary>
+    public long Surplus { get; set; }
+
     /// <summary>The copy's rows that no compared key has led to.</summary>
     public long Extra { get; set; }
 
@@ -28,6 +31,14 @@ internal class TableResult(string name)
 
     /// <summary>The differences of the definitions, and what could not be compared.</summary>
     public long Problems { get; set; }
+
+    /// <summary>Of <see cref="Problems"/>, those that are differences.</summary>
+    public long Mismatches { get; set; }
+
+    /// <summary>Whether the copy is known to lack a row or column of the original, or to have other values.</summary>
+    public bool Differs => Different - Surplus + Mismatches > 0;
+
+    public bool HasExtraRows => Extra + Surplus > 0;
 
     public void AddProblem(string line)
     {

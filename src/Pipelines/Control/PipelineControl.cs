@@ -3,6 +3,7 @@ using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
@@ -42,9 +43,11 @@ public sealed class PipelineControl(IConnectors connectors)
             && connectors.Properties(SourceProperties.NameOf(name))?.ContainsKey(CaptureProperties.UsedBySql) == true)
             throw new PipelineException(RefusalKind.NotFound, $"{name} is no pipeline, but a source in SQL",
                 "give these options to ALTER SOURCE ... SET (...). After a stop, FLUSH prints that statement");
-        var stored = new StoredPipeline(connectors, name);
-        return new PipelineChange(connectors, stored, request, cancellation) { SqlReaderOf = SqlReaderOf }
-            .RunAsync(isDryRun);
+        return CaptureStore.RetryAsync(() =>
+            new PipelineChange(connectors, new StoredPipeline(connectors, name), request, cancellation)
+            {
+                SqlReaderOf = SqlReaderOf,
+            }.RunAsync(isDryRun));
     }
 
     public PipelineStatus Status(string name) => new PipelineStates(connectors).Of(name);
@@ -109,11 +112,11 @@ public sealed class PipelineControl(IConnectors connectors)
 
     /// <summary>Compares the target's tables and rows with the source's, while both may change.</summary>
     public Task<PipelineVerdict> VerifyAsync(string name, CancellationToken cancellation) =>
-        new PipelineVerification(connectors, name).RunAsync(repairs: false, cancellation);
+        new PipelineVerification(connectors, name) { SetsStatus = true }.RunAsync(repairs: false, cancellation);
 
     /// <summary>Like <see cref="VerifyAsync"/>, and repairs what differs. The verdict is about the result.</summary>
     public Task<PipelineVerdict> RepairAsync(string name, CancellationToken cancellation) =>
-        new PipelineVerification(connectors, name).RunAsync(repairs: true, cancellation);
+        new PipelineVerification(connectors, name) { SetsStatus = true }.RunAsync(repairs: true, cancellation);
 
     /// <summary>
     /// Deletes the sink. With the last pipeline of a capture that SQL does not use, it also deletes the source
@@ -162,7 +165,7 @@ public sealed class PipelineControl(IConnectors connectors)
         var known = status.Tables.Select(table => table.Name).ToList();
         if (names.All(known.Contains))
             return [.. names];
-        var capture = await connectors.ConfigAsync(status.Capture, CancellationToken.None);
+        var capture = await connectors.ConfigForAsync(status.Capture, status.Name, CancellationToken.None);
         var survey = new SourceSurvey(connectors.Plugins, capture);
         var selected = await survey.NamesAsync(CancellationToken.None);
         var tables = selected.Select(it => (it.FullName, Listed: survey.ListedNameOf(it)))

@@ -70,7 +70,8 @@ public sealed class PipelineHost : IPipelineHost
 
     public async Task<long> VerifyAsync(string pipeline, Action<string> report, CancellationToken cancellation)
     {
-        var verdict = await new PipelineVerification(Connectors, pipeline).RunAsync(repairs: false, cancellation);
+        var verdict = await new PipelineVerification(Connectors, pipeline) { SetsStatus = true }
+            .RunAsync(repairs: false, cancellation);
         foreach (var line in verdict.Report)
             report(line);
         return verdict.Differences + (verdict.IsStalled ? 1 : 0);

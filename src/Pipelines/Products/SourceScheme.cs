@@ -22,6 +22,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether the log lacks the rows that foreign keys change.</summary>
     internal virtual bool HidesCascades => false;
 
+    /// <summary>Whether the server can be started without its log, which then shows no gap.</summary>
+    internal virtual bool MayRunWithoutLog => false;
+
     /// <summary>Whether the log lacks the values of generated columns.</summary>
     internal virtual bool OmitsGeneratedColumns => false;
 

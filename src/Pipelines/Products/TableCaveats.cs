@@ -8,7 +8,7 @@ namespace Millrace.Pipelines.Products;
 /// <summary>The warnings about tables whose copy promises less than that of others.</summary>
 internal static class TableCaveats
 {
-    public const string Engines = "table_engine";
+    public const string Engines = "table_engine", Overlap = "keyless_overlap";
 
     public static IEnumerable<Finding> Of(IReadOnlyList<DescribedTable> tables) =>
         Definitions(tables).Where(table => table.IsUnlogged).Select(table => table.FullName).ToList() is [_, ..] names
@@ -26,10 +26,14 @@ internal static class TableCaveats
         $"no log has the changes of these unlogged tables, so their copies become outdated: {NameList.Of(names)}",
         "none is needed: the cutover copies them again");
 
-    public static Finding OfOverlap(IEnumerable<string> names) => Hint("keyless_overlap",
-        "the copy began under writes and without a lock, so these tables without a key may get a row twice: "
-        + NameList.Of(names),
-        "grant LOCK TABLES to the source's user, and run the command pipeline verify with --repair");
+    /// <summary>It ends when a comparison shows the table equal, and is a wrong result if none can run.</summary>
+    public static Finding OfOverlap(string pipeline, string table) => new(Overlap,
+        $"the copy began under writes and without a lock, so {table}, which has no key, may have a row twice",
+        "grant LOCK TABLES to the source's user, and run " + Remedy.Repair(pipeline))
+    {
+        Severity = Severity.Hint,
+        Table = table,
+    };
 
     public static Finding OfSystem(string keeper, IEnumerable<string> names) => Hint("system_tables",
         $"these tables belong to {keeper}, and are left out: {NameList.Of(names)}",

@@ -29,6 +29,13 @@ internal sealed record TargetLimits(string Product)
     /// <summary>Whether it finds a row without a key by its values, if the source gives definitions.</summary>
     public bool TakesKeyless { get; init; }
 
+    /// <summary>Whether it charges for queries, or reads whole files for a few rows. The steady comparison is then off
+    /// unless the user turns it on.</summary>
+    public bool HasCostlyReads { get; init; }
+
+    /// <summary>Whether a write of a session that has lost its pipeline can still arrive.</summary>
+    public bool TakesLateWrites { get; init; }
+
     /// <summary>The digits of its decimals.</summary>
     public int? MaxDigits { get; init; }
 

@@ -13,17 +13,26 @@ namespace Millrace.Pipelines.Running;
 /// One attempt to copy the tables that are due, from one view of the source. Single use. Invariants:
 /// 1. No change is written to those tables between the view's comparison with them and the switch.
 /// 2. The transaction of the switch leaves them and all followed tables at one position.
+/// 3. In an atomic round, that transaction also has the migrations and all DDL that the copy needs before its rows.
 /// </summary>
 /// <param name="mayFollow">Whether other tables may advance meanwhile, which a migration can then thwart.</param>
 internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFollow) : IAsyncDisposable
 {
+    private const string Disagrees = "the capture has not yet seen the latest migration";
+
     private readonly RunParts _parts = cursor.Parts;
     private readonly RunProgress _progress = cursor.Progress;
     private readonly JournalSearch _search = new(cursor.Parts, cursor.Progress);
     private ICopyView? _view;
 
+    /// <summary>The rows of an atomic round, until its transaction has committed.</summary>
+    private PrefetchedView? _prefetched;
+
     /// <summary>Whether the round has come as far as loading rows.</summary>
     public bool HasStaged { get; private set; }
+
+    /// <summary>Whether the round has left all that it has written in the target's open transaction.</summary>
+    public bool IsAtomic => _prefetched is not null;
 
     private IReadOnlySet<string> ReplayedAtSwitch =>
         _parts.Target.OverwritesKeptTables ? FrozenSet<string>.Empty : kept.Replayed;
@@ -42,22 +51,24 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         if (await _parts.IsOutdated(cancellation))
             return "the pipeline's definition has changed";
 
+        var existing = view.Tables.Select(table => table.Names.FullName).ToHashSet();
+        if (!await TryPrefetchAsync(view, at, cancellation))
+            return Disagrees;
         await ApproachAsync(at, cancellation);
         var plan = await PlanAsync(view, at, cancellation);
-        var existing = view.Tables.Select(table => table.Names.FullName).ToHashSet();
-        List<string>? covered = plan.AtView.CopiesAll is null ? [.. plan.Names, .. plan.Gone] : null;
-        if (!await view.AgreesAsync(await _parts.Journal.StateAtAsync(at, cancellation), covered, cancellation))
-            return "the capture has not yet seen the latest migration";
+        var listed = view.Tables.Count;
+        if (!await AgreesAsync(view, plan, at, cancellation))
+            return IsAtomic ? throw new IOException(Disagrees) : Disagrees;
 
         // The view has now left out the tables that the capture has postponed, which are not dropped.
-        if (view.Tables.Count != existing.Count)
+        if (view.Tables.Count != listed)
             plan = await PlanAsync(view, at, cancellation);
         existing.UnionWith(view.Unfollowed);
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
 
         await using var copy = await BeginAsync(view, plan, at, cancellation);
         await CatchUpOverwrittenAsync(copy, at, cancellation);
-        var follows = mayFollow && copy.RunsBesideWrites && !cursor.State.MustStandStill
+        var follows = mayFollow && !IsAtomic && copy.RunsBesideWrites && !cursor.State.MustStandStill
             && cursor.Position.Offset == at.Offset && !_parts.Target.KeepsHistory;
         HasStaged = true;
         _progress.BeginStaging(plan.Tables, at);
@@ -95,6 +106,36 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     /// <summary>An open view holds back the source's vacuum and its migrations.</summary>
     private ValueTask CloseViewAsync() => Interlocked.Exchange(ref _view, null)?.DisposeAsync() ?? default;
 
+    /// <summary>
+    /// Makes the round atomic if it has a migration whose rows fit in memory. Returns false if a later view is needed.
+    /// </summary>
+    private async Task<bool> TryPrefetchAsync(ICopyView view, JournalPosition at, CancellationToken cancellation)
+    {
+        if (cursor.Atomic is not { } atomic || !atomic.MayTry(cursor)
+            || !(atomic.IsAwaited || cursor.State.MustStandStill))
+            return true;
+        var plan = await PlanAsync(view, at, (it, entry) => it.Foresee(entry, _parts.Target.NeedsRows), cancellation);
+        if (!atomic.IsAwaited && !plan.Reshaped.Any())
+            return true;
+        if (!await AgreesAsync(view, plan, at, cancellation))
+            return false;
+        var listed = view.Tables.Select(table => table.Names.FullName);
+        var prefetched = new PrefetchedView(new PacedView(view, NewPace()), _progress);
+        if (await prefetched.TryFillAsync([.. plan.Tables.IntersectBy(listed, table => table.Names.FullName)],
+            _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation), cancellation))
+            _prefetched = prefetched;
+        else
+            atomic.GiveUp(cursor.Position, "one transaction with so many rows would lock its readers out for too long");
+        return true;
+    }
+
+    private async Task<bool> AgreesAsync(
+        ICopyView view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    {
+        List<string>? covered = plan.AtView.CopiesAll is null ? [.. plan.Names, .. plan.Gone] : null;
+        return await view.AgreesAsync(await _parts.Journal.StateAtAsync(at, cancellation), covered, cancellation);
+    }
+
     /// <summary>Follows the journal towards the view, as far as readers then see whole transactions.</summary>
     private Task ApproachAsync(JournalPosition at, CancellationToken cancellation)
     {
@@ -107,14 +148,19 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         {
             EndsAt = position => position.Offset >= at.Offset,
             EndsIn = state => !takesAll && state.MustStandStill,
+            IsAtomic = IsAtomic,
         }.RunAsync(cancellation);
     }
 
-    private async Task<CopyPlan> PlanAsync(ICopyView view, JournalPosition at, CancellationToken cancellation)
+    private Task<CopyPlan> PlanAsync(ICopyView view, JournalPosition at, CancellationToken cancellation) =>
+        PlanAsync(view, at, (plan, entry) => plan.After(entry), cancellation);
+
+    private async Task<CopyPlan> PlanAsync(
+        ICopyView view, JournalPosition at, Func<CopyPlan, JournalEntry, CopyPlan> next, CancellationToken cancellation)
     {
         var plan = new CopyPlan(cursor.State);
         await foreach (var entries in _search.ReadAsync(cursor.Position, at, JournalContent.Definitions, cancellation))
-            plan = entries.Aggregate(plan, (sofar, entry) => sofar.After(entry));
+            plan = entries.Aggregate(plan, next);
         _progress.Await("the databases to describe their tables");
         var known = cursor.State.NamesOf(_ => true).Union(view.Tables.Select(table => table.Names));
         return plan.Choose(view.Tables, await _parts.Target.LinkedAsync([.. known], cursor.State.Former, cancellation));
@@ -125,20 +171,24 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
     {
         foreach (var table in plan.Names)
             _parts.RequireCopyable(table);
+        if (_prefetched is { } prefetched && !plan.Tables.All(prefetched.Has))
+            throw new IOException("the copy of a migration needs further tables");
         var state = plan.AtView;
         foreach (var same in plan.Names.GroupBy(name => state.Tables[name].Reason))
             _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");
         if (state.CopiesAll is not null)
-            _progress.Forget(_ => true);
+            _progress.Forget(finding => !TableCheck.IsOfComparison(finding));
         _parts.Kept?.Report();
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
         var pace = NewPace();
         var described = await view.DescribeAsync(plan.Tables, cancellation);
+        _progress.BeginCopy(described);
         await kept.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
         var from = cursor.Position;
-        var order = new CopyOrder(new PacedView(view, pace), described, _progress)
+        var order = new CopyOrder((ICopyView?)_prefetched ?? new PacedView(view, pace), described, _progress)
         {
+            IsAtomic = IsAtomic,
             Pace = pace,
             Jobs = cursor.Policy.Jobs,
             Era = at.Era,
@@ -166,13 +216,13 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
 
         // The tables are due before the copy alters them, and owned only once it has found no foreign rows.
         cursor.State = plan.Ordered;
-        await cursor.CommitAsync(_parts.Kept?.TruncatesOf(plan.Gone, cursor.Position) ?? [], cancellation);
+        await StoreAsync(_parts.Kept?.TruncatesOf(plan.Gone, cursor.Position) ?? [], cancellation);
         _progress.Await("the target to create and alter its tables");
         var copy = await _parts.Target.BeginCopyAsync(order, cancellation);
         try
         {
             cursor.State = plan.Begun;
-            await cursor.CommitAsync([], cancellation);
+            await StoreAsync([], cancellation);
             return copy;
         }
         catch
@@ -181,6 +231,11 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             throw;
         }
     }
+
+    /// <summary>An atomic round leaves the commit to its switch.</summary>
+    private Task StoreAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) => IsAtomic
+        ? cursor.WriteAsync(changes, mayOverlap: false, cancellation)
+        : cursor.CommitAsync(changes, cancellation);
 
     /// <summary>The commits keep the old position, at which the tables are due, so a crash repeats this.</summary>
     private async Task CatchUpOverwrittenAsync(ITableCopy copy, JournalPosition at, CancellationToken cancellation)
@@ -191,7 +246,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         try
         {
             await foreach (var rows in RowsAsync(cursor.Position, at, tables.Contains, cancellation))
-                await cursor.CommitAsync(rows, cancellation);
+                await StoreAsync(rows, cancellation);
         }
         catch (TableRefusedException refused) when (refused.Remedy is null && tables.Contains(refused.Table))
         {
@@ -278,6 +333,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         }
 
         await cursor.CommitAsync([], cancellation);
+        _prefetched = null;
         _progress.Await("the target to create indexes and constraints");
         foreach (var table in plan.Names)
             _progress.Index(table);
@@ -287,7 +343,6 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             await dropped.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);
         if (cursor.State.Revision != revision)
             return;
-        _progress.Forget(finding => finding.Name == PipelineReports.Differs);
         cursor.State = plan.Finished(cursor.State);
         _progress.Note("copied", plan.Start.HasCopied ? $"copied {NameList.Of(plan.Names.Concat(plan.Gone))}"
             : "the initial copy is finished");

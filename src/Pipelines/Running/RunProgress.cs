@@ -4,6 +4,7 @@ using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -95,6 +96,9 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         finding = Worded(finding);
         if (Summary.Findings.Contains(finding))
             return;
+        if (TableCheck.IsSuspicion(finding) && finding.Table is { } table)
+            Suspect([table]);
+
         // The limit drops warnings before wrong results, so that no flood of them makes a pipeline healthy.
         Update(report => report with
         {
@@ -106,15 +110,36 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     public void Forget(Func<Finding, bool> isOutdated) =>
         Update(report => report with { Findings = [.. report.Findings.Where(it => !isOutdated(it))] });
 
+    public void Check(IEnumerable<string> tables, Func<TableCheck, TableCheck> change) => Update(report => report with
+    {
+        Checks = report.Checks.SetItems(tables.Select(it => KeyValuePair.Create(it, change(report.CheckOf(it))))),
+    });
+
+    /// <summary>Has tables compared at once, unless they are known to differ.</summary>
+    public void Suspect(IEnumerable<string> tables)
+    {
+        var differing = Summary.Findings.Where(it => it.Name == TableCheck.Differs).Select(it => it.Table ?? "");
+        Check([.. tables.Except(differing)], check => check with { SuspectedAtMs = NowMs });
+    }
+
+    /// <summary>A copy ends the doubts about its tables, apart from those of which no snapshot is consistent.</summary>
+    public void BeginCopy(IReadOnlyList<DescribedTable> tables)
+    {
+        var doubted = tables.ToDictionary(it => it.Table.Names.FullName, it => it.Creation?.Table.Engine is not null);
+        Forget(it => it.Name == TableCaveats.Overlap && (it.Table is null || doubted.ContainsKey(it.Table)));
+        foreach (var same in doubted.GroupBy(it => it.Value, it => it.Key))
+            Check(same, check => check with { SuspectedAtMs = same.Key ? NowMs : 0 });
+    }
+
     /// <summary>Shows a state. A request counts as taken in the same step in which its copy counts as due.</summary>
     public void Show(TargetState state) => Update(report =>
     {
+        if (!ReferenceEquals(_tables, state.Tables))
+            report = WithoutChecksOfOthers(AfterCopies(report, state.Tables), state.Tables);
         _tables = state.Tables;
         var wasCopying = report.Phase is RunPhase.Copying or RunPhase.Indexing;
-        var isFoundEqual = state.RepairId > report.RepairId && !state.NeedsCopy;
         return report with
         {
-            Findings = [.. report.Findings.Where(it => !isFoundEqual || it.Name != PipelineReports.Differs)],
             RepairId = state.RepairId,
             HasCopied = state.HasCopied,
             Choices = RowChoices.Of(state)?.Digest(),
@@ -184,6 +209,39 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         copy with { Rows = copy.Rows + rows, BeganAtMs = copy.BeganAtMs ?? NowMs });
 
     public void Index(string table) => ChangeCopy(table, 0, copy => copy with { IsIndexing = true });
+
+    /// <summary>Ends what comparisons have found in the tables whose copy has just finished.</summary>
+    private RunReport AfterCopies(RunReport report, ImmutableDictionary<string, TableProgress> tables)
+    {
+        var copied = tables.Where(it => it.Value.Phase == TablePhase.Following)
+            .Select(it => it.Key).Where(name => _tables?.GetValueOrDefault(name)?.IsDue == true).ToHashSet();
+        var ended = report.Findings.Where(it => it.Table is null || copied.Contains(it.Table))
+            .Where(it => TableCheck.IsOfComparison(it) || it.Name == TableCheck.RowsMissing);
+        return copied.Count == 0 ? report : report with
+        {
+            Findings = [.. report.Findings.Except(ended)],
+            Checks = report.Checks.SetItems(
+                copied.Select(name => KeyValuePair.Create(name, report.CheckOf(name) with { CopiedAtMs = NowMs }))),
+        };
+    }
+
+    /// <summary>A table with a difference may have got another name, so the new tables are then suspected.</summary>
+    private RunReport WithoutChecksOfOthers(RunReport report, ImmutableDictionary<string, TableProgress> tables)
+    {
+        var gone = report.Checks.Keys
+            .Where(name => tables.GetValueOrDefault(name) is null or { Phase: TablePhase.Deselected }).ToHashSet();
+        if (gone.Count == 0)
+            return report;
+        var ended = report.Findings.Where(it => gone.Contains(it.Table ?? ""))
+            .Where(it => TableCheck.IsOfComparison(it) || TableCheck.IsSuspicion(it)).ToList();
+        var renamed = tables.Keys.Where(name => ended.Count > 0 && _tables?.ContainsKey(name) == false);
+        return report with
+        {
+            Findings = [.. report.Findings.Except(ended)],
+            Checks = report.Checks.RemoveRange(gone)
+                .SetItems(renamed.Select(name => KeyValuePair.Create(name, new TableCheck { SuspectedAtMs = NowMs }))),
+        };
+    }
 
     private string TextOf(Remedy message) => Redact(message.Render(Render));
 

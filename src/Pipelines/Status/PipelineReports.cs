@@ -11,9 +11,6 @@ namespace Millrace.Pipelines.Status;
 /// <summary>The reports of one pipeline's connectors, and the status that follows from them. Pure.</summary>
 internal sealed class PipelineReports(ConnectorReport source, ConnectorReport sink, long nowMs)
 {
-    /// <summary>The finding of a comparison in the background.</summary>
-    public const string Differs = "target_differs";
-
     private const long MaxEvidenceAgeMs = 8000;
 
     public required IReadOnlyDictionary<string, string> SourceProperties { get; init; }
@@ -23,6 +20,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     public RunReport Run { get; } = RunReport.Of(sink);
 
     public CaptureReport Capture { get; } = CaptureReport.Of(source);
+
+    /// <summary>The state of <see cref="Status"/>, without the cost of its tables.</summary>
+    public string State => Judge().State;
 
     public PipelineStatus Status
     {
@@ -54,7 +54,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 EstimatedRows = isCopying ? estimate : null,
                 EstimatedEnd = state == Copying ? EndOf(Run.CopyBeganAtMs, nowMs, rows, estimate) : null,
                 RetainedWalBytes = source.Source is { Slot.Length: > 0 } slot ? slot.RetainedWalBytes : null,
-                VerifiedAt = Run.VerifiedAtMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Run.VerifiedAtMs) : null,
+                VerifiedAt = TimeOf(Run.VerifiedAtMs),
                 Snapshot = !Run.HasCopied ? null
                     : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,
                 Tables = tables,
@@ -81,6 +81,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             ? DateTimeOffset.FromUnixTimeMilliseconds(beganAtMs + (long)totalMs)
             : null;
     }
+
+    private static DateTimeOffset? TimeOf(long ms) => ms > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
 
     private string UrlOf(string property) => SinkProperties.GetValueOrDefault(property, "");
 
@@ -156,7 +158,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         return
         [
             .. source.Findings.Select(WithOwnName).Concat(ofSink).Union(Run.Findings).Where(it => !IsHarmless(it))
-                .Select(it => it.Name == Differs ? it with { IsWrong = true } : it) // As release 0.5.0 has stored it.
+                .Select(it => it.Name == TableCheck.Differs ? it with { IsWrong = true } : it) // As 0.5.0 stores it.
                 .Select(it => it.Accepting(accepted)),
         ];
     }
@@ -177,6 +179,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             Commands = FixOf(table)?.Commands,
             PendingRecords = lags[table.Name].Sum(lag => lag.LagRows),
             LagSeconds = Run.LagSecondsAt(nowMs),
+            EqualAt = TimeOf(Run.CheckOf(table.Name).EqualAtMs),
+            NotCompared = Run.CheckOf(table.Name).NotCompared,
         }).Concat(unfollowed);
 
         Remedy? FixOf(PipelineTable table) => table switch
@@ -187,9 +191,11 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         };
     }
 
-    /// <summary>The sink repeats the run's findings a moment later, so it may still have an earlier count.</summary>
+    /// <summary>The sink repeats the run's findings a moment later, so it may still have an earlier count, or
+    /// a finding that a comparison has just ended.</summary>
     private bool IsRenewed(Finding finding) => !Run.Findings.Contains(finding)
-        && Run.Findings.Any(now => now.Name == finding.Name && now.Cure == finding.Cure);
+        && (TableCheck.IsOfComparison(finding) || TableCheck.IsSuspicion(finding)
+            || Run.Findings.Any(now => now.Name == finding.Name && now.Cure == finding.Cure));
 
     /// <summary>Every other finding is shown, also one that is added to a connector later.</summary>
     private bool IsHarmless(Finding finding) => finding.Name switch

@@ -103,6 +103,12 @@ public sealed record PipelineTable(string Name, string? Topic)
 
     public double LagSeconds { get; init; }
 
+    /// <summary>The beginning of the last comparison that has shown it equal; null if none has.</summary>
+    public DateTimeOffset? EqualAt { get; init; }
+
+    /// <summary>What the steady comparison leaves out, and why; null if nothing.</summary>
+    public string? NotCompared { get; init; }
+
     internal static Remedy Resync(string pipeline, string table) => "run " + Remedy.Resync(pipeline, table);
 }
 

@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 
@@ -13,6 +14,9 @@ internal sealed class PipelineWait(IConnectors connectors, string name)
 {
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(60);
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 10, MaxMs: 200);
+
+    /// <summary>An open session that gives the end of the log; null to connect for each wait.</summary>
+    public ITableScanner? Scanner { get; init; }
 
     /// <summary>Waits until no copy is due, and the target and the topics have what the source has now.</summary>
     /// <returns>Why it has stopped waiting before that; null if it has not.</returns>
@@ -58,6 +62,8 @@ internal sealed class PipelineWait(IConnectors connectors, string name)
 
     private async Task<(LogPosition End, Func<byte[], LogPosition> Parse)> EndAsync(CancellationToken cancellation)
     {
+        if (Scanner is { } open)
+            return (await open.EndAsync(cancellation), open.Access.Parse);
         var source = await connectors.ConfigAsync(new PipelineStates(connectors).Of(name).Capture, cancellation);
         await using var scanner = ((ICapturePlugin)connectors.Plugins.Of(source.Given))
             .NewVerification(source, connectors.BootstrapServers).NewScanner();

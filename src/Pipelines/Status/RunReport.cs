@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
@@ -75,6 +76,15 @@ internal sealed record RunReport
 
     public long VerifiedAtMs { get; init; }
 
+    /// <summary>What comparisons know of the tables, by their full names.</summary>
+    public ImmutableDictionary<string, TableCheck> Checks { get; init; } = [];
+
+    /// <summary>The id of the last whole comparison whose verdicts it has taken.</summary>
+    public Guid? VerdictId { get; init; }
+
+    /// <summary>For a target that takes late writes: true unless the task that has stored this was stopped.</summary>
+    public bool IsRunning { get; init; }
+
     public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
@@ -89,6 +99,8 @@ internal sealed record RunReport
 
     /// <summary>When the target last got a change or a copy.</summary>
     public long WrittenAtMs() => Math.Max(ChangedAtMs, CopyBeganAtMs);
+
+    public TableCheck CheckOf(string table) => Checks.GetValueOrDefault(table) ?? new();
 
     public string Pack()
     {

@@ -4,6 +4,14 @@ using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Targets;
 
+/// <summary>What the steady comparison does with a difference.</summary>
+internal enum CompareMode
+{
+    Report,
+    Repair,
+    Off,
+}
+
 /// <summary>The properties of a pipeline's sink that steer its run.</summary>
 internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 {
@@ -17,6 +25,7 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string KeepProperty = "pipeline.keep.dropped";
     public const string VerifyEveryProperty = "pipeline.verify.every.ms";
     public const string CompareProperty = "pipeline.compare";
+    public const string CompareShareProperty = "pipeline.compare.permille";
 
     /// <summary>The value of <see cref="DropsProperty"/> while the user has not chosen.</summary>
     public const string DefaultDrops = "default";
@@ -61,6 +70,19 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
 
     public TimeSpan? VerifyEvery =>
         Number(VerifyEveryProperty, 0, 1L << 40) is > 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
+
+    /// <summary>Null if the user has not chosen.</summary>
+    public CompareMode? Compare => sink.GetValueOrDefault(CompareProperty) switch
+    {
+        null => null,
+        "report" => CompareMode.Report,
+        "repair" => CompareMode.Repair,
+        "off" => CompareMode.Off,
+        var text => throw new ConfigException(CompareProperty, text, "must be report, repair or off"),
+    };
+
+    /// <summary>The share of the time in which the steady comparison reads.</summary>
+    public double CompareShare => (Number(CompareShareProperty, 1, 1000) ?? 5) / 1000.0;
 
     /// <summary>How the name of the table with a connector's position begins. A selftest shares none.</summary>
     public static string OwnPrefixOf(string connector) =>

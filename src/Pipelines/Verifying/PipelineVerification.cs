@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Repairs;
 using Millrace.Pipelines.Status;
 
@@ -20,12 +22,19 @@ public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
     internal bool IsStalled { get; init; }
 }
 
-/// <summary>Compares a pipeline's target with its source, while both may change. It reads no table's topic.</summary>
+/// <summary>Compares a pipeline's target with its source, while both may change. It reads no table's topic.
+/// Single use.</summary>
 internal sealed class PipelineVerification(IConnectors connectors, string name)
 {
     /// <summary>A cluster reports a restart a moment after it.</summary>
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+
+    private readonly List<VerificationPass> _passes = [];
+
+    /// <summary>Whether the pipeline's status gets the differences. Any comparison ends the findings that it
+    /// disproves.</summary>
+    public bool SetsStatus { get; init; }
 
     /// <summary>The share of the time in which the databases are read, above 0 and up to 1.</summary>
     public double TimeShare { get; init; } = 1;
@@ -38,13 +47,26 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
     /// <param name="repairs">Has the tables that differ copied again. The verdict is then about the result.</param>
     public async Task<PipelineVerdict> RunAsync(bool repairs, CancellationToken cancellation)
     {
+        var verdict = await DecideAsync(repairs, cancellation);
+        var passes = _passes.FindAll(pass => !pass.IsStalled && JournalProperties.HasJournal(pass.Capture.Given));
+        try
+        {
+            if (passes.Count > 0 && (SetsStatus || VerdictNote.HasFindings(passes[0].Start)))
+                await VerdictNote.SendAsync(passes, reportsDifferences: SetsStatus, cancellation);
+            return verdict;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // The verdict stands in any case.
+        {
+            var note = $"note: the pipeline's status may not show this result: {e.Message}";
+            return verdict with { Report = [note, .. verdict.Report] };
+        }
+    }
+
+    private async Task<PipelineVerdict> DecideAsync(bool repairs, CancellationToken cancellation)
+    {
         var first = await CompareAsync(Only, cancellation);
         List<string> wrong = [.. first.Tables.Where(it => it.Value.Wrong > 0).Select(it => it.Key)];
         var hasFailed = Status.State == PipelineStatus.Failed;
-
-        // A difference may be gone since it was reported. A request for no table only ends that report.
-        if (repairs && wrong.Count == 0 && !hasFailed && !first.IsStalled && IsReportedToDiffer())
-            await PipelineRepairs.RequestAsync(connectors, name, tables: []);
         if (!repairs || Status.State == PipelineStatus.Paused || (wrong.Count == 0 && !hasFailed))
             return VerdictOf(first, first.Lines, first.Tables.Values);
 
@@ -83,18 +105,16 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         };
     }
 
-    private bool IsReportedToDiffer() =>
-        new PipelineStates(connectors).ReportsOf(name).Run.Findings.Any(it => it.Name == PipelineReports.Differs);
-
     private bool HasTakenRequest(long earlier) => new PipelineStates(connectors).ReportsOf(name).Run.RepairId > earlier;
 
     /// <param name="only">Full names; null for all tables.</param>
     private async Task<VerificationPass> CompareAsync(HashSet<string>? only, CancellationToken cancellation)
     {
-        var capture = await connectors.ConfigAsync(Status.Capture, cancellation);
+        var capture = await connectors.ConfigForAsync(Status.Capture, name, cancellation);
         var config = await connectors.ConfigAsync(name, cancellation);
         var pass = new VerificationPass(connectors, capture, config, TimeShare);
         await (only is null ? pass.CatchUpWithMigrationsAsync(cancellation) : pass.CatchUpAsync(cancellation));
+        pass.Begin();
         var checksums = pass.Sink as IChecksumTarget;
         List<ViewTable> tables;
         IReadOnlyList<DescribedTable> described;
@@ -113,6 +133,10 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
                 + $"{NameList.Of(table.Uncaptured)}. 'millrace pipeline status {name}' has the fix");
         foreach (var table in Status.Tables.Where(table => table.State == PipelineTable.SetAside))
             pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
+        pass.Unlogged.UnionWith(
+            described.Where(it => it.Creation?.Table.IsUnlogged == true).Select(it => it.Table.Names.FullName));
+        pass.EndedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        _passes.Add(pass);
         return pass;
     }
 }

@@ -16,9 +16,6 @@ namespace Millrace.Pipelines.Verifying;
 internal sealed class TargetRows(VerificationPass pass)
 {
     private readonly TableRecords _records = new(pass.Sink, pass.Config);
-    private Task<IReadOnlyList<JournalEntry>>? _reading;
-    private ChangedRows? _changed;
-    private long _offset;
 
     public async Task CompareAsync(List<JournalTable> tables, CancellationToken cancellation)
     {
@@ -33,40 +30,22 @@ internal sealed class TargetRows(VerificationPass pass)
         if (pass.Sink is IChecksumTarget)
             await pass.CatchUpAsync(cancellation);
         pass.ReadPosition();
-        using var journal = pass.Connectors.JournalOf(pass.Capture);
-        using var changes = pass is { IsStalled: false, Position: { } start }
-            ? journal.ReadAfter(start, JournalContent.Rows) : null;
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        _offset = pass.Position?.Offset ?? 0;
-        _changed = new ChangedRows(reader, rows);
-        rows.Pause = async () =>
+        await using (var changes = new JournalChanges(pass, _records, reader, rows))
         {
-            await pass.RestAsync(cancellation);
-            await ReadChangesAsync(changes, rows, until: 0, ended.Token);
-        };
-        try
-        {
+            rows.Pause = async () =>
+            {
+                await pass.RestAsync(cancellation);
+                await changes.ReadAsync(until: 0, cancellation);
+            };
             foreach (var table in tables)
                 await ScanAsync(table, source, reader, rows, cancellation);
-            await _changed.ExplainAsync(CatchUpAsync, cancellation);
-        }
-        finally
-        {
-            await ended.CancelAsync();
-            await (_reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await changes.ExplainAsync(cancellation);
         }
         await rows.SettleAsync(isOfSource: true, cancellation);
 
         // A transform may route rows by their values.
         foreach (var other in rows.Topics.Values.Except(pass.Tables.Values).Where(it => it.Rows > 0).ToList())
             pass.Tables.TryAdd(other.Name, other);
-
-        async Task<long?> CatchUpAsync()
-        {
-            await pass.CatchUpAsync(cancellation);
-            await ReadChangesAsync(changes, rows, pass.Position?.Offset ?? 0, ended.Token);
-            return pass.IsStalled ? null : pass.Position?.Offset;
-        }
     }
 
     private async Task ScanAsync(JournalTable table, ScannedSource source, ISinkReader reader, RowComparison rows,
@@ -87,33 +66,7 @@ internal sealed class TargetRows(VerificationPass pass)
         var earlier = pass.ResultOf(table.FullName);
         result.Lines.InsertRange(0, earlier.Lines);
         result.Problems += earlier.Wrong;
+        result.Mismatches += earlier.Different - earlier.Surplus + earlier.Mismatches;
         pass.Tables[table.FullName] = result;
-    }
-
-    /// <summary>Takes the entries that have arrived, and waits for those before an offset.</summary>
-    private async Task ReadChangesAsync(
-        IJournalReader? changes, RowComparison rows, long until, CancellationToken cancellation)
-    {
-        while (changes is not null && ((_reading ??= changes.ReadAsync(cancellation)).IsCompleted || _offset < until))
-        {
-            foreach (var entry in await _reading)
-            {
-                if (entry is CommitEntry commit)
-                    _offset = commit.Position.Offset;
-                else if (entry is ChangeEntry { Table: { } table } change)
-                    Take(table, change, rows);
-            }
-            _reading = null;
-        }
-    }
-
-    private void Take(JournalTable table, ChangeEntry change, RowComparison rows)
-    {
-        if (_records.Convert(table, change.Record).Record is not { } record)
-            return;
-        if (record.Kind == ChangeKind.Truncate || change.Migration is not null)
-            rows.Changed(record.Topic, id: null);
-        else if (rows.KeyOf(record) is { } key)
-            _changed?.Add(record, key, after: _offset);
     }
 }

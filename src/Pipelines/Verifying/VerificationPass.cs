@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
@@ -19,6 +20,11 @@ internal interface IChecksumTarget
     /// <summary>Compares definitions and rows. Returns the tables whose rows must be read back instead.</summary>
     Task<List<JournalTable>> CompareAsync(
         VerificationPass pass, IReadOnlyList<DescribedTable> tables, CancellationToken cancellation);
+
+    bool HasChecksums(ConnectorConfig config);
+
+    /// <summary>Only for a target that <see cref="HasChecksums"/>.</summary>
+    ISliceReader NewSliceReader(VerificationPass pass);
 }
 
 /// <summary>One comparison of a pipeline: what its readers need, and their results. Owned by one task.</summary>
@@ -30,6 +36,7 @@ internal sealed class VerificationPass(
     private static readonly TimeSpan MaxRest = TimeSpan.FromSeconds(20);
 
     private readonly Stopwatch _working = Stopwatch.StartNew();
+    private readonly Stopwatch _work = Stopwatch.StartNew();
 
     public IConnectors Connectors => connectors;
 
@@ -60,22 +67,48 @@ internal sealed class VerificationPass(
     /// <summary>The last request to repair that the target had taken by then.</summary>
     public long RepairId { get; private set; }
 
+    /// <summary>Its time so far, without the waits for the pipeline.</summary>
+    public TimeSpan Work => _work.Elapsed;
+
+    /// <inheritdoc cref="PipelineWait.Scanner"/>
+    public ITableScanner? Scanner { get; set; }
+
+    /// <summary>The run's report at <see cref="Begin"/>.</summary>
+    public RunReport Start { get; private set; } = new();
+
+    public long BeganAtMs { get; private set; }
+
+    public long EndedAtMs { get; set; }
+
+    /// <summary>The full names of the tables that are outdated until a cutover, and so are not read.</summary>
+    public HashSet<string> Unlogged { get; } = [];
+
+    /// <summary>Called before the first row is read.</summary>
+    public void Begin() => (Start, BeganAtMs) =
+        (new PipelineStates(connectors).ReportsOf(config.Name).Run, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
+    public ITableScanner NewScanner() => Source.NewVerification(capture, connectors.BootstrapServers).NewScanner();
+
     public TableResult ResultOf(string table) =>
         Tables.TryGetValue(table, out var result) ? result : Tables[table] = new TableResult(table);
 
     /// <summary>Waits until the target has what the source has now, unless the pipeline stands still.</summary>
     public async Task CatchUpAsync(CancellationToken cancellation)
     {
-        if (!IsStalled && await new PipelineWait(connectors, config.Name).CatchUpAsync(cancellation) is { } reason)
+        _work.Stop();
+        var wait = new PipelineWait(connectors, config.Name) { Scanner = Scanner };
+        if (!IsStalled && await wait.CatchUpAsync(cancellation) is { } reason)
         {
             Notes.Add($"the target lags, so a difference may be a change on its way: {reason.ReplaceLineEndings(" ")}");
             IsStalled = true;
         }
+        _work.Start();
         ReadPosition();
     }
 
     /// <summary>Also waits for the migrations that no row follows, which the source's log does not have yet.</summary>
-    public async Task CatchUpWithMigrationsAsync(CancellationToken cancellation)
+    /// <returns>False if the capture may not have found them all.</returns>
+    public async Task<bool> CatchUpWithMigrationsAsync(CancellationToken cancellation)
     {
         var wait = new CaptureWait(connectors, capture);
         var isFollowing = new PipelineStates(connectors).Of(config.Name).State == PipelineStatus.Following;
@@ -84,8 +117,10 @@ internal sealed class VerificationPass(
         await CatchUpAsync(cancellation);
 
         // A capture that lags finds them only at the end of its log.
-        if (!hasFoundAll && !IsStalled && await wait.AwaitDefinitionsAsync(cancellation))
-            await CatchUpAsync(cancellation);
+        if (hasFoundAll || IsStalled || !await wait.AwaitDefinitionsAsync(cancellation))
+            return hasFoundAll;
+        await CatchUpAsync(cancellation);
+        return true;
     }
 
     public void ReadPosition()

@@ -37,6 +37,10 @@ internal sealed class Judge(Scene scene)
 
     public LostPast? LostPast { get; set; }
 
+    /// <summary>Whether the step changes rows behind the pipeline's back. If not, a difference is a false alarm.
+    /// </summary>
+    public bool ExpectsDifferences { get; init; }
+
     /// <summary>Waits until the pipeline has caught up under writes, and until the target equals the source.</summary>
     public async Task SettleAsync(params IReadOnlyCollection<Table> damaged)
     {
@@ -60,7 +64,8 @@ internal sealed class Judge(Scene scene)
         return UntilAsync(Promise.Current, () => LacksAsync(tick));
     }
 
-    /// <summary>Waits until the background comparison has found the damage, and its fix has helped.</summary>
+    /// <summary>Waits until a comparison in the background has found the damage, and the named fixes have helped.
+    /// </summary>
     public Task UntilDamageIsFoundAsync() => scene.Application.Writer.SuspendedAsync(
         () => UntilAsync(Promise.Eventual, () => _comparison.OfTargetAsync([])));
 
@@ -151,6 +156,8 @@ internal sealed class Judge(Scene scene)
     {
         var status = await scene.User.ReadStatusAsync();
         scene.Reader.Excuse(scene.Copied.Append(Table.Ledger).Where(table => status.SetAside.Any(table.HasHad)));
+
+        Assert.False(status.HasDifference && !ExpectsDifferences, "A comparison calls a right pipeline unhealthy.");
 
         // Without consent to drops, Iceberg keeps a renamed table. Only one that the status names may stay.
         if (!scene.Definition.AllowsDrops)

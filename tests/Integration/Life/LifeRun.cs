@@ -14,6 +14,10 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
 {
     private const int ShownLogLines = 15;
 
+    /// <summary>The steady comparison runs often, so that it meets accidents, and more so while it has damage to find.
+    /// </summary>
+    private const int UsualPermille = 50, SearchingPermille = 500;
+
     private readonly List<string> _begun = [];
 
     public static async Task<Outcome> RunAsync(int seed, LifeOptions options, SharedServers? servers = null)
@@ -50,7 +54,10 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
     {
         _begun.Add($"{step.Kind}");
         scene.Note($"## step {step.Number}: {step.Kind}{(step.IsQuiet ? ", with a quiet source" : "")}");
-        var judge = new Judge(scene);
+        var permille = step.Kind == StepKind.DamageTarget ? SearchingPermille : UsualPermille;
+        if (step.Number > 0 && scene.ComparesSteadily && await scene.User.SetComparisonShareAsync(permille))
+            await new Judge(scene).CatchUpAsync();
+        var judge = new Judge(scene) { ExpectsDifferences = MayDiffer(step) };
         if (step.Strike is { } strike)
             judge.Strike = () => StrikeAsync(strike, judge, new Random(step.Seed / 2));
         scene.User.ForgetFixes();
@@ -73,6 +80,13 @@ internal sealed class LifeRun(Scene scene, History history, LifeOptions options)
         scene.Source.Proxy.CloseFrozen();
         scene.Target.Proxy.CloseFrozen();
     }
+
+    /// <summary>A crash can also take rows from a table of MyISAM that the binlog has.</summary>
+    private bool MayDiffer(Step step) => step.Kind is StepKind.DamageTarget or StepKind.RefuseRow
+            or StepKind.PastTarget or StepKind.EmptyTarget or StepKind.PastSource or StepKind.EmptySource
+            or StepKind.LoseServer
+        || (scene.Copied.Any(table => table.Oddity == Oddity.MyIsam)
+            && (step.Kind is StepKind.KillSource or StepKind.SourceFailover || step.Strike == StepKind.KillSource));
 
     private async Task StrikeAsync(StepKind kind, Judge judge, Random random)
     {

@@ -21,6 +21,7 @@ internal sealed class Scene : IAsyncDisposable
             ? TargetStores.Of(store, servers)
             : Database.Of(history.Product, Side.Target);
         HasStore = options.Target is not null;
+        ComparesSteadily = options is { IsReleased: false, HasRestores: false, Target: not "iceberg" };
         Application = new Application(Source, history.Seed, history.HasOddTables && !options.IsReleased, HasStore);
         Definition.SetsIdentities = Source is PostgresDatabase && Application.Oddities.Count > 0;
         User = new User(Millrace, options.IsReleased, Note) { Fixing = fix => Definition.Follow(fix, Copied) };
@@ -39,6 +40,9 @@ internal sealed class Scene : IAsyncDisposable
 
     /// <summary>Whether the target is one of <see cref="TargetStores"/>.</summary>
     public bool HasStore { get; }
+
+    /// <summary>Whether the steady comparison runs often enough to find damage within a step.</summary>
+    public bool ComparesSteadily { get; }
 
     public Deployment Millrace { get; } = new();
 

@@ -33,6 +33,10 @@ internal sealed partial class Status(JsonNode json)
     public bool NeedsUser =>
         State == "failed" || TablesIn("set_aside").Any() || (State == "following" && _json["problem"] is not null);
 
+    /// <summary>Whether a comparison reports that the target differs from the source.</summary>
+    public bool HasDifference => (_json["findings"]?.AsArray() ?? [])
+        .Any(finding => $"{finding?["name"]}" is "target_differs" or "target_has_extra_rows");
+
     public bool IsCopying => State is "copying" or "indexing" || TablesIn("copying", "indexing").Any();
 
     public bool IsHealthy => State == "following" && !NeedsUser && !IsCopying && !TablesIn("waiting").Any();

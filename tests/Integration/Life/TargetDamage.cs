@@ -12,7 +12,9 @@ internal sealed class TargetDamage(Scene scene, Judge judge, Random random)
         var table = random.Pick(scene.Copied);
         var drops = !Application.IsParent(table) && random.OneIn(3);
         await HarmAsync(table, drops ? DropAsync : ChangeRowsAsync);
-        await RepairAsync();
+
+        // The user runs only what the status names, so the step fails if the status stays healthy.
+        await (scene.ComparesSteadily ? judge.UntilDamageIsFoundAsync() : RepairAsync());
     }
 
     public async Task RefuseRowAsync()

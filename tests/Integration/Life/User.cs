@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Integration.Commands;
@@ -66,6 +67,19 @@ internal sealed partial class User(Deployment millrace, bool isReleased, Action<
         if (Status.State != before)
             note($"# {Status.State}");
         return Status;
+    }
+
+    /// <summary>Sets the share of the steady comparison. Returns whether that has restarted the sink.</summary>
+    public async Task<bool> SetComparisonShareAsync(int permille)
+    {
+        const string Property = "pipeline.compare.permille";
+        var config = new Uri($"http://{millrace.Http}/connectors/{Pipeline}/config");
+        if ($"{JsonNode.Parse(await _http.GetStringAsync(config))![Property]}" == $"{permille}")
+            return false;
+        note($"set {Property}={permille}");
+        using var response = await _http.PatchAsJsonAsync(config, new JsonObject { [Property] = $"{permille}" });
+        Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+        return true;
     }
 
     /// <summary>Reacts to the last status, and to the end of the running command.</summary>

@@ -67,8 +67,8 @@ public sealed partial class FoldingTests(PipelineServers servers, BinlogServers 
         await pipeline.UntilStatusAsync("5 of the updates and deletes of public.t");
 
         Assert.Equal(["20"], await pipeline.Target.LinesAsync("SELECT count(*) FROM t WHERE n = 1"));
-        var status = await pipeline.CommandAsync(0, "status");
-        Assert.Single(Regex.Matches(status, Missing));
+        var status = await pipeline.CommandAsync(1, "status");
+        Assert.Single(Regex.Matches(status, $@"wrong \(rows_missing:public\.t\).*{Missing}"));
         var server = await servers.MillraceAsync();
         await server.RunAsync(0, Command().Match(status).Groups[1].Value.Split(' '));
         await pipeline.UntilEqualAsync(withDdl: false);

@@ -12,11 +12,12 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
 {
     private ISourceDatabase? _database;
     private ISourceDatabase? _log;
+    private bool _isGuest;
 
     public ISourceDatabase Database => _database!;
 
     /// <summary>A second connection, which gives the log's end while the first one reads rows.</summary>
-    public ISourceDatabase Log => _log!;
+    public ISourceDatabase Log => _log ?? Database;
 
     public Dictionary<string, SourceTable> Captured { get; private set; } = [];
 
@@ -36,11 +37,23 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
         foreach (var table in added)
             context.Tables.Add(table);
         _database = await kind.ConnectAsync(context, cancellation);
-        _log = await kind.ConnectAsync(context, cancellation);
+        if (_isGuest)
+            (Database as IGuestDatabase)?.LimitReads();
+        else
+            _log = await kind.ConnectAsync(context, cancellation);
         Captured = (await Database.TablesAsync(cancellation)).Where(context.Tables.Includes)
             .ToDictionary(table => table.FullName);
         Source = kind.NewSourceBlock(config, await Log.EndAsync(cancellation));
     }
+
+    public Task OpenAsGuestAsync(IEnumerable<string> added, CancellationToken cancellation)
+    {
+        _isGuest = true;
+        return OpenAsync(added, cancellation);
+    }
+
+    public Task<TimeSpan?> UptimeAsync(CancellationToken cancellation) =>
+        (Database as IGuestDatabase)?.UptimeAsync(cancellation) ?? Task.FromResult<TimeSpan?>(null);
 
     public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
         Database.QueryAsync(settings, sql, cancellation);
@@ -74,6 +87,23 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
         }
     }
 
+    public async Task<IReadOnlyList<string>?> ScanAsync(string table, IReadOnlyList<string>? after, int rows,
+        Action<TableSchema, RowChange> take, CancellationToken cancellation)
+    {
+        var (found, change) = (Captured[table], new RowChange { Operation = Operation.Read });
+        if (found.Key.Count == 0)
+            throw new UnreadableTableException("NO_PRIMARY_KEY", $"{table} has no key", "give it a primary key");
+        IReadOnlyList<string>? last = null;
+        await using var reader =
+            await ReadAsync(new TableQuery(found) { OrderBy = found.Key, After = after, Limit = rows }, cancellation);
+        for (var count = 1; await reader.ReadAsync(change.After, cancellation); count++)
+        {
+            last = count == rows ? reader.KeyOf(change.After) : null;
+            take(reader.Schema, change);
+        }
+        return last;
+    }
+
     public async Task<ITableReader> ReadAsync(TableQuery query, CancellationToken cancellation) =>
         await Database.ReadAsync(query, await Log.EndAsync(cancellation), cancellation);
 
@@ -83,5 +113,6 @@ internal sealed class SourceScanner(StandardKind kind, TopicAccess access) : ITa
             await _database.DisposeAsync();
         if (_log is not null)
             await _log.DisposeAsync();
+        (_database, _log) = (null, null);
     }
 }

@@ -11,6 +11,12 @@ internal interface ITableScanner : IAsyncDisposable
 
     Task OpenAsync(CancellationToken cancellation) => OpenAsync([], cancellation);
 
+    /// <summary>
+    /// Opens it for work that no user has requested: with as few sessions as it can, and with queries that give up
+    /// rather than wait for a lock or run for long. Only one of its calls may run at a time.
+    /// </summary>
+    Task OpenAsGuestAsync(IEnumerable<string> added, CancellationToken cancellation);
+
     /// <summary>Runs SQL in a transaction of its own, for checksums.</summary>
     /// <param name="settings">A statement that sets the session up for this query alone.</param>
     Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation);
@@ -36,6 +42,12 @@ internal interface ITableScanner : IAsyncDisposable
     /// <summary>Whether the server is too old to show a capture that DDL before its table's next change.</summary>
     bool HidesMigrations => false;
 
+    /// <inheritdoc cref="IGuestDatabase.UptimeAsync"/>
+    Task<TimeSpan?> UptimeAsync(CancellationToken cancellation) => Task.FromResult<TimeSpan?>(null);
+
+    /// <summary>Whether the database sends only some rows of a table. Scans then read only those.</summary>
+    bool FiltersRowsOf(string table) => false;
+
     /// <summary>Returns a table's schema; null if there is no such table.</summary>
     Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation);
 
@@ -45,4 +57,11 @@ internal interface ITableScanner : IAsyncDisposable
     /// <param name="cancellation">Cancels the scan.</param>
     Task ScanAsync(
         string table, Action<TableSchema, RowChange> take, Func<Task> pause, CancellationToken cancellation);
+
+    /// <summary>Reads the next rows of a table that has a key, in the key's order and in a transaction of their own.
+    /// </summary>
+    /// <param name="after">What the call before has returned; null for the first rows.</param>
+    /// <returns>The last key; null if the table has no further rows.</returns>
+    Task<IReadOnlyList<string>?> ScanAsync(string table, IReadOnlyList<string>? after, int rows,
+        Action<TableSchema, RowChange> take, CancellationToken cancellation);
 }

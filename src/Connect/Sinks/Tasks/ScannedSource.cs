@@ -34,6 +34,7 @@ internal sealed class ScannedSource : IAsyncDisposable
     private readonly ConnectorConfig _exactConfig;
     private readonly ITableScanner _published;
     private readonly ITableScanner _exact;
+    private readonly Dictionary<string, TableSchema?> _exactSchemas = [];
     private bool _isStalled;
 
     /// <param name="config">The sink's properties.</param>
@@ -70,6 +71,31 @@ internal sealed class ScannedSource : IAsyncDisposable
 
     /// <summary>Chooses the rows of the next scans that the target must have; null for all.</summary>
     public Func<SinkRecord, bool>? Selects { get; set; }
+
+    /// <summary>Takes the place of the next scans of whole tables, and passes some rows on; null for all rows.
+    /// </summary>
+    public Func<ITableScanner, Action<TableSchema, RowChange>, Task>? Reads { get; set; }
+
+    /// <summary>Opens it for some tables, with one scanner's sessions at a time. Returns the scanner that stays open.
+    /// </summary>
+    public async Task<ITableScanner> OpenAsGuestAsync(IReadOnlyList<string> tables, CancellationToken cancellation)
+    {
+        await _exact.OpenAsGuestAsync(tables, cancellation);
+        foreach (var table in tables)
+        {
+            try
+            {
+                _exactSchemas[table] = await _exact.DescribeAsync(table, cancellation);
+            }
+            catch (Exception e) when (_exact.IsOfOneTable(e))
+            {
+                _exactSchemas[table] = null; // Its scan reports that.
+            }
+        }
+        await _exact.DisposeAsync();
+        await _published.OpenAsGuestAsync(tables, cancellation);
+        return _published;
+    }
 
     /// <inheritdoc cref="ITableScanner.OpenAsync(IEnumerable{string}, CancellationToken)"/>
     public async Task OpenAsync(IReadOnlyList<string> added, CancellationToken cancellation)
@@ -122,10 +148,11 @@ internal sealed class ScannedSource : IAsyncDisposable
                 scan = new ScannedTable(reader, rows, isSubscribed, Published(schema)) { Selects = Selects };
                 if (!scan.Probe(schema) && !Transforms("ContentBasedRouter", "EventRouter").Any())
                     continue;
-                var exact = await _exact.DescribeAsync(table, cancellation) ?? throw Changed(table);
+                var exact = (_exactSchemas.TryGetValue(table, out var known) ? known
+                    : await _exact.DescribeAsync(table, cancellation)) ?? throw Changed(table);
                 scan.Expect(exact.WithoutDefaults(), schema.HasOwnEnvelope ? null : Exact());
-                await _published.ScanAsync(
-                    table, scan.Add, () => rows.CompareIfFullAsync(cancellation), cancellation);
+                await (Reads?.Invoke(_published, scan.Add) ?? _published.ScanAsync(
+                    table, scan.Add, () => rows.CompareIfFullAsync(cancellation), cancellation));
                 await rows.CompareAsync(cancellation);
                 Fields = scan.Fields;
                 Scanned.UnionWith(scan.Topics);

@@ -47,7 +47,8 @@ internal static class PipelineText
             Rows = it.CopiedRows ?? it.WrittenRows,
             OfAbout = it.EstimatedRows,
             EstimatedEnd = $"{it.EstimatedEnd:u}",
-            Reason = it.Reason?.Split('\n')[0],
+            ShownEqual = $"{it.EqualAt:u}",
+            Reason = it.Reason?.Split('\n')[0] ?? (it.NotCompared is { } rows ? $"not compared: {rows}" : null),
         }));
         if (status.Tables.Count > MaxTables)
             text.WriteLine($"and {status.Tables.Count - MaxTables} more tables, which -o json lists");
