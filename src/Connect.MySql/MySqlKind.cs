@@ -6,8 +6,10 @@ using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Checks;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Events;
+using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.MySql;
 
@@ -31,6 +33,12 @@ internal sealed class MySqlKind(string product, string connectorClass) : Standar
 
     public override SourceBlock NewSourceBlock(ConnectorConfig config, LogPosition at) =>
         new BinlogSource(config, _name) { Origin = new(((BinlogPosition)at).File, ((BinlogPosition)at).Offset) };
+
+    public override IEnumerable<TableDefinition> DefinitionsIn(string state) =>
+        SchemaHistory.Parse(JsonNode.Parse(state, null, CaptureOffset.Deep)?["source"])?.Tables
+            .Select(TableCreations.NamesOf) ?? [];
+
+    public override IEnumerable<string> AliasesOf(TableDefinition table) => TableCreations.AliasesOf(table);
 
     public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation)
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Base;
 using Millrace.Connect.Cdc;
@@ -12,6 +13,7 @@ using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Copying;
 using Millrace.Connect.Postgres.Events;
+using Millrace.Connect.Postgres.Migrations;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -19,6 +21,7 @@ using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources.Io;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Postgres;
 
@@ -69,6 +72,11 @@ internal sealed class PostgresKind : SourceKind
 
     public override ICopySource NewCopySource(ConnectorConfig config, Action<Notice> log) =>
         new PostgresCopySource(this, config, log);
+
+    public override IEnumerable<TableDefinition> DefinitionsIn(string state) =>
+        TrackedTables.Parse(Encoding.UTF8.GetBytes(state))?.Tables.Values.Select(table => table.State) ?? [];
+
+    public override IEnumerable<string> AliasesOf(TableDefinition table) => TableStep.AliasesOf(table);
 
     public override CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers) =>
         new PostgresVerification(config, bootstrapServers);

@@ -8,6 +8,6 @@ namespace Millrace.Pipelines;
 internal static class Journals
 {
     /// <summary>Opens a capture's journal for a reader of its rows or events.</summary>
-    public static CaptureJournal JournalOf(this IConnectors connectors, ConnectorConfig capture) =>
+    public static IJournal JournalOf(this IConnectors connectors, ConnectorConfig capture) =>
         ((ICapturePlugin)connectors.Plugins.Of(capture.Given)).JournalOf(capture, connectors.BootstrapServers);
 }

@@ -37,11 +37,12 @@ internal static partial class TableCreations
         var config = server.Context.Config;
         new MaskCheck(config, new HiddenColumns(config, AliasesOf))
             .RequireAfterGap([.. before.Select(NamesOf)], after.Select(NamesOf));
-
-        static TableDefinition NamesOf(DeclaredTable table) => new(table.Name.Database, table.Name.Table,
-            [.. table.Columns.Select((column, at) => new ColumnDefinition(at + 1, column.Name, column.Type))],
-            [.. table.Key().Select(at => table.Columns[at].Name)]);
     }
+
+    /// <summary>As much of a definition as the checks of masks need.</summary>
+    public static TableDefinition NamesOf(DeclaredTable table) => new(table.Name.Database, table.Name.Table,
+        [.. table.Columns.Select((column, at) => new ColumnDefinition(at + 1, column.Name, column.Type))],
+        [.. table.Key().Select(at => table.Columns[at].Name)]);
 
     /// <summary>The rules of a table also hold for the copies that a schema-change tool makes of it.</summary>
     public static IEnumerable<string> AliasesOf(TableDefinition table) =>

@@ -44,13 +44,16 @@ internal static class JournalProperties
         "Set by a pipeline: the latest requests to copy tables again");
 
     public static readonly StringSetting Readers = new(All, "journal.readers", "",
-        "Set by a pipeline: the tables and masks of the readers that take less than the capture has");
+        "Set by a pipeline: the tables and masks of each reader, once those have differed");
 
     public static readonly StringSetting StartPosition = new(All, "journal.start.position", "",
         "Set by a pipeline: the position of a target, at which an empty journal begins");
 
     public static readonly StringSetting StartState = new(All, "journal.start.state", "",
         "Set by a pipeline: the capture's state at that position, compressed with Brotli, in Base64");
+
+    private static readonly string[] DerivedLists =
+        ["table.include.list", "collection.include.list", "column.mask.with.3.chars", "column.exclude.list"];
 
     /// <summary>The properties that give a capture a journal of its own.</summary>
     public static Dictionary<string, string> OfNew(string prefix) => new()
@@ -62,6 +65,13 @@ internal static class JournalProperties
     /// <param name="properties">Those of any connector.</param>
     public static bool HasJournal(IReadOnlyDictionary<string, string> properties) =>
         !string.IsNullOrEmpty(properties.GetValueOrDefault(Topic.Name));
+
+    /// <summary>Returns a list that is derived from the readers' own, and that changes alone; null for none.</summary>
+    public static string? ChangedListOf(
+        IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after) =>
+        before.GetValueOrDefault(Readers.Name) is not { Length: > 0 } readers
+        || after.GetValueOrDefault(Readers.Name) != readers ? null
+        : Array.Find(DerivedLists, list => before.GetValueOrDefault(list, "") != after.GetValueOrDefault(list, ""));
 
     /// <summary>Checks a capture's values. With a journal it always streams, and its targets copy the tables.</summary>
     public static void Check(Dictionary<string, string> values, ConfigReport report)

@@ -155,6 +155,9 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
         if (Admit(connector, given) is { } refusal)
             return refusal;
         var (before, after) = (_all.GetValueOrDefault(connector), Successor(connector, given, target));
+        if (before is not null && JournalProperties.ChangedListOf(before.Properties, given) is { } list)
+            return new(RefusalKind.Conflict, $"{list}: each reader of connector {connector} has its own lists. Change "
+                + "them with 'millrace pipeline alter' or ALTER SOURCE");
         await _store.WriteAsync(connector, new StoredConnector(given, after.Target));
         if (before is not null)
             await before.StopAsync();

@@ -73,6 +73,8 @@ internal static class CapturePlanner
         var changes = facts.Edits.GetValueOrDefault(connector)?.ToDictionary() ?? [];
         foreach (var (key, value) in DifferenceOf(connector, before, after))
             changes[key] = value.Length == 0 ? null : value;
+        if (connector == after.Name && after is { Readers.IsEmpty: true, HasOwnLists: true })
+            changes[JournalProperties.Readers.Name] = null;
         if (connector == after.Name && after.Repairs.Except(before.Repairs).ToList() is [_, ..] requests)
             changes[JournalProperties.Repairs.Name] = RepairRequest.Encode(requests);
         return new ConnectorEdit(connector, changes)

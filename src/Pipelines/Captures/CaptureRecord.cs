@@ -40,6 +40,9 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     /// <summary>The expressions that a user has written into the capture's lists of columns, by property.</summary>
     public ImmutableDictionary<string, string[]> ColumnExpressions { get; init; } = [];
 
+    /// <summary>Whether the stored capture has its readers' lists, which they then keep.</summary>
+    public bool HasOwnLists { get; init; }
+
     public ImmutableList<RepairRequest> Repairs { get; init; } = [];
 
     /// <summary>
@@ -53,11 +56,12 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
         var empty = new CaptureRecord(name, source)
         {
             Version = rows.Record?.Version ?? 0,
+            HasOwnLists = ReaderLists.ReadersIn(rows.Capture).Any(),
             Repairs = [.. RepairRequest.AllOf(rows.Capture)],
             ColumnExpressions = DerivedProperties.ColumnLists.ToImmutableDictionary(it => it, ExpressionsOf),
         };
         var ofSql = rows.Capture.ContainsKey(CaptureProperties.UsedBySql.Name)
-            ? ReaderLists.ReadersIn(rows.Capture).Where(IsOfSql).Append(ReaderLists.Sql).Distinct() : [];
+            ? ReaderLists.ReadersIn(rows.Capture).Where(IsOfSql).DefaultIfEmpty(ReaderLists.Sql) : [];
         var stored = rows.Record is { } kept ? Unpack(kept.Readers) : [];
         var names = rows.Sinks.Keys.Concat(ofSql).ToList();
         if (names.TrueForAll(stored.ContainsKey) && Adopted(reader => stored[reader]) is { Overrides.IsEmpty: true } it)
@@ -112,6 +116,7 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     {
         var readers = reader is null ? Readers.Remove(name) : Readers.SetItem(name, reader);
         var hasMoved = reader is not null && Readers.GetValueOrDefault(name) is { } before
+            && before.Definition.Source.Address.Length > 0
             && !IsSame(before.Definition.Source, reader.Definition.Source);
         foreach (var (other, record) in hasMoved ? readers : readers.Clear())
         {
@@ -129,6 +134,12 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
         static bool IsSame(KnownDatabase one, KnownDatabase other) =>
             one.HasUrlOf(other) && one.Identity == other.Identity;
     }
+
+    /// <summary>Puts sources in SQL in the place of the reader that has stood for them all.</summary>
+    public CaptureRecord Separating(IEnumerable<string> sources) =>
+        Readers.GetValueOrDefault(ReaderLists.Sql) is not { } common ? this
+        : sources.Except(Readers.Keys).Aggregate(this, (record, source) => record.With(source, common))
+            .With(ReaderLists.Sql, reader: null);
 
     /// <summary>Gives properties of a connector these values, whatever a user has patched.</summary>
     public CaptureRecord Setting(string connector, IReadOnlyDictionary<string, string> properties)

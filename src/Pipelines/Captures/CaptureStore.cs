@@ -22,19 +22,27 @@ internal sealed class CaptureStore(IConnectors connectors, string capture, Sourc
         PipelineException.ThrowIf(await connectors.ChangeAsync(Plan(before, after, facts)));
 
     /// <summary>Makes a change that any other may precede, such as adding or removing a reader.</summary>
-    public async Task ChangeAsync(Func<CaptureRecord, CaptureRecord> change, CaptureFacts facts)
+    public Task ChangeAsync(Func<CaptureRecord, CaptureRecord> change, CaptureFacts facts) => RetryAsync(async () =>
+    {
+        var before = RecordOf(connectors.Plugins, capture, source, connectors.RowsOf(capture));
+        var after = change(before);
+        await ChangeAsync(before, after, facts);
+        return after;
+    });
+
+    /// <summary>Repeats a change, from its reading of the record on, while other changes come first.</summary>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> change)
     {
         for (var attempt = 1; ; attempt++)
         {
-            var before = RecordOf(connectors.Plugins, capture, source, connectors.RowsOf(capture));
-            var refusal = await connectors.ChangeAsync(Plan(before, change(before), facts));
-            if (refusal is not { IsOutdated: true } || attempt == MaxAttempts)
+            try
             {
-                PipelineException.ThrowIf(refusal);
-                return;
+                return await change();
             }
-
-            await Task.Delay(RetryDelay);
+            catch (PipelineException refused) when (refused.Refusal.IsOutdated && attempt < MaxAttempts)
+            {
+                await Task.Delay(RetryDelay);
+            }
         }
     }
 

@@ -30,13 +30,14 @@ internal static class DerivedProperties
         if (all.Count == 0)
             return [];
         var shared = ListsOf(record, all);
-        var narrower = new SortedDictionary<string, Dictionary<string, string>>(StringComparer.Ordinal);
-        foreach (var (name, reader) in record.Readers)
+        var own = new SortedDictionary<string, Dictionary<string, string>>(StringComparer.Ordinal);
+
+        // Only their entries tell several sources in SQL apart.
+        if (record.HasOwnLists || !all.TrueForAll(other => HaveSameLists(other, all[0]))
+            || record.Readers.Keys.Any(name => CaptureRecord.IsOfSql(name) && name != ReaderLists.Sql))
         {
-            // Without an entry, a source in SQL would get that of the other sources.
-            var isExplicit = CaptureRecord.IsOfSql(name) && name != ReaderLists.Sql;
-            if (isExplicit || !all.TrueForAll(other => HaveSameLists(other, reader.Definition)))
-                narrower[name] = ListsOf(record, [reader.Definition]);
+            foreach (var (name, reader) in record.Readers)
+                own[name] = ListsOf(record, [reader.Definition]);
         }
 
         var policies = all.SelectMany(it => SourceProperties.OfCheckedPolicies(record.Source, it))
@@ -45,7 +46,7 @@ internal static class DerivedProperties
         var accepted = all[0].Accept.Where(name => all.TrueForAll(reader => reader.Accept.Contains(name)));
         return new(shared.Concat(policies))
         {
-            [JournalProperties.Readers.Name] = ReaderLists.Encode(narrower),
+            [JournalProperties.Readers.Name] = ReaderLists.Encode(own),
             [Finding.AcceptedProperty] = string.Join(',', accepted),
         };
     }

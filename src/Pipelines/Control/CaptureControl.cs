@@ -128,8 +128,7 @@ internal sealed class CaptureControl(IConnectors connectors)
         if (isRead)
         {
             await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null });
-            if (connectors.Properties(capture) is { } kept && ReaderLists.ReadersIn(kept).Any())
-                await new PipelineRemoval(connectors).NarrowAsync(await connectors.ConfigAsync(capture, default));
+            await new PipelineRemoval(connectors).NarrowAsync(capture);
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);

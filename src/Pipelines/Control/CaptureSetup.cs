@@ -64,8 +64,10 @@ internal sealed class CaptureSetup(
         return name;
     }
 
+    /// <summary>A new source in SQL has no name yet under which it could have its own lists.</summary>
     private bool HasSelection(IReadOnlyDictionary<string, string> capture) =>
-        !ReaderLists.ReadersIn(capture).Any() && SourceProperties.TablesIn(capture) is var (tables, excluded)
+        (reader == CaptureReader.Pipeline || !ReaderLists.ReadersIn(capture).Any())
+        && SourceProperties.TablesIn(capture) is var (tables, excluded)
         && PipelineDefinition.AreSame(tables, request.Tables is ["*"] ? [] : request.Tables)
         && PipelineDefinition.AreSame(excluded, request.Exclude)
         && PipelineDefinition.AreSame(SourceProperties.ColumnsIn(capture, TableSelection.MaskProperty), request.Mask)

@@ -25,7 +25,10 @@ internal sealed partial class PipelineChange(
     /// <summary>The followed tables that leave the selection, or get other columns or masks.</summary>
     private readonly List<string> _reselected = [];
     private PipelineDefinition _wanted = stored.Definition;
-    private bool _hasOtherSource, _hasOtherTarget, _hasOtherTables, _addsTables;
+
+    /// <summary>The reader's lists after the change; null if they are the capture's, or do not change.</summary>
+    private OwnLists? _ownLists;
+    private bool _hasOtherSource, _hasOtherTarget, _hasOtherTables, _addsTables, _leavesSiblings;
 
     /// <summary>Whether the request is one for a pipeline, which turns out to exist. That is no consent to replace a
     /// database.</summary>
@@ -39,10 +42,9 @@ internal sealed partial class PipelineChange(
     /// <summary>The capture's record when the change began.</summary>
     private CaptureRecord Before => stored.Record;
 
-    /// <summary>The reader's name in that record. A source in SQL has one of its own only beside other sources.
-    /// </summary>
-    private string Reader => stored is { IsOfSql: true, HasSqlSibling: false }
-        && !Before.Readers.ContainsKey(stored.Name) ? ReaderLists.Sql : stored.Name;
+    /// <summary>The reader's name in that record. Sources in SQL share one until their wishes differ.</summary>
+    private string Reader =>
+        !stored.IsOfSql || _leavesSiblings || Before.Readers.ContainsKey(stored.Name) ? stored.Name : ReaderLists.Sql;
 
     public async Task<PipelinePlan> RunAsync(bool isDryRun)
     {
@@ -146,9 +148,18 @@ internal sealed partial class PipelineChange(
         if (_hasOtherTables && isHandWritten && request.Tables.Count == 0)
             throw new PipelineException(RefusalKind.Conflict,
                 $"{property} of connector {stored.Status.Capture} was set by hand", "give --tables to replace it");
-        if (changes)
-            capture.Set(CapturePlanner.DifferenceOf(Before.Name, Before, WithLists(Before)));
-        return changes;
+        _leavesSiblings = stored.SqlSiblings.Count > 0 && !isHandWritten
+            && (changes || !PipelineDefinition.AreSame(old.Accept, _wanted.Accept));
+        if (!changes)
+            return false;
+        var before = capture.Properties;
+        capture.Set(CapturePlanner.DifferenceOf(Before.Name, Before, WithLists(Before)));
+        if (!ReaderLists.ReadersIn(capture.Properties).Any())
+            return true;
+        var config = capture.Resolve();
+        _found.AddRange(SharedColumns.Check(_source, before, config, stored));
+        _ownLists = config.For(stored.Name, connectors.Plugins).OwnLists;
+        return true;
     }
 
     /// <summary>A record in which this reader has its new lists, and all else is as it was.</summary>
@@ -166,7 +177,8 @@ internal sealed partial class PipelineChange(
         {
             IsReleased = !stored.IsOfSql && ReleasedPipelines.IsReleased(stored.Sink) && !_hasOtherTarget,
         };
-        var changed = record.With(Reader, reader);
+        var separate = _leavesSiblings ? record.Separating([stored.Name, .. stored.SqlSiblings]) : record;
+        var changed = separate.With(Reader, reader);
         return _hasOtherTables ? changed.Resetting(record.Name, [TableSelection.PropertyOf(_source)]) : changed;
     }
 
@@ -284,7 +296,10 @@ internal sealed partial class PipelineChange(
         var (before, after) = (new TableSelection(stored.Capture), survey.Selection);
         var changed = tables.Where(it => !_hasOtherTarget && before.Includes(it.Listed))
             .Where(it => it.HasOtherColumns(before, after)).Select(it => it.Names.FullName).ToHashSet();
-        _reselected.AddRange(known.Where(it => changed.Contains(it) || IsDeselected(survey.ListedNameOf(it))));
+
+        // A reader with its own lists applies them to its backlog.
+        _reselected.AddRange(known.Where(it => (changed.Contains(it) && _ownLists is not { HidesColumns: true })
+            || (IsDeselected(survey.ListedNameOf(it)) && _ownLists is null)));
         return [.. copied.SelectMany(survey.Check), .. await survey.CheckNamesAsync(names, tables, cancellation)];
 
         bool IsDeselected(string table) => before.Includes(table) && !after.Includes(table);

@@ -35,20 +35,30 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             return;
         using var notes = new StateTopic(config, connectors.BootstrapServers);
         await notes.ForgetAsync(pipeline, CancellationToken.None);
-        await NarrowAsync(config);
+        try
+        {
+            await NarrowAsync(capture);
+        }
+        catch (PipelineException refused)
+        {
+            Warnings.Add($"connector {capture} keeps the tables and columns of the pipeline: {refused.Message}");
+        }
     }
 
     /// <summary>A capture whose readers have their own lists drops what only a deleted one has wanted.</summary>
     /// <param name="gone">A reader in SQL that the record may still have.</param>
-    public async Task NarrowAsync(ConnectorConfig capture, string? gone = null)
+    public async Task NarrowAsync(string capture, string? gone = null)
     {
-        if (!ReaderLists.ReadersIn(capture.Given).Any())
+        if (connectors.Properties(capture) is not { } properties
+            || !ReaderLists.ReadersIn(properties).Any(reader => reader == (gone ?? reader)))
             return;
-        var scheme = connectors.Plugins.SourceOf(capture);
+        var scheme = connectors.Plugins.SourceOf(await connectors.ConfigAsync(capture, CancellationToken.None));
         string[] lists =
             [TableSelection.PropertyOf(scheme), .. DerivedProperties.ColumnLists, JournalProperties.Readers.Name];
-        await new CaptureStore(connectors, capture.Name, scheme).ChangeAsync(
-            record => (gone is null ? record : record.With(gone, reader: null)).Resetting(capture.Name, lists),
+
+        // The record no longer has a deleted pipeline, so it takes what the capture has for that one as overrides.
+        await new CaptureStore(connectors, capture, scheme).ChangeAsync(
+            record => (gone is null ? record : record.With(gone, reader: null)).Resetting(capture, lists),
             new CaptureFacts(Guid.NewGuid()));
     }
 

@@ -136,7 +136,8 @@ internal sealed partial class PipelineSetup(
         if (source is not null)
             facts = facts.Creating(capture, source, TargetState.Started);
         var reader = new ReaderRecord(PipelineDefinition.Parse(sink[PipelineDefinition.Property]), Pair.Target);
-        return new CaptureStore(connectors, capture, Pair.Source).ChangeAsync(record => record.With(name, reader), facts);
+        return new CaptureStore(connectors, capture, Pair.Source)
+            .ChangeAsync(record => record.With(name, reader), facts);
     }
 
     /// <summary>Has a new journal begin where a target stands whose pipeline was lost with its server's data.</summary>

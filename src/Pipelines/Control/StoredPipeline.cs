@@ -52,8 +52,8 @@ internal sealed class StoredPipeline
 
     public bool IsOfSql { get; }
 
-    /// <summary>For a source in SQL, whether another one has its capture.</summary>
-    public bool HasSqlSibling { get; init; }
+    /// <summary>For a source in SQL, the readers of the others that have its capture.</summary>
+    public IReadOnlyList<string> SqlSiblings { get; init; } = [];
 
     public string Name => Status.Name;
 
@@ -62,7 +62,7 @@ internal sealed class StoredPipeline
     /// <summary>The sink's properties, with their secrets masked; none if it has just been deleted.</summary>
     public IReadOnlyDictionary<string, string> Sink { get; }
 
-    /// <summary>The same of the capture, with this reader's own tables and masks; none if it has been deleted.</summary>
+    /// <summary>The same of the capture, with this reader's own tables and masks; none if it is deleted.</summary>
     public IReadOnlyDictionary<string, string> Capture { get; }
 
     public PipelineDefinition Definition => field ??= PipelineDefinition.Of(Sink, Capture);
@@ -80,7 +80,7 @@ internal sealed class StoredPipeline
 
     /// <summary>Another reader of its capture, as the subject of a sentence; null if there is none.</summary>
     public string? OtherReader =>
-        (IsOfSql ? HasSqlSibling : Capture.ContainsKey(CaptureProperties.UsedBySql.Name)) ? "a source in SQL"
+        (IsOfSql ? SqlSiblings.Count > 0 : Capture.ContainsKey(CaptureProperties.UsedBySql.Name)) ? "a source in SQL"
         : Siblings.Select(name => $"pipeline {name}").FirstOrDefault();
 
     private IReadOnlyDictionary<string, string> CaptureOf(string reader) =>

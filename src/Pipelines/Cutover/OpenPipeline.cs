@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
@@ -30,7 +31,7 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
 
     public string Name => config.Name;
 
-    public CaptureJournal Journal { get; } = connectors.JournalOf(capture);
+    public IJournal Journal { get; } = connectors.JournalOf(capture);
 
     public ISink Sink => ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
 
@@ -57,7 +58,7 @@ internal sealed class OpenPipeline(IConnectors connectors, ConnectorConfig confi
         // A pipeline of an earlier release gets its journal when it first runs.
         if (!JournalProperties.HasJournal((await connectors.ConfigAsync(status.Capture, cancellation)).Given))
             await CatchUpAsync(connectors, name, cancellation);
-        var capture = await connectors.ConfigAsync(status.Capture, cancellation);
+        var capture = await connectors.ConfigForAsync(status.Capture, name, cancellation);
         return new(connectors, await connectors.ConfigAsync(name, cancellation), capture);
     }
 

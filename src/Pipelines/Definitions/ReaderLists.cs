@@ -6,8 +6,9 @@ using Millrace.Pipelines.Products;
 namespace Millrace.Pipelines.Definitions;
 
 /// <summary>
-/// The tables and masks of a shared capture's readers. The capture has what any of them wants, and names those that
-/// want less in its property journal.readers. Pure.
+/// The tables and masks of a shared capture's readers. The capture has what any of them wants. Once their wishes have
+/// differed, its property journal.readers has the lists of each, even of a last one: the journal may still have what
+/// the others have wanted. Pure.
 /// </summary>
 internal static class ReaderLists
 {
@@ -17,13 +18,43 @@ internal static class ReaderLists
     /// <summary>The capture's properties as they would be if it had only this reader.</summary>
     /// <param name="reader">A pipeline's name, or a <see cref="SqlSource.Reader"/>.</param>
     public static IReadOnlyDictionary<string, string> PropertiesFor(
-        IReadOnlyDictionary<string, string> capture, string reader)
+        IReadOnlyDictionary<string, string> capture, string reader) =>
+        Of(capture, reader) is { } own ? capture.With(own) : capture;
+
+    /// <summary>The properties of a reader's own lists; null if it has the capture's.</summary>
+    public static Dictionary<string, string>? Of(IReadOnlyDictionary<string, string> capture, string reader)
     {
         var all = Parse(capture);
         var isOfSql = reader.StartsWith(SqlSource.ReaderPrefix, StringComparison.Ordinal);
-        return (all.GetValueOrDefault(reader) ?? (isOfSql ? all.GetValueOrDefault(Sql) : null)) is { } own
-            ? capture.With(own)
-            : capture;
+        return all.GetValueOrDefault(reader) ?? (isOfSql ? all.GetValueOrDefault(Sql) : null);
+    }
+
+    /// <summary>The columns that a reader masks or excludes, and that the capture does not treat so.</summary>
+    public static IEnumerable<string> HiddenOnlyBy(IReadOnlyDictionary<string, string> capture, string reader)
+    {
+        var own = PropertiesFor(capture, reader);
+        var (masked, excluded) = (TableSelection.MaskProperty, TableSelection.ColumnsProperty);
+        return ColumnsIn(own, masked).Except(ColumnsIn(capture, masked, excluded), StringComparer.OrdinalIgnoreCase)
+            .Union(ColumnsIn(own, excluded).Except(ColumnsIn(capture, excluded), StringComparer.OrdinalIgnoreCase));
+    }
+
+    /// <summary>The columns that the tables' topics show although a reader hides them.</summary>
+    public static IEnumerable<string> ShownAgainst(IReadOnlyDictionary<string, string> capture, string reader) =>
+        HiddenOnlyBy(capture, reader)
+            .Except(ColumnsIn(capture, TableSelection.MaskProperty), StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>A capture's findings without those about tables that only its other readers take.</summary>
+    public static IReadOnlyList<Finding> FindingsFor(
+        IReadOnlyDictionary<string, string> capture, string reader, IReadOnlyList<Finding> findings)
+    {
+        if (Of(capture, reader) is not { } lists)
+            return findings;
+        var (own, shared) = (new TableSelection(lists), new TableSelection(capture));
+        return [.. findings.Where(it => it.Table is not { } table || Has(own, table) || !Has(shared, table))];
+
+        // A full name may begin with its database, which lists do not have.
+        static bool Has(TableSelection selection, string table) =>
+            selection.Includes(table) || selection.Includes(table.Split('.', 2)[^1]);
     }
 
     public static IEnumerable<string> ReadersIn(IReadOnlyDictionary<string, string> capture) => Parse(capture).Keys;
@@ -45,6 +76,9 @@ internal static class ReaderLists
         .. readers.SelectMany(reader => reader.ExcludeColumns).Distinct(StringComparer.OrdinalIgnoreCase)
             .Where(column => readers.All(it => Lacks(it, column, it.ExcludeColumns))),
     ];
+
+    private static IEnumerable<string> ColumnsIn(IReadOnlyDictionary<string, string> capture, params string[] lists) =>
+        lists.SelectMany(list => SourceProperties.ColumnsIn(capture, list)).OfType<string>();
 
     /// <summary>Whether a reader certainly does not get a column. In doubt it does, and the others hide it.</summary>
     private static bool Lacks(PipelineOptions reader, string column, IEnumerable<string> hidden)

@@ -1,12 +1,14 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Readers;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Running;
@@ -97,7 +99,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private async Task<RunParts> OpenAsync(CancellationToken cancellation)
     {
         var (plugins, servers) = (host.Connectors.Plugins, host.Connectors.BootstrapServers);
-        var source = await CaptureAsync(cancellation);
+        var source = (await CaptureAsync(cancellation)).For(name, plugins);
         var config = Sql is not null ? source : await host.Connectors.ConfigAsync(name, cancellation);
         _state ??= new StateTopic(source, servers);
         if (!_isLoaded)
@@ -118,6 +120,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Noted = text => Record("repair", "PipelineRepair", text, level: null),
             Notes = _state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
+            PlainSinks = PlainSinks,
             IsOfOwnSource = (other, token) =>
                 new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
         };
@@ -125,7 +128,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
-        var journal = host.Connectors.JournalOf(source);
+        var journal = JournalOf(source);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         var selection = new TableSelection(source);
@@ -141,6 +144,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Hidden = isPipeline ? HidingOptionsOf(source) : [],
             Lists = isPipeline && SourceProperties.TablesIn(source.Given) is { } lists
                 ? new TableLists(lists.Tables, lists.Excluded) : null,
+            Reselect = new Reselection(plugins, source).RunAsync,
             Deletions = DeletionsOf(context),
             SourceName = isPipeline ? SourceNameOf(context) : null,
             SnapshotLimitOf = table => SnapshotLimits.Find(source, table, Listed(table)),
@@ -160,10 +164,15 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         string Listed(string table) => scheme.ListedNameOf(source, table);
     }
 
+    /// <summary>The tables' topics restart with their capture, and always have all that it has.</summary>
+    private IJournal JournalOf(ConnectorConfig source) => name == capture ? host.Connectors.JournalOf(source)
+        : new FilteredJournal(
+            host.Connectors.JournalOf(source), _ => new ListsWatch(host.Connectors, name, source).CheckAsync);
+
     /// <summary>A view has the capture's tables, masks and address, so none is taken with outdated ones.</summary>
     private async Task<bool> IsOutdatedAsync(ConnectorConfig source, CancellationToken cancellation)
     {
-        var changed = (await host.Connectors.ConfigAsync(capture, cancellation)).Given.ToHashSet();
+        var changed = (await host.Connectors.ConfigForAsync(capture, name, cancellation)).Given.ToHashSet();
         changed.SymmetricExceptWith(source.Given);
         return changed.Any(property => property.Key != JournalProperties.Repairs.Name);
     }
@@ -176,6 +185,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink }
             ? await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation)
             : await SinkTarget.OpenAsync(sink, context, cancellation);
+
+    private ILookup<string, string> PlainSinks() => host.Connectors.States.Select(it => it.Name)
+        .Where(it => host.Connectors.Properties(it)?.ContainsKey(PipelineSettings.CaptureProperty) == false)
+        .ToLookup(it => Connect.Sinks.SinkProperties.GroupOf(it, host.Connectors.Properties(it)));
 
     private async Task<Dictionary<string, string>> NotesOfOthersAsync(string note, CancellationToken cancellation)
     {

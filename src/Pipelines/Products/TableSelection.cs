@@ -35,9 +35,10 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
 
     /// <summary>Whether --tables has a table's own name, and not only a pattern for it.</summary>
     /// <param name="bySchema">Whether a pattern counts that has the schema's own name.</param>
-    public bool Names(string table, bool bySchema) => (TablesIn(_list)?.Tables ?? []).Any(name =>
-        !(bySchema ? name.Split('.')[0] : name).Contains('*', StringComparison.Ordinal)
-        && PatternOf(name, TableParts).IsMatch(table));
+    public bool Names(string table, bool bySchema) => ConnectorConfig.Split(_list)
+        .SelectMany(item => TablesIn(ConnectorConfig.Join(TablesProperty, [item]))?.Tables ?? [])
+        .Any(name => !(bySchema ? name.Split('.')[0] : name).Contains('*', StringComparison.Ordinal)
+            && PatternOf(name, TableParts).IsMatch(table));
 
     public bool Masks(string table, string column) => _masks.Any(pattern => pattern.IsMatch($"{table}.{column}"));
 

@@ -62,6 +62,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <inheritdoc cref="TargetState.Lists"/>
     public TableLists? Lists { get; init; }
 
+    /// <summary>Orders what a change of the reader's own tables and masks needs.</summary>
+    public Func<TargetCursor, CancellationToken, Task> Reselect { get; init; } = (_, _) => Task.CompletedTask;
+
     /// <summary>Null if the first copy always reads the source itself.</summary>
     public ViewSharing? Sharing { get; init; }
 

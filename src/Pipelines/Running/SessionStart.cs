@@ -37,6 +37,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         if (!await parts.Journal.ContainsAsync(cursor.Position, cancellation))
             await RelocateAsync(cursor, cancellation);
         cursor.State = cursor.State with { Source = parts.SourceName };
+        await parts.Reselect(cursor, cancellation);
         var lost = await Follower.FindLostAsync(cursor, cancellation);
         if (refused is not null && !isRequested && !lost.Contains(refused.Table))
             cursor.State = await HandleAsync(cursor, refused, cancellation);

@@ -1,4 +1,5 @@
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Status;
@@ -24,6 +25,8 @@ public sealed class PipelineStates(IConnectors connectors)
             return null;
         var source = _reports.FirstOrDefault(report => report.Name == capture)
             ?? new ConnectorReport(capture, "FAILED", $"its source connector {capture} has been deleted");
+        if (connectors.Properties(capture) is { } shared && source.Findings.Any(finding => finding.Table is not null))
+            source = source with { Findings = ReaderLists.FindingsFor(shared, sink.Name, source.Findings) };
         return new PipelineReports(source, sink, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
         {
             SinkProperties = properties,

@@ -101,7 +101,8 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
         var problem = all.States.FirstOrDefault(it => it.Name == connector)?.Trace ?? source.Capture.Problem;
         return new StoredPipeline(all, source.Pipeline, source.Capture.Declared, problem)
         {
-            HasSqlSibling = catalog.Entries.Values.Count(it => it.Capture?.Connector == connector) > 1,
+            SqlSiblings = [.. catalog.Entries.Values.Where(it => it.Capture?.Connector == connector && it.Name != name)
+                .Select(it => SqlSource.ReaderPrefix + it.Id)],
         };
     }
 

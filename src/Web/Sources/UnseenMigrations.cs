@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Repairs;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Sources;
@@ -20,7 +21,8 @@ internal sealed class UnseenMigrations(IConnectors connectors)
     {
         if (source.Capture.Facts is not { } facts)
             return;
-        var tables = (await new SourceSurvey(connectors.Plugins, capture).TablesAsync(cancellation))
+        var own = capture.For(source.Pipeline.Reader, connectors.Plugins);
+        var tables = (await new SourceSurvey(connectors.Plugins, own).TablesAsync(cancellation))
             .Select(it => new TableDescriptions(facts).Of(it.Published, stored: null, missed: []))
             .ToDictionary(table => table.FullName);
         var catalog = source.Catalog;

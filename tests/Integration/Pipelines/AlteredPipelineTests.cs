@@ -1,4 +1,7 @@
 using System.Text.Json.Nodes;
+using Millrace.Admin;
+using Millrace.Admin.Connectors;
+using Millrace.Connect.Runtime;
 using Millrace.Integration.Migrations;
 using Millrace.Shared;
 using static Millrace.Integration.Pipelines.PipelineCommands;
@@ -136,7 +139,48 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
     }
 
     [Fact]
-    public async Task ASharedCaptureKeepsItsSelectionAndOutlivesAFailedDelete()
+    public async Task ConcurrentChangesLoseNothingAndAnInterruptedMoveEndsAtTheNextStart()
+    {
+        await using var pipeline = await PipelineAsync();
+        var (server, config) = (await servers.MillraceAsync(), $"connectors/{_name}/config");
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.SendAsync(HttpMethod.Patch, config, new JsonObject { ["pipeline.jobs"] = "7" });
+        await Task.WhenAll(
+            pipeline.CommandAsync(0, "alter", "--mask", "accounts.email"),
+            pipeline.CommandAsync(0, "alter", "--mask", "accounts.note"));
+        await Poll.Until(
+            async () => await pipeline.Target.LinesAsync("TABLE accounts") is ["1|***|***"], () => server.Errors);
+        Assert.Equal("7", (string?)JsonNode.Parse(await pipeline.SendAsync(HttpMethod.Get, config))!["pipeline.jobs"]);
+
+        // This is what alter --target has stored if the server crashes after its first step.
+        var (moved, capture) = (await DatabaseAsync("_moved"), $"{_name}-source");
+        using var cluster = new KafkaCluster(server.Bootstrap);
+        var store = new ConnectorConfigs(cluster);
+        var stored = await store.ReadAsync(TestContext.Current.CancellationToken);
+        var sink = stored[_name].Properties.ToDictionary(
+            it => it.Key, it => it.Value.Replace("_copy", "_moved", StringComparison.Ordinal));
+        var record = stored[capture].Record! with
+        {
+            Pending = [new(StepKind.ForgetNotes, _name), new(StepKind.Settle, capture)],
+        };
+        await store.WriteAsync(
+            capture, record, new Dictionary<string, StoredConnector> { [_name] = new(sink, TargetState.Started) });
+        await server.Kill();
+        await pipeline.Source.RunAsync("UPDATE orders SET total = 6");
+        await server.StartAgain();
+
+        await Poll.Until(async () => (await moved.TryContentsAsync(withDdl: false)).Contains("total=6"),
+            () => server.Errors);
+        Assert.DoesNotContain("has lost its position", await pipeline.UntilStatusAsync("the initial copy is finished"));
+        Assert.Equal(["1|1"], await pipeline.Target.LinesAsync("TABLE orders"));
+
+        // A record with pending steps takes no further change.
+        await pipeline.CommandAsync(0, "alter", "--unmask", "accounts.note");
+        await Poll.Until(async () => await moved.LinesAsync("TABLE accounts") is ["1|***|n"], () => server.Errors);
+    }
+
+    [Fact]
+    public async Task ASharedCaptureKeepsItsPoliciesAndOutlivesAFailedDelete()
     {
         await using var pipeline = await PipelineAsync();
         var (server, second) = (await servers.MillraceAsync(), await DatabaseAsync("_second"));
@@ -145,7 +189,8 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         await pipeline.Source.RunAsync("ALTER TABLE accounts RENAME email TO mail");
         await server.RunAsync(0, ["replicate", pipeline.SourceUrl, UrlOf(second), .. options]);
         Assert.Equal(["id=1|mail=a"], await second.LinesAsync("TABLE accounts", withNames: true));
-        Assert.Contains("also reads connector", await pipeline.CommandAsync(1, "alter", "--exclude", "docs"));
+        Assert.Contains("also reads connector", await pipeline.CommandAsync(1, "alter", "--no-topics"));
+        await server.RunAsync(0, "pipeline", "alter", $"{_name}-2", "--exclude", "docs");
         Assert.Contains("lacks the excluded columns", await pipeline.CommandAsync(1, "cutover"));
         await server.RunAsync(0, "pipeline", "delete", $"{_name}-2");
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -30,7 +31,13 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
     private static readonly SourceScheme Source = new AnySource();
     private static readonly TargetScheme Target = new AnyTarget();
 
+    /// <summary>By their lists, because compiling those takes longer than all the rest.</summary>
+    private static readonly ConcurrentDictionary<string, TableSelection> Selections = [];
+
     private readonly Random _random = new(seed);
+
+    /// <summary>What was last found to agree. Most steps change none of it.</summary>
+    private (object Rows, string? Readers, Wishes Wishes)? _agreeing;
     private Machine _machine = new();
     private Wishes _wishes = new();
 
@@ -41,10 +48,11 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
             var before = RecordOf(_machine);
             var (after, facts, wishes) = Choose(before, number);
             var change = CapturePlanner.Plan(before, after, facts);
-            var states = change.Steps.Select((_, last) => Restarted(Run(change, last + 1))).ToList();
+            var crashed = Run(change);
+            var states = crashed.ConvertAll(Restarted);
             Check(Restarted(_machine), _wishes);
             states.ForEach(machine => Check(machine, wishes));
-            _machine = _random.Next(2) == 0 ? Run(change, change.Steps.Count) : Any(states);
+            _machine = _random.Next(2) == 0 ? crashed[^1] : Any(states);
             _wishes = wishes;
             Check(_machine, _wishes);
             if (_random.Next(6) == 0)
@@ -56,7 +64,7 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
         ? CaptureRecord.Of(Capture, Source, new(machine.Record, capture, machine.Rows.Remove(Capture)), _ => Target)
         : new(Capture, Source);
 
-    private static void Check(Machine machine, Wishes wishes)
+    private void Check(Machine machine, Wishes wishes)
     {
         Require(machine.Running.Count == machine.Rows.Count && !machine.Running.Except(machine.Rows).Any(),
             "a connector does not run with its stored properties");
@@ -65,21 +73,30 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
         var capture = machine.Rows[Capture];
         Require(capture[Login] == wishes.Source.Address, "the capture reads another source than its record has");
         Require(machine.Slots.SetEquals([wishes.Source.Address]), "a former source keeps its slot");
+        Require(wishes.Readers.All(it => machine.Notes[it.Key] == it.Value.Target.Address),
+            "a pipeline runs with another target's notes");
+        if (_agreeing != (machine.Rows, machine.Record?.Readers, wishes))
+            CheckStored(machine, wishes);
+        _agreeing = (machine.Rows, machine.Record?.Readers, wishes);
+    }
+
+    private static void CheckStored(Machine machine, Wishes wishes)
+    {
+        var (capture, record) = (machine.Rows[Capture], RecordOf(machine));
         Require(RepairRequest.AllOf(capture).LastOrDefault()?.Id == wishes.RepairId, "a repair is lost");
         foreach (var (name, wanted) in wishes.Readers)
         {
             var sink = machine.Rows[name];
-            var stored = RecordOf(machine).Readers[name].Definition;
+            var stored = record.Readers[name].Definition;
             Require(!stored.DifferencesFrom(wanted with { Source = wishes.Source }).Any(), "a definition differs");
             Require(sink[Login] == wanted.Target.Address, "a sink writes another target than its record has");
-            Require(machine.Notes[name] == wanted.Target.Address, "a pipeline runs with another target's notes");
             var jobs = wishes.Patched.Contains(name) ? PatchedValue : PropertyLists.Unless(wanted.Jobs, 4) ?? "";
             Require(sink.GetValueOrDefault(Patched, "") == jobs, "a patch or an option is lost");
-            CheckLists(wanted, new(capture), new(ReaderLists.PropertiesFor(capture, name)));
+            CheckLists(wanted, SelectionOf(capture), SelectionOf(ReaderLists.PropertiesFor(capture, name)));
         }
 
         var unwanted = Tables.Where(table => !wishes.Readers.Values.Any(it => SelectionOf(it).Includes(table)));
-        Require(!unwanted.Any(new TableSelection(capture).Includes), "the capture has a table that no reader wants");
+        Require(!unwanted.Any(SelectionOf(capture).Includes), "the capture has a table that no reader wants");
     }
 
     private static void CheckLists(PipelineDefinition definition, TableSelection capture, TableSelection reader)
@@ -99,7 +116,14 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
     }
 
     private static TableSelection SelectionOf(PipelineDefinition definition) =>
-        new(SourceProperties.OfSelection(Source, definition));
+        SelectionOf(SourceProperties.OfSelection(Source, definition));
+
+    private static TableSelection SelectionOf(IReadOnlyDictionary<string, string> capture)
+    {
+        var lists = DerivedProperties.ColumnLists.Append(TableSelection.TablesProperty)
+            .Select(list => capture.GetValueOrDefault(list, ""));
+        return Selections.GetOrAdd(string.Join('\n', lists), _ => new TableSelection(capture));
+    }
 
     private static void Require(bool holds, string violation)
     {
@@ -144,14 +168,21 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
             .Aggregate(machine with { Running = machine.Running.Clear() }, After);
     }
 
-    /// <summary>The machine after the first steps of a change.</summary>
-    private Machine Run(CaptureChange change, int steps)
+    /// <summary>The machine after each step of a change.</summary>
+    private List<Machine> Run(CaptureChange change)
     {
-        var isTorn = bug == CaptureBug.EditsAreStoredOneByOne && steps == 1 && _machine.Record is not null;
         var record = change.Record with { Former = _machine.Rows.GetValueOrDefault(Capture) };
-        return change.Steps.Take(steps).Aggregate(_machine, (machine, step) => step.Kind == StepKind.Store
-            ? Stored(machine, isTorn ? change.Edits.Take(1) : change.Edits) with { Record = record }
-            : After(machine, step));
+        var (machine, states) = (_machine, new List<Machine>());
+        foreach (var step in change.Steps)
+        {
+            machine = step.Kind == StepKind.Store ? Stored(machine, change.Edits) with { Record = record }
+                : After(machine, step);
+            states.Add(machine);
+        }
+
+        if (bug == CaptureBug.EditsAreStoredOneByOne && _machine.Record is not null)
+            states[0] = Stored(_machine, change.Edits.Take(1)) with { Record = record };
+        return states;
     }
 
     private void Patch(string reader)

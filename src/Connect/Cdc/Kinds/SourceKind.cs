@@ -9,6 +9,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Cdc.Kinds;
 
@@ -66,6 +67,12 @@ internal abstract class SourceKind : SourceProduct
     public abstract ICopySource NewCopySource(ConnectorConfig config, Action<Notice> log);
 
     public abstract CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers);
+
+    /// <summary>The tables' definitions in the state beside a position; none if the product has none.</summary>
+    public virtual IEnumerable<TableDefinition> DefinitionsIn(string state) => [];
+
+    /// <summary>The other names by which the rules that hide columns select a table.</summary>
+    public virtual IEnumerable<string> AliasesOf(TableDefinition table) => [];
 
     /// <summary>How to read the connector's topics and its positions.</summary>
     public TopicAccess Access(ConnectorConfig config, string bootstrapServers) => new(

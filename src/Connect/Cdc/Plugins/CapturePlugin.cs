@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Readers;
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
@@ -29,8 +30,12 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
     ICopySource ICapturePlugin.CopySourceOf(ConnectorConfig config, Action<Notice> log) =>
         _kind.NewCopySource(config, log);
 
-    CaptureJournal ICapturePlugin.JournalOf(ConnectorConfig config, string bootstrapServers) =>
-        _kind.OpenJournal(config, bootstrapServers);
+    IJournal ICapturePlugin.JournalOf(ConnectorConfig config, string bootstrapServers)
+    {
+        var shared = _kind.OpenJournal(config, bootstrapServers);
+        return config.OwnLists is not { } own ? shared
+            : new FilteredJournal(shared, start => new ReaderEntries(_kind, config, own, shared, start).ApplyAsync);
+    }
 
     public override Task<long> VerifyAsync(
         ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation) =>

@@ -17,6 +17,7 @@ public interface ICapturePlugin : IConnectorPlugin
     /// <summary>The capture's database, for those who copy its tables.</summary>
     internal ICopySource CopySourceOf(ConnectorConfig config, Action<Notice> log);
 
-    /// <summary>The capture's journal, for those who read its rows.</summary>
-    internal CaptureJournal JournalOf(ConnectorConfig config, string bootstrapServers);
+    /// <summary>The capture's journal, for those who read its rows, with the configuration's tables and masks.
+    /// </summary>
+    internal IJournal JournalOf(ConnectorConfig config, string bootstrapServers);
 }

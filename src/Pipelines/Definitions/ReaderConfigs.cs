@@ -1,0 +1,44 @@
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Pipelines.Definitions;
+
+/// <summary>A capture's configuration as one of its readers sees it.</summary>
+internal static class ReaderConfigs
+{
+    /// <inheritdoc cref="For"/>
+    public static async Task<ConnectorConfig> ConfigForAsync(
+        this IConnectors connectors, string capture, string reader, CancellationToken cancellation) =>
+        (await connectors.ConfigAsync(capture, cancellation)).For(reader, connectors.Plugins);
+
+    /// <summary>Returns the capture's own configuration unless the reader has its own lists.</summary>
+    /// <exception cref="ConnectorException">The reader cannot have its masks.</exception>
+    public static ConnectorConfig For(this ConnectorConfig capture, string reader, ConnectorPlugins plugins)
+    {
+        if (ReaderLists.Of(capture.Given, reader) is not { } lists)
+            return capture;
+        var scheme = plugins.SourceOf(capture);
+        var obstacle = MaskObstacleOf(scheme, capture);
+        if (obstacle is not null && ReaderLists.HiddenOnlyBy(capture.Given, reader).Any())
+            throw new ConnectorException($"pipeline {reader} cannot have its own masks, because {obstacle}",
+                $"undo that change of connector {capture.Name}");
+
+        var selection = new TableSelection(lists);
+        var own = new OwnLists(reader, Selects) { HidesColumns = obstacle is null };
+        lists[SnapshotProperties.SignalDataCollection.Name] = ""; // A view would have that table, whatever the lists.
+        return capture.For(own, lists);
+
+        bool Selects(string table) => selection.Includes(scheme.ListedNameOf(capture, table));
+    }
+
+    /// <summary>Why no reader can hide a column that the capture has; null if one can.</summary>
+    public static string? MaskObstacleOf(SourceScheme scheme, ConnectorConfig capture) =>
+        !scheme.HasDefinitions || !MigrationProperties.AreProvided(capture.All)
+            ? "the capture does not follow migrations, one of which could show a hidden column"
+        : capture.Family("transforms.").Any() || !capture.ConverterSettings().ValueSchemas
+            || capture[CaptureProperties.FieldNameAdjustmentMode] != "none"
+            ? "the capture has transforms, another converter or adjusted field names"
+        : null;
+}
