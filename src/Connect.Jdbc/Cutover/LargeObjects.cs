@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
@@ -35,6 +37,9 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
     private readonly StoredTexts _store = new(database, prefix: "");
     private readonly LargeObjectRights _rights = new(database, context.View);
 
+    /// <summary>The digests that have been read in this phase's view, which never changes.</summary>
+    private readonly Dictionary<uint, string?> _inSource = [];
+
     private delegate Task<List<string?[]>> Query(string sql, CancellationToken cancellation);
 
     private bool IsPossible => database.Settings.Url.Product == Product.Postgres;
@@ -69,6 +74,19 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
     public Task PrepareAsync(CancellationToken cancellation) => UpdateAsync(replaces: false, cancellation);
 
     public Task CompleteAsync(CancellationToken cancellation) => UpdateAsync(replaces: true, cancellation);
+
+    public async Task<Dictionary<string, string>> DigestUnloggedAsync(CancellationToken cancellation)
+    {
+        if (!HasSource || !IsPossible || await WantedAsync(cancellation) is not { Count: > 0 } wanted)
+            return [];
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (var some in wanted.Keys.Order().Chunk(HashedAtOnce))
+        {
+            foreach (var (oid, digest) in await SourceDigestsAsync(some, cancellation))
+                hash.AppendData(Encoding.UTF8.GetBytes($"{oid} {digest},"));
+        }
+        return new() { [Name] = Convert.ToHexString(hash.GetCurrentHash()) };
+    }
 
     /// <summary>The way back must know the shared objects before the application can delete one.</summary>
     public async Task DeactivateAsync(CancellationToken cancellation)
@@ -125,6 +143,18 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
     private Task<List<string?[]>> InSourceAsync(string sql, CancellationToken cancellation) =>
         context.View.QueryAsync(PostgresDefinitions.Session, sql, cancellation);
 
+    /// <summary>In the given order. An object that the source's user may not read has no digest.</summary>
+    private async Task<IEnumerable<(uint Oid, string? Digest)>> SourceDigestsAsync(
+        uint[] oids, CancellationToken cancellation)
+    {
+        if (Array.FindAll(oids, oid => !_inSource.ContainsKey(oid)) is [_, ..] unread)
+        {
+            foreach (var (oid, digest) in await DigestsAsync(InSourceAsync, unread, cancellation))
+                _inSource[oid] = digest;
+        }
+        return oids.Select(oid => (oid, _inSource.GetValueOrDefault(oid)));
+    }
+
     /// <summary>The source's objects, and whether its user may read each.</summary>
     private async Task<Dictionary<uint, bool>> WantedAsync(CancellationToken cancellation)
     {
@@ -155,7 +185,7 @@ internal sealed class LargeObjects(Database database, CutoverContext context) : 
         foreach (var some in oids.Chunk(HashedAtOnce))
         {
             var sides = await Task.WhenAll(
-                DigestsAsync(InSourceAsync, some, cancellation), DigestsAsync(database.QueryAsync, some, cancellation));
+                SourceDigestsAsync(some, cancellation), DigestsAsync(database.QueryAsync, some, cancellation));
             differing.AddRange(sides[0].Except(sides[1]).Select(it => it.Oid));
         }
         return differing;

@@ -1,5 +1,6 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Suspending;
 using Millrace.Connect.Jdbc.Target;
@@ -19,7 +20,7 @@ internal sealed class UnloggedRows(Database database, CutoverContext context) : 
     /// <summary>An activated target gets no copy, because the application may have written to it already.</summary>
     public static Difference Unlogged(CutoverContext context, string kind, string name) => context.Target.IsActive
         ? new(kind, name, "no log has the changes since the target was activated. Unless you have switched, run "
-            + $"'millrace pipeline cutover {context.Target.Config.Name} --undo' first")
+            + $"{Remedy.UndoCutover(context.Target.Config.Name)} first")
         : new(kind, name, "no log has the changes") { Repair = CutoverRepair.Always };
 
     public Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation) =>
@@ -44,10 +45,24 @@ internal sealed class UnloggedRows(Database database, CutoverContext context) : 
         }
         catch (TableRefusedException refused)
         {
-            throw new ConnectorException(refused.Message, refused.Remedy ?? "run the cutover again", refused);
+            throw new ConnectorException(refused.Message, refused.Remedy
+                ?? ("remove the cause, and run " + Remedy.Command(RemedyCommand.Cutover, target.Config.Name)), refused);
         }
         await database.EndAsync(cancellation);
         context.Report($"unlogged tables copied: {_unlogged.Count}");
+    }
+
+    public async Task<Dictionary<string, string>> DigestUnloggedAsync(CancellationToken cancellation)
+    {
+        var digests = new Dictionary<string, string>();
+        foreach (var table in _unlogged.Select(it => it.Names))
+        {
+            var name = TypeMapping.DialectOf(TypeMapping.Postgres).Quote(new TableName(table.Schema, table.Name));
+            var sums = await context.View.QueryAsync("",
+                $"SELECT count(*), sum(hashtextextended(ROW(t.*)::text COLLATE \"C\", 0)) FROM {name} t", cancellation);
+            digests[table.FullName] = string.Join(' ', sums[0]);
+        }
+        return digests;
     }
 
     private async Task ReplaceAsync(ViewTable table, TableName name, RowWriter writer, CancellationToken cancellation)

@@ -38,7 +38,7 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
         }
         catch (TableRefusedException e) when (e.InnerException is DbException cause && IsAboutRows(cause))
         {
-            var isUndone = await database.AbortAsync(cancellation);
+            var isUndone = database.IsHeld || await database.AbortAsync(cancellation);
             var only = present.HasChildren ? "ONLY " : "";
             var delete = new MigrationStep($"DELETE FROM {only}{database.Dialect.Quote(table.Name)}")
             {
@@ -53,7 +53,7 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             }, cancellation);
         }
         var (renames, isNew) = (table.Renames(present), known is null && table.Table.MayBeUsers);
-        editor.ReportDisplaced(table.Name, table.Displaced(table.Shape(renames.Table), isNew));
+        editor.ReportDisplaced(table.Table, table.Displaced(table.Shape(renames.Table), isNew));
     }
 
     /// <summary>

@@ -172,7 +172,7 @@ internal sealed class DefinedTypes(
             var dropped = checks.ExceptBy(wanted, check => $"ADD CONSTRAINT {check[0]} {check[1]}").ToList();
             await RunAsync(table, [.. dropped.Select(it => Altered(domain, $"DROP CONSTRAINT {it[0]}"))], cancellation);
             editor.ReportDisplaced(
-                table.Table.Name, dropped.Select(it => $"ALTER DOMAIN {domain} ADD CONSTRAINT {it[0]} {it[1]}"));
+                table.Table, dropped.Select(it => $"ALTER DOMAIN {domain} ADD CONSTRAINT {it[0]} {it[1]}"));
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class LaterDefinitions(Database database, SchemaEditor editor, T
                 context.Found(new Finding("definition_left_out", "these have no counterpart in "
                     + $"{database.Dialect.Product}, and are left out: {string.Join(", ", leftOut)}",
                     "add what the target needs of them")
-                { Severity = Severity.Hint });
+                { Severity = Severity.Hint, Table = table.FullName });
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     public async Task AtomicallyAsync(Func<Task> change, CancellationToken cancellation)
     {
         await _runner.BeginAsync(cancellation);
-        await change();
+        await (database.IsHeld ? database.AtomicallyAsync(change, cancellation) : change());
         if (database.IsInTransaction)
             await database.EndAsync(cancellation);
     }
@@ -49,7 +49,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
             steps = steps.ConvertAll(step => step.FallbackNeedsSourceRows ? step with { Fallback = null } : step);
         foreach (var step in steps)
         {
-            if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+            if (await _runner.TryAsync(table, step, cancellation) is not { } refusal)
                 continue;
             if (!step.IsOptional && await _runner.MissesCodeAsync(refusal, cancellation))
                 throw _runner.StopAtCode(table, step.Sql);
@@ -58,7 +58,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
                     "remove the cause, and run " + Remedy.Resync(database.Settings.Connector, table),
                     refusal);
             if (!StepRunner.IsDuplicate(refusal))
-                _runner.Warn(step, refusal);
+                _runner.Warn(table, step, refusal);
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
 
         async Task AddAsync(MigrationStep step)
         {
-            if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+            if (await _runner.TryAsync(table, step, cancellation) is not { } refusal)
                 return;
             var mayLackIt = step.IsOptional || StepRunner.IsDuplicate(refusal)
                 || database.Settings.SkippedMigrations.Contains(Indexes);
@@ -79,7 +79,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
                 throw _runner.Stop(table, $"table {table} has its rows, but {StepRunner.Refusal(step, refusal)}",
                     "remove the cause and resume. To continue without what the target refuses, run "
                     + Remedy.Alter(database.Settings.Connector, "--skip-migration", Indexes), refusal);
-            _runner.Warn(step, refusal);
+            _runner.Warn(table, step, refusal);
         }
     }
 
@@ -88,17 +88,17 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     {
         if (findings.ToList() is [_, ..] all)
             throw _runner.Stop(table, string.Join("; ", all.Select(it => it.Problem)),
-                $"{string.Join("; ", all.Select(it => it.Cure).Distinct())}. Then run "
+                all.Select(it => it.Remedy).Distinct().Aggregate((one, next) => one + "; " + next) + ". Then run "
                 + Remedy.Resume(database.Settings.Connector));
     }
 
-    public void ReportDisplaced(TableName name, IEnumerable<string> definitions)
+    public void ReportDisplaced(WantedTable table, IEnumerable<string> definitions)
     {
         if (string.Join("; ", definitions) is { Length: > 0 } list)
             context.Found(new Finding("definition_replaced",
-                $"table {name} follows the source's definition, and no longer has its own: {list}",
+                $"table {table.Name} follows the source's definition, and no longer has its own: {list}",
                 "add what you need of that again after the cutover")
-            { Severity = Severity.Hint });
+            { Severity = Severity.Hint, Table = table.FullName });
     }
 
     /// <param name="advice">What precedes the command.</param>

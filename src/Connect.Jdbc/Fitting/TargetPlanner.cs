@@ -158,10 +158,10 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         var runner = new StepRunner(database, _ => { }, _plan.Findings.Add, null) { LeftOut = Unplan };
         await runner.BeginAsync(cancellation);
         foreach (var sql in IsPostgres ? Objects : [])
-            await runner.TryAsync(new MigrationStep(sql), cancellation);
+            await runner.TryAsync(table: null, new MigrationStep(sql), cancellation);
         foreach (var step in steps.Take(MaxRehearsed))
         {
-            if (await runner.TryAsync(step, cancellation) is not { } refusal
+            if (await runner.TryAsync(table: null, step, cancellation) is not { } refusal
                 || (step.IsOptional && StepRunner.IsDuplicate(refusal)))
                 continue;
             if (await runner.MissesCodeAsync(refusal, cancellation))

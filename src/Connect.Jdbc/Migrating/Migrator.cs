@@ -256,7 +256,7 @@ internal sealed class Migrator(
         // Only a copy knows whether the target keeps rows that the source no longer has.
         if (pipeline is not null && step.FallbackNeedsSourceRows)
             step = step with { Fallback = null };
-        if (await _runner.TryAsync(step, cancellation) is not { } refusal)
+        if (await _runner.TryAsync(run.Migration.Table.FullName, step, cancellation) is not { } refusal)
             return;
         if (pipeline is not null && (!step.IsOptional || IsOutOfOrder(step, refusal)))
             throw LeftToCopy(run, StepRunner.Refusal(step, refusal));
@@ -264,7 +264,7 @@ internal sealed class Migrator(
             throw Stopped(run, StepRunner.Refusal(step, refusal),
                 "remove the cause and resume. Or make the whole change in the target yourself");
         if (!StepRunner.IsDuplicate(refusal) && !await IsLeftToCopyAsync(run, refusal, cancellation))
-            _runner.Warn(step, refusal);
+            _runner.Warn(run.Migration.Table.FullName, step, refusal);
     }
 
     /// <summary>A copy adds all that its table lacks, and the foreign keys that refer to that table.</summary>

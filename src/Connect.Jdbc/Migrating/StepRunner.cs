@@ -14,6 +14,9 @@ namespace Millrace.Connect.Jdbc.Migrating;
 internal sealed class StepRunner(
     Database database, Action<Notice> log, Action<Finding>? found, Action<string>? altered)
 {
+    /// <summary>The code of the finding of an index, constraint or default that the target has refused.</summary>
+    public const string Incomplete = "migration_incomplete";
+
     private static readonly string Session = "SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'; "
         + $"{TextSettings.ForWriting}; SET CONSTRAINTS ALL IMMEDIATE";
 
@@ -100,32 +103,33 @@ internal sealed class StepRunner(
             + Allow("--allow-source-code", JdbcProperties.MigrationsCodeEnabled.Name));
 
     /// <summary>Returns the target's refusal; null if the step or what takes its place has run.</summary>
-    public async Task<DbException?> TryAsync(MigrationStep step, CancellationToken cancellation)
+    /// <param name="table">The full name of the source's table, for findings; null for another object.</param>
+    public async Task<DbException?> TryAsync(string? table, MigrationStep step, CancellationToken cancellation)
     {
         if (step.WithoutCode is not { } parts || !database.Settings.IsPipeline)
-            return await TryWholeAsync(step, cancellation);
+            return await TryWholeAsync(table, step, cancellation);
         if (await _code.FindAsync([step.Sql], cancellation) is null
-            && await TryWholeAsync(step, cancellation) is var outcome
+            && await TryWholeAsync(table, step, cancellation) is var outcome
             && !await _code.IsMissedAsync(outcome, cancellation))
             return outcome;
         if (parts.Count == 0)
-            ReportLeftOut(step.Sql);
+            ReportLeftOut(table, step.Sql);
         foreach (var part in parts)
         {
             // An extension of the same migration may have brought the function since the consent was checked.
             if (part.WithoutCode is null && await _code.FindAsync([part.Sql], cancellation) is not null)
                 return new PostgresException(
                     "it calls code of the source", "ERROR", "ERROR", PostgresErrorCodes.UndefinedFunction);
-            if (await TryAsync(part, cancellation) is { } refusal)
+            if (await TryAsync(table, part, cancellation) is { } refusal)
                 return refusal;
         }
         return null;
     }
 
-    public void Warn(MigrationStep step, DbException refusal) => found?.Invoke(
-        new Finding("migration_incomplete", Refusal(step, refusal),
+    public void Warn(string table, MigrationStep step, DbException refusal) => found?.Invoke(
+        new Finding(Incomplete, Refusal(step, refusal),
             "its rows are not affected. Remove the cause, and run that statement in the target")
-        { Severity = Severity.Hint });
+        { Severity = Severity.Hint, Table = table });
 
     public Exception Stop(string table, string problem, Remedy remedy, Exception? cause = null) => altered is null
         ? new ConnectorException(problem, remedy, cause)
@@ -159,7 +163,7 @@ internal sealed class StepRunner(
     }
 
     /// <summary>The warning about the source's objects names the functions.</summary>
-    private void ReportLeftOut(string sql)
+    private void ReportLeftOut(string? table, string sql)
     {
         _code.Note(sql);
         LeftOut?.Invoke(sql);
@@ -167,10 +171,10 @@ internal sealed class StepRunner(
             found?.Invoke(new Finding("source_code_left_out", $"a statement is left out, because {CodeProblem(sql)}",
                 "the rows are not affected. The cutover runs it if the target has a user who is no superuser, or after "
                 + Remedy.Alter(database.Settings.Connector, "--allow-source-code"))
-            { Severity = Severity.Hint });
+            { Severity = Severity.Hint, Table = table });
     }
 
-    private async Task<DbException?> TryWholeAsync(MigrationStep step, CancellationToken cancellation)
+    private async Task<DbException?> TryWholeAsync(string? table, MigrationStep step, CancellationToken cancellation)
     {
         _code.Note(step.Sql);
         var sql = step.Sql;
@@ -180,10 +184,10 @@ internal sealed class StepRunner(
                 || await database.TryMigration(other, cancellation) is not null)
                 return refusal;
             if (step.IsFallbackReported)
-                found?.Invoke(new Finding("migration_incomplete", $"{Refusal(step, refusal)}. It is now NOT VALID, "
+                found?.Invoke(new Finding(Incomplete, $"{Refusal(step, refusal)}. It is now NOT VALID, "
                     + "so it holds for new rows", "correct the rows in the source, and run ALTER TABLE ... VALIDATE "
                     + "CONSTRAINT in the target after the cutover")
-                { Severity = Severity.Hint });
+                { Severity = Severity.Hint, Table = table });
             sql = other;
         }
         log.Info($"Changed the target's schema: {sql.As("sql")}");

@@ -16,7 +16,7 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
     /// <summary>The source's objects that the target lacks, or has otherwise.</summary>
     public IEnumerable<DatabaseObject> Unequal => catalogs.Wanted.Values.Where(Differs);
 
-    public static Finding Warning(string problem, string fix) =>
+    public static Finding Warning(string problem, Remedy fix) =>
         new(FindingName, problem, fix) { Severity = Severity.Hint };
 
     public static IEnumerable<Finding> OfUnseen(Difference? unseen) => unseen is null ? [] :
@@ -103,9 +103,13 @@ internal sealed class ObjectDifference(ObjectCatalogs catalogs, ObjectLedger led
             yield return Warning($"the target lacks the roles {NameList.Of(roles.Select(role => role.Name))}",
                 $"in the target, run {string.Join(' ', roles.Select(role => $"{role.Statement};"))}");
         foreach (var same in Unequal.GroupBy(ExclusionOf).Where(it => it.Key is not null))
-            yield return Warning(
-                $"not copied: {NameList.Of(same.Select(it => $"{it.Kind} {it.Name}").Distinct())}: {same.Key}",
-                $"the rows are not affected. To see all that differs, run 'millrace pipeline diff {pipeline}'");
+        {
+            var objects = NameList.Of(same.Select(it => $"{it.Kind} {it.Name}").Distinct());
+            yield return same.Key == ObjectReader.NeedsConsentOf(pipeline)
+                ? Warning($"not copied: {objects}: {ObjectReader.RunsAsSuperuser}", ObjectReader.ConsentOf(pipeline))
+                : Warning($"not copied: {objects}: {same.Key}",
+                    "the rows are not affected. To see all that differs, run " + Remedy.Command("diff", pipeline));
+        }
     }
 
     /// <summary>Names the user's objects that are in the place of the source's.</summary>

@@ -45,7 +45,7 @@ internal sealed class ObjectEditor(Database database, StepRunner runner)
             return false;
         var step = new MigrationStep(sql);
         var refusal = subject.Session is { } session ? await TryUnderAsync(session, step, cancellation)
-            : await runner.TryAsync(step, cancellation);
+            : await runner.TryAsync(table: null, step, cancellation);
         if (refusal is not null)
         {
             Refusals[subject.Key] = $"{subject.Kind} {subject.Name}: {StepRunner.Refusal(step, refusal)}";
@@ -60,7 +60,7 @@ internal sealed class ObjectEditor(Database database, StepRunner runner)
     private async Task<DbException?> TryUnderAsync(string session, MigrationStep step, CancellationToken cancellation)
     {
         var refusal = await database.TryAsync($"{SaveSession}; SET {session}", cancellation)
-            ?? await runner.TryAsync(step, cancellation);
+            ?? await runner.TryAsync(table: null, step, cancellation);
         await database.QueryAsync(RestoreSession, cancellation);
         return refusal;
     }

@@ -38,6 +38,9 @@ internal sealed class ObjectFollower(
     /// <summary>A large schema whose objects change all the time must not keep its databases busy.</summary>
     private long _restsUntilMs;
 
+    /// <summary>Whether the last failure to read is reported. The polling's task sets it.</summary>
+    private volatile bool _isFailing;
+
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Called when a table's definition changes.</summary>
@@ -56,6 +59,8 @@ internal sealed class ObjectFollower(
         if (_watching is null)
         {
             var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+            if (ledger.CompletedAt is not null && _unfinished > 0)
+                context.Withdraw(IsOwn); // A cutover has compared the objects since, and has reported what is left.
             var retryAtMs = _unfinished == 0 ? long.MaxValue : NowMs + Retries.DelayMs(_unfinished - 1);
             _stop = new CancellationTokenSource();
             _watching = WatchAsync(ledger, _applied, retryAtMs, _stop.Token);
@@ -107,6 +112,8 @@ internal sealed class ObjectFollower(
         (_stop, _watching) = (null, null);
     }
 
+    private static bool IsOwn(Finding finding) => finding.Name == ObjectDifference.FindingName;
+
     private static async Task<bool> HasOnlyTablesAsync(
         ObjectReader reader, ICatalogSession session, CancellationToken cancellation)
     {
@@ -145,16 +152,22 @@ internal sealed class ObjectFollower(
                 for (; ; await Task.Delay(PollMs, cancellation))
                 {
                     var unchanged = NowMs < retryAtMs && failures <= FailuresBeforeWarning ? known : null;
-                    if (await ReadAsync(reader, session, ledger, unchanged, cancellation) is { } reading)
+                    var reading = await ReadAsync(reader, session, ledger, unchanged, cancellation);
+                    if (_isFailing)
+                        context.Withdraw(IsOwn); // A migration may still outdate the reading before it is applied.
+                    _isFailing = false;
+                    if (reading is not null)
                         return reading;
                     failures = 0;
                 }
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
             {
-                if (isConnected && failures >= FailuresBeforeWarning)
-                    context.Found(ObjectDifference.Warning($"views and functions are not followed: {e.Message}",
-                        "the rows are not affected. Remove the cause, and the pipeline tries again"));
+                if (!isConnected || failures < FailuresBeforeWarning)
+                    continue;
+                _isFailing = true;
+                context.Found(ObjectDifference.Warning($"views and functions are not followed: {e.Message}",
+                    "the rows are not affected. Remove the cause, and the pipeline tries again"));
             }
         }
     }
@@ -179,7 +192,7 @@ internal sealed class ObjectFollower(
         {
             var attempts = reading.Fingerprint == _applied ? _unfinished + 1 : 1;
             (_applied, _unfinished) = (reading.Fingerprint, isFinished ? 0 : attempts);
-            context.Withdraw(it => it.Name == ObjectDifference.FindingName && !warnings.Contains(it));
+            context.Withdraw(it => IsOwn(it) && !warnings.Contains(it));
             warnings.ForEach(context.Found);
         }
         return phase == ObjectPhase.BeforeTables ? editor.HasAdvanced : editor.Statements > 0;

@@ -17,7 +17,6 @@ internal sealed partial class PostgresDatabase(JdbcSettings settings) : NpgsqlDa
 
     private const string AsReplica = "SET LOCAL session_replication_role = replica";
 
-
     /// <summary>Whether <see cref="KeepSettingsAsync"/> has spared each transaction its settings.</summary>
     private bool _hasOwnSettings;
 
@@ -58,6 +57,10 @@ internal sealed partial class PostgresDatabase(JdbcSettings settings) : NpgsqlDa
     /// <summary>Whether a domain, an enum or a composite type has refused a value.</summary>
     public static bool IsAboutType(Exception refusal) => refusal.GetBaseException()
         is PostgresException and ({ DataTypeName: not null } or { Routine: "enum_in" or "record_in" });
+
+    /// <summary>Whether the server has refused a SET. The routine's full name differs between versions.</summary>
+    public static bool IsAboutSetting(Exception refusal) => refusal.GetBaseException()
+        is PostgresException { Routine: { } routine } && routine.StartsWith("set_config_", StringComparison.Ordinal);
 
     /// <summary>
     /// Gives a pipeline's session its settings once, unless it is a pooler's. Each change of the role would discard
@@ -269,13 +272,17 @@ internal sealed partial class PostgresDatabase(JdbcSettings settings) : NpgsqlDa
         };
     }
 
-    /// <summary>Providers allow it through extensions of their own, so only an attempt shows the right.</summary>
+    /// <summary>
+    /// Providers allow it through extensions of their own, so only an attempt shows the right. The server does not
+    /// log a refusal that a block catches.
+    /// </summary>
     private async Task<bool> MayWriteAsReplicaAsync(CancellationToken cancellation)
     {
         try
         {
-            await RunAsync($"BEGIN; {AsReplica}; ROLLBACK", cancellation);
-            return true;
+            return await RunAsync(
+                $"BEGIN; DO 'BEGIN {AsReplica}; EXCEPTION WHEN insufficient_privilege THEN NULL; END'; "
+                + "SHOW session_replication_role; ROLLBACK", cancellation) is [["replica"]];
         }
         catch (PostgresException e) when (KindOf(e) != FailureKind.Transient)
         {

@@ -99,6 +99,9 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     public bool IsInTransaction { get; private set; }
 
+    /// <summary>Whether the open transaction must stay whole: <see cref="EndAsync"/> then leaves it open.</summary>
+    public bool IsHeld { get; set; }
+
     /// <summary>Whether a change of the schema leaves the open transaction open.</summary>
     public virtual bool HasTransactionalDdl => false;
 
@@ -129,6 +132,8 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     public async Task EndAsync(CancellationToken cancellation)
     {
+        if (IsHeld)
+            return;
         await GuardAsync(() => RunAsync("COMMIT", cancellation));
         IsInTransaction = false;
     }
@@ -149,8 +154,11 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public virtual string CascadeQuery(TableName name, bool inEffect) => throw new NotSupportedException();
 
     /// <summary>Rolls back the open transaction. Returns false if there is none.</summary>
+    /// <exception cref="ConnectorException">It <see cref="IsHeld"/>, so no caller may continue without it.</exception>
     public async Task<bool> AbortAsync(CancellationToken cancellation)
     {
+        if (IsHeld)
+            throw new ConnectorException($"{Place} refuses a part of a transaction", "remove the cause, and resume");
         if (!IsInTransaction)
             return false;
         await GuardAsync(() => RunAsync("ROLLBACK", cancellation));

@@ -62,12 +62,12 @@ internal sealed class CascadedDrops(Database database, Blockers blockers, Action
         }
         var followed = new FollowedTables(new StoredTexts(database, StoredTexts.Definitions));
         var isNamed = sql.Contains($" {lost.Key} ", StringComparison.Ordinal);
-        var given = (await followed.FindAsync(lost.Relation, cancellation))?.Parts ?? [];
-        if (!isNamed && !given.Contains(SqlNames.Split($"{lost.Key}")[0]))
+        var known = await followed.FindAsync(lost.Relation, cancellation);
+        if (!isNamed && !(known?.Parts ?? []).Contains(SqlNames.Split($"{lost.Key}")[0]))
             found(new Finding("definition_replaced",
                 $"the source has dropped the key to which {lost.Key} of {lost.Relation} referred: {lost.Definition}",
                 "add that foreign key again after the cutover, if you need it")
-            { Severity = Severity.Hint });
+            { Severity = Severity.Hint, Table = known?.Source.FullName });
     }
 
     /// <summary>A view, or a foreign key of a table.</summary>

@@ -28,6 +28,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public bool WritesAhead => target.Database is PostgresDatabase && !target.HasSeveralSessions;
 
+    public bool CopiesAtomically => target.Database is PostgresDatabase { Settings.FollowsMigrations: true };
+
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
         Func<Database> create, ISink sink, TargetContext context, CancellationToken cancellation)

@@ -26,11 +26,14 @@ internal sealed class Loader(Database database, int number, TargetWriter target)
 
     public long Commits { get; private set; }
 
+    /// <summary>Whether the session is the pipeline's own, which commits the rows and passes its own fence.</summary>
+    public bool IsShared => ReferenceEquals(database, target.Database);
+
     private OffsetUpdate Fence => _store.Advance(PipelineStore.Copy, number, Commits);
 
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        if (_isOpen)
+        if (_isOpen || IsShared)
             return;
         database.Altered = target.Context.Altered;
         await database.OpenAsync(cancellation);
@@ -72,14 +75,18 @@ internal sealed class Loader(Database database, int number, TargetWriter target)
     /// <summary>Each batch commits, so that a document's new column never ends a transaction in MySQL.</summary>
     private async Task CommitAsync(RowWriter writer, CancellationToken cancellation)
     {
-        await writer.CommitAsync(Fence, cancellation);
+        await (IsShared ? writer.FlushAsync(cancellation) : writer.CommitAsync(Fence, cancellation));
         Commits++;
     }
 
     private RowWriter NewWriter(Destination destination)
     {
         var log = target.Context.Log;
-        var tables = new Tables(database, log) { MustExist = _ => destination.Table.Row is not null };
+        var tables = new Tables(database, log)
+        {
+            MustExist = _ => destination.Table.Row is not null,
+            Found = target.Context.Found,
+        };
         var writer = new BatchWriter(database, tables, [], log)
         {
             HasOnlyNewRows = destination.Table.Creation is not null, // Other sources may return a row twice.

@@ -1,13 +1,14 @@
 using System.Threading.Channels;
+using Millrace.Connect.Jdbc.Sql;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc.Target;
 
 /// <summary>The sessions of one copy. Each connects when it is first needed. Thread-safe.</summary>
-internal sealed class Loaders(TargetSessions sessions, TargetWriter target, int jobs) : IAsyncDisposable
+internal sealed class Loaders(TargetSessions sessions, TargetWriter target, IEnumerable<Database> databases)
+    : IAsyncDisposable
 {
-    private readonly List<Loader> _all =
-        [.. Enumerable.Range(0, jobs).Select(number => new Loader(sessions.Add(), number, target))];
+    private readonly List<Loader> _all = [.. databases.Select((it, number) => new Loader(it, number, target))];
 
     /// <summary>The lowest number comes first, so that a small copy needs few connections.</summary>
     private readonly Channel<Loader> _idle = Channel.CreateUnboundedPrioritized<Loader>(
@@ -19,9 +20,21 @@ internal sealed class Loaders(TargetSessions sessions, TargetWriter target, int 
 
     public TargetContext Context => target.Context;
 
+    public static Loaders Open(TargetSessions sessions, TargetWriter target, int jobs) =>
+        new(sessions, target, Enumerable.Range(0, jobs).Select(_ => sessions.Add()));
+
+    /// <summary>Loads in the pipeline's own session, whose transaction is held.</summary>
+    public static Loaders InOwnSession(TargetSessions sessions, TargetWriter target) =>
+        new(sessions, target, [target.Database]);
+
     /// <summary>Gives each session a fence, on condition that the pipeline's session still has its own.</summary>
     public async Task RegisterAsync(CancellationToken cancellation)
     {
+        if (_all is [{ IsShared: true } own])
+        {
+            _idle.Writer.TryWrite(own);
+            return;
+        }
         await target.Database.BeginAsync(cancellation);
         await target.Store.RemoveAsync(PipelineStore.Copy, cancellation);
         foreach (var loader in _all)
@@ -48,5 +61,6 @@ internal sealed class Loaders(TargetSessions sessions, TargetWriter target, int 
         _idle.Writer.TryWrite(loader);
     }
 
-    public ValueTask DisposeAsync() => sessions.CloseAsync(_all.ConvertAll(loader => loader.Database));
+    public ValueTask DisposeAsync() =>
+        sessions.CloseAsync([.. _all.Where(loader => !loader.IsShared).Select(loader => loader.Database)]);
 }

@@ -21,6 +21,9 @@ internal sealed class TableClaims(Database database, TargetContext context)
 
     /// <summary>The full names of the tables whose changes need no further check.</summary>
     private readonly HashSet<string> _admitted = [];
+
+    /// <summary>The written tables that another pipeline claims too.</summary>
+    private List<JournalTable> _shared = [];
     private HashSet<string> _claimed = [];
     private string? _storedSource;
 
@@ -35,6 +38,7 @@ internal sealed class TableClaims(Database database, TargetContext context)
     public Task FollowAsync(TargetState state, CancellationToken cancellation)
     {
         var keys = state.Former.Select(KeyOf).Where(_claimed.Contains).ToHashSet();
+        var written = new List<JournalTable>();
         foreach (var table in state.Tables.Values)
         {
             if (table is not { IsOwned: true, Phase: not TablePhase.Deselected, Names: { } names })
@@ -43,11 +47,21 @@ internal sealed class TableClaims(Database database, TargetContext context)
             var isWritten = table is { WasComplete: true, TakesChanges: true, Former: null };
             if (_claimed.Contains(key) || isWritten || _storedSource is null)
                 keys.Add(key);
-            if (isWritten && _others.ConflictOf(names, exists: true) is { } shared)
-                context.Found(shared with { Severity = Severity.Hint });
+            if (isWritten)
+                written.Add(names);
         }
+        ReportShared(written);
         _admitted.Clear();
         return StoreAsync(keys, cancellation);
+    }
+
+    /// <summary>Ends the findings of the tables that the other pipeline has given up.</summary>
+    public async Task RecheckSharedAsync(CancellationToken cancellation)
+    {
+        if (_shared.Count == 0)
+            return;
+        await _others.ReadAsync(cancellation);
+        ReportShared(_shared);
     }
 
     /// <summary>Between transactions: returns the order without the renames and drops of others' tables.</summary>
@@ -82,6 +96,18 @@ internal sealed class TableClaims(Database database, TargetContext context)
     }
 
     private string KeyOf(TableRule rule) => _others.KeyOf(_names.NameUnder(rule));
+
+    /// <summary>Each pipeline replaces the other's rows of the same key.</summary>
+    private void ReportShared(List<JournalTable> written)
+    {
+        _shared = written.FindAll(_others.Have);
+        context.Withdraw(it => it.Name == "table_owned" && !_shared.Exists(table => table.FullName == it.Table));
+        foreach (var table in _shared)
+        {
+            if (_others.ConflictOf(table, exists: true) is { } conflict)
+                context.Found(Finding.Wrong(conflict.Name, table.FullName, conflict.Problem, conflict.Remedy));
+        }
+    }
 
     private async Task RequireFreeAsync(List<JournalTable> tables, CancellationToken cancellation)
     {

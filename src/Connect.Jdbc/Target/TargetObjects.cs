@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Objects;
 using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
@@ -27,6 +28,10 @@ internal sealed class TargetObjects : IDisposable
             Database.TryMigration = new CascadedDrops(Database, _blockers, context.Found).TryAsync;
         if (new PipelineSettings(context.Config.Given).FollowsObjects && NewReader() is { CanCopy: true })
             _follower = new ObjectFollower(Database, context, () => NewReader()!, store);
+
+        // The cutover has compared all objects, and none is followed any longer.
+        if (context.IsActive)
+            context.Withdraw(it => it.Name is ObjectDifference.FindingName or StepRunner.Incomplete);
 
         ObjectReader? NewReader() => ObjectReaders.Of(Database, context.Source, context.Capture);
     }
@@ -66,6 +71,11 @@ internal sealed class TargetObjects : IDisposable
     public Task BeforeCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         IsCopying = true;
+        if (order.IsAtomic)
+        {
+            _follower?.Invalidate(); // A reading of the target would wait for the locks of the open transaction.
+            return Task.CompletedTask;
+        }
         return _follower?.ReconcileAsync(
             ObjectPhase.BeforeTables, () => order.Progress.Advance(table: "", 0), cancellation) ?? Task.CompletedTask;
     }

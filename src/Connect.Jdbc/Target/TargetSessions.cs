@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 
@@ -69,7 +70,7 @@ internal sealed class TargetSessions(Func<Database> create)
         {
             // The next session finds that it may no longer set the role, and does without.
             var isDenied = any.FailureOf(e)?.Kind == FailureKind.Privilege
-                && !e.Problem.Contains("session_replication_role", StringComparison.Ordinal);
+                && !(any is PostgresDatabase { WritesAsReplica: true } && PostgresDatabase.IsAboutSetting(e));
             throw isDenied ? Denied(e, any.Settings.Connector) : new SinkUnavailableException(e.Problem, e);
         }
     }

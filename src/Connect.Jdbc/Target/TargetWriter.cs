@@ -54,6 +54,7 @@ internal sealed class TargetWriter
         _watched = new WatchedTables(_catalog, Store);
         _tables = new Tables(database, context.Log)
         {
+            Found = context.Found,
             MustExist = name => database.Settings.FollowsMigrations || _watched.HasExisted(name),
         };
         _writer = new BatchWriter(database, _tables, [], context.Log);
@@ -120,6 +121,7 @@ internal sealed class TargetWriter
         await Stage.DropAllAsync(Database, cancellation);
         await _watched.LoadAsync(cancellation);
         await Claims.LoadAsync(cancellation);
+        await UnguardedCode.CheckAsync(Database, Context, cancellation);
         Database.Altered = Context.Altered;
         _stored = StoredPosition.Parse(await Store.ReadAsync(PipelineStore.Position, cancellation));
         return Durable is { } position ? new(position, await Store.ReadAsync(State, cancellation)) : null;
@@ -143,7 +145,10 @@ internal sealed class TargetWriter
         if (state is not null)
         {
             await Store.WriteAsync(State, state, cancellation);
-            await Claims.FollowAsync(TargetState.Parse(state), cancellation);
+            var parsed = TargetState.Parse(state);
+            await Claims.FollowAsync(parsed, cancellation);
+            Context.Withdraw(it => it is { Name: JdbcCopy.Keyless or StepRunner.Incomplete, Table: { } table }
+                && parsed.Tables.GetValueOrDefault(table)?.Phase is null or TablePhase.Deselected);
         }
         var appliedThrough = position.Journal == Durable?.Journal ? _stored.AppliedThrough : null;
         if (Database is PostgresDatabase { IsInTransaction: false } && !Folding.MayRepeatChanges)
@@ -174,6 +179,7 @@ internal sealed class TargetWriter
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
+        await Claims.RecheckSharedAsync(cancellation);
         var lost = await _watched.LostAsync([.. tables.Select(NameOf)], cancellation);
         return [.. tables.Where(table => lost.Contains(NameOf(table))).Select(table => table.FullName)];
     }
@@ -313,6 +319,10 @@ internal sealed class TargetWriter
         if (!Database.IsInTransaction)
             await ConfirmAsync(cancellation);
         else if (migration.Product != TypeMapping.Postgres || outdatesRows)
+        {
+            if (migration.Product == TypeMapping.Postgres)
+                Context.Found(HalfMigration.Of(migration.Table.FullName));
             await CommitAsync(_stored with { AppliedThrough = _lastOffset }, cancellation);
+        }
     }
 }

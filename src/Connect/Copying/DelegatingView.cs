@@ -12,9 +12,9 @@ internal abstract class DelegatingView(ICopyView inner) : IRawCopyView
 
     public IReadOnlyList<string> Unfollowed => inner.Unfollowed;
 
-    public bool RunsQueries => inner.RunsQueries;
+    public virtual bool RunsQueries => inner.RunsQueries;
 
-    public bool CanCopy(ViewTable table) => inner is IRawCopyView raw && raw.CanCopy(table);
+    public virtual bool CanCopy(ViewTable table) => inner is IRawCopyView raw && raw.CanCopy(table);
 
     public virtual IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, CancellationToken cancellation) =>

@@ -48,6 +48,13 @@ internal sealed record CopyPlan(TargetState Start)
         }
     }
 
+    /// <summary>The tables that readers rely on, and whose definitions the copy changes before it has their rows.
+    /// </summary>
+    public IEnumerable<string> Reshaped => Missed
+        .Where(it => Start.HasCopied && (it.Before is null || it.RenamesTable || MigratedRows.Change(it)))
+        .Select(it => it.Table.FullName).Distinct()
+        .Where(name => AtView.Tables.GetValueOrDefault(name)?.Phase == TablePhase.Stale);
+
     /// <summary>
     /// The state to store at the target's position before the copy changes its tables. It says where the copy must
     /// delete, because a later attempt no longer sees the cascades of a foreign key that this one drops.
@@ -55,7 +62,8 @@ internal sealed record CopyPlan(TargetState Start)
     public TargetState Ordered => Names.Union(Migrated).Union(Retired)
         .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
         .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true, isConsent: false))
-        .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false });
+        .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false })
+        .Change(Reshaped, table => table with { IsHalfMigrated = true });
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
     public TargetState Begun => Tables.Aggregate(
@@ -65,6 +73,21 @@ internal sealed record CopyPlan(TargetState Start)
     private IEnumerable<string> Retired => Missed.Where(it => it.RenamesTable).Select(it => it.Before?.FullName)
         .Concat(Dropped.Select(it => it.FullName)).OfType<string>()
         .Where(name => Start.Follows(name) && !AtView.Follows(name));
+
+    /// <summary>For <see cref="Foresee"/>: whether the target has followed the journal as far as it can.</summary>
+    private bool StandsStill { get; init; } = Start.MustStandStill;
+
+    /// <summary>Like <see cref="After"/>, for a target that first follows the journal until it must stand still.
+    /// </summary>
+    /// <param name="needsRows">Whether that target needs a copy after a migration.</param>
+    public CopyPlan Foresee(JournalEntry entry, Func<Migration, bool> needsRows) => entry switch
+    {
+        CommitEntry when !StandsStill => this with { StandsStill = AtView.MustStandStill },
+        ChangeEntry { Migration: { } migration, Table: { } names } when !StandsStill && !needsRows(migration)
+            && !AtView.Due.Any(name => name == names.FullName || name == migration.Before?.FullName) =>
+            this with { AtView = AtView.Apply(migration, names) },
+        _ => After(entry),
+    };
 
     public CopyPlan After(JournalEntry entry) => entry switch
     {
@@ -123,7 +146,13 @@ internal sealed record CopyPlan(TargetState Start)
         foreach (var table in Tables)
         {
             state = state.Change([table.Names.FullName], it => Owned(it, table) with
-            { Phase = TablePhase.Stale, WasComplete = true, Former = null, DroppedPartition = null });
+            {
+                Phase = TablePhase.Stale,
+                WasComplete = true,
+                Former = null,
+                DroppedPartition = null,
+                IsHalfMigrated = false,
+            });
         }
 
         var forgotten = Gone.Where(name => !state.Tables[name].IsOwned).Union(Dropped.Select(it => it.FullName));

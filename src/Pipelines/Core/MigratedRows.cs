@@ -12,6 +12,9 @@ internal static class MigratedRows
     public static bool KeepColumns(Migration migration) =>
         HasSameKeys(migration) && !migration.Dropped.Any() && migration.Kept.All(it => IsSame(it.Old, it.New));
 
+    /// <summary>Whether a reader gets other rows or columns afterwards, unlike after an index or a default.</summary>
+    public static bool Change(Migration migration) => migration.FillsRows || migration.OutdatesEvents;
+
     /// <summary>The former names of the stored columns that are dropped, renamed, retyped or made nullable.</summary>
     public static IEnumerable<string> ChangedColumns(Migration migration) => migration.Kept
         .Where(it => (it.Old.Name, it.Old.Type) != (it.New.Name, it.New.Type) || (it.Old.NotNull && !it.New.NotNull))

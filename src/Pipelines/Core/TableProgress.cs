@@ -73,6 +73,9 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>The former names of the columns that its copy drops, renames or retypes.</summary>
     public IReadOnlyList<string>? ChangedColumns { get; init; }
 
+    /// <summary>Whether readers may see a part of a migration's transaction, whose rest its copy brings.</summary>
+    public bool IsHalfMigrated { get; init; }
+
     [JsonIgnore]
     public bool IsDue => Phase is TablePhase.Stale or TablePhase.Waiting;
 

@@ -63,6 +63,9 @@ internal sealed record TargetState
     /// <summary>The lists that select the tables; null unless a pipeline's commands have written them.</summary>
     public TableLists? Lists { get; init; }
 
+    /// <summary>The properties of the reader's own tables and masks; null while it has those of its capture.</summary>
+    public IReadOnlyDictionary<string, string>? OwnLists { get; init; }
+
     [JsonIgnore]
     public IEnumerable<string> Due => Tables.Where(table => table.Value.IsDue).Select(table => table.Key);
 
@@ -72,6 +75,9 @@ internal sealed record TargetState
     /// <summary>Whether a further transaction would show readers some tables later than others.</summary>
     [JsonIgnore]
     public bool MustStandStill => CopiesAll is not null || Tables.Values.Any(it => it.Phase == TablePhase.Stale);
+
+    [JsonIgnore]
+    public IEnumerable<string> HalfMigrated => Due.Where(name => Tables[name].IsHalfMigrated);
 
     [JsonIgnore]
     public List<TableRule> Former => [.. Tables.Values.SelectMany(table => table.Former ?? [])];
@@ -173,7 +179,13 @@ internal sealed record TargetState
         table => table with { Phase = TablePhase.Waiting, Reason = "it was set aside" });
 
     public TargetState Deselect(IEnumerable<string> tables) => (this with { Revision = Revision + 1 })
-        .Change(tables, table => table with { Phase = TablePhase.Deselected, Reason = null, KeepsUsersRows = false });
+        .Change(tables, table => table with
+        {
+            Phase = TablePhase.Deselected,
+            Reason = null,
+            KeepsUsersRows = false,
+            IsHalfMigrated = false,
+        });
 
     /// <summary>Whether the target gets a migration. A new table may take the name of a deselected one.</summary>
     public bool Takes(Migration migration) => (migration.Before is not { } before || TakesChangesOf(before.FullName))

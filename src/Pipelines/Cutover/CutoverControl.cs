@@ -43,7 +43,7 @@ public sealed class CutoverControl(IConnectors connectors)
         using var pipeline = await OpenPipeline.OpenAsync(connectors, name, cancellation);
         var report = new CutoverReport(name, new CutoverRequest());
         var mark = await pipeline.ReadMarkAsync(cancellation);
-        return new(await new PipelineScope(pipeline).ObstacleAsync(report, cancellation),
+        return new(await new PipelineScope(pipeline).LeftOutAsync(report, cancellation),
             await pipeline.MayBeInUseAsync(cancellation), mark?.Stage == CutoverStage.Reversed ? mark.Opposite : null);
     }
 

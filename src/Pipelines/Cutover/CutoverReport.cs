@@ -13,11 +13,17 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     private readonly HashSet<string> _added = [];
     private readonly List<string> _lines = [];
 
+    /// <summary>The accepted names that have had an effect on something other than a difference.</summary>
+    private readonly HashSet<string> _used = [];
+
     /// <summary>The names that any judgement has met; null before the first.</summary>
     private HashSet<string>? _met;
 
     /// <summary>The differences of the last judgement that no later phase removes.</summary>
     private List<Difference> _left = [];
+
+    /// <summary>The pipeline's wrong results at the last judgement of them.</summary>
+    private List<Finding> _wrong = [];
 
     public IReadOnlyList<string> Accepted => request.Accept;
 
@@ -33,10 +39,14 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         var count => $"{count} differences would change what the application does",
     };
 
+    private IEnumerable<string> Unhealthy => _wrong.Where(it => it.IsUnhealthy).Select(it => it.Id).Distinct();
+
+    public static string WarningOf(Finding finding) => $"warning: {finding.Problem}. Fix: {finding.Cure}";
+
     /// <summary>Phases repeat each other's lines, so each is kept once.</summary>
     public void Add(params IEnumerable<string> lines) => _lines.AddRange(lines.Where(_added.Add));
 
-    public void AddWarning(Finding finding) => Add($"warning: {finding.Problem}. Fix: {finding.Cure}");
+    public void AddWarning(Finding finding) => Add(WarningOf(finding));
 
     public void AddStatement(string sql) => Add("ran: " + sql[..Math.Min(sql.Length, MaxStatementLength)]
         .ReplaceLineEndings(" ") + (sql.Length > MaxStatementLength ? " ..." : ""));
@@ -44,8 +54,24 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     /// <param name="done">The last phase that has run.</param>
     public void Judge(List<Difference> differences, CutoverRepair done)
     {
-        (_met ??= []).UnionWith(differences.SelectMany(NamesOf));
+        (_met ??= []).UnionWith(differences.SelectMany(difference => NamesOf(difference.Name)));
         _left = differences.FindAll(difference => difference.Repair <= done);
+    }
+
+    /// <summary>Returns why a pipeline's wrong results forbid the switch; null if all are accepted.</summary>
+    public string? Judge(IEnumerable<Finding> wrong)
+    {
+        _wrong = [.. wrong.Select(finding => finding.Accepting(request.Accept))];
+        _used.UnionWith(request.Accept.Where(name => _wrong.Exists(finding => finding.IsNamedBy(name))));
+        return Unhealthy.ToList() is [_, ..] ids ? $"the pipeline is not healthy ({NameList.Of(ids)})" : null;
+    }
+
+    /// <summary>Whether the user has accepted something that is no difference and no finding.</summary>
+    public bool Accepts(string name)
+    {
+        var given = _accepted.Intersect(NamesOf(name)).ToList();
+        _used.UnionWith(given);
+        return given.Count > 0;
     }
 
     public PipelineVerdict Safe(string conclusion) => new(true, [.. _lines, .. Judgement(), conclusion]);
@@ -53,17 +79,27 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     public PipelineVerdict Refused(string obstacle) =>
         new(false, [.. _lines, .. Judgement(), $"Do not switch: {obstacle}.", .. Fix()]);
 
-    /// <summary>Its name, and the form of it that a printed command has.</summary>
-    private static string[] NamesOf(Difference difference) =>
-        [difference.Name, NameList.Argument(difference.Name).Trim('"')];
+    /// <summary>A name, and the form of it that a printed command has.</summary>
+    private static string[] NamesOf(string name) => [name, NameList.Argument(name).Trim('"')];
+
+    /// <summary>A finding's name has a colon between its code and its table.</summary>
+    private string ArgumentOf(string name) => _wrong.Exists(finding => finding.IsNamedBy(name))
+        ? string.Join(':', name.Split(':', 2).Select(NameList.Argument))
+        : NameList.Argument(name);
 
     private bool IsObstacle(Difference difference) =>
-        difference.ChangesBehavior && !difference.IsTolerated && !_accepted.Overlaps(NamesOf(difference));
+        difference.ChangesBehavior && !difference.IsTolerated && !_accepted.Overlaps(NamesOf(difference.Name));
 
     private IEnumerable<string> Judgement()
     {
-        foreach (var name in _met is null ? [] : request.Accept.Except(_met))
+        foreach (var name in _met is null ? [] : request.Accept.Except(_met).Except(_used))
             yield return $"warning: --accept {name} matches no difference";
+        foreach (var finding in _wrong.OrderBy(it => it.IsUnhealthy))
+        {
+            yield return $"{(finding.IsUnhealthy ? "wrong" : "accepted")}: {finding.Id}: {finding.Problem}";
+            if (finding.IsUnhealthy)
+                yield return $"  Fix: {finding.Cure}";
+        }
         foreach (var difference in _left.OrderBy(IsObstacle))
         {
             var label = difference switch
@@ -80,13 +116,15 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
 
     private IEnumerable<string> Fix()
     {
-        if (Obstacle is null)
+        if (Obstacle is null && !Unhealthy.Any())
             yield break;
-        var names = request.Accept.Intersect(_met ?? []).Union(_left.Where(IsObstacle).Select(it => it.Name));
+        var names = request.Accept.Where(name => _met?.Contains(name) != false || _used.Contains(name))
+            .Union(_left.Where(IsObstacle).Select(it => it.Name)).Union(Unhealthy);
+        var removal = Obstacle is null ? "repair each wrong result" : "remove each difference in the target";
         var options = (request.WaitMs is { } ms ? $" --wait {Math.Ceiling(ms / 1000.0)}s" : "")
             + (request.Reverse ? " --reverse" : "");
-        yield return "  Fix: remove each difference in the target. If the application can do without that, run "
+        yield return $"  Fix: {removal}. If the application can do without that, run "
             + $"'millrace pipeline cutover {pipeline}{options} "
-            + $"--accept {string.Join(',', names.Select(NameList.Argument))}'";
+            + $"--accept {string.Join(',', names.Select(ArgumentOf))}'";
     }
 }

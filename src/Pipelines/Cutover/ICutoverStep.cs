@@ -21,6 +21,13 @@ internal interface ICutoverStep
     Task CompleteAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>
+    /// Digests of the source's data that the completion copies because no log has its changes, by the names of its
+    /// differences. A later phase has other digests if that data has been written.
+    /// </summary>
+    Task<Dictionary<string, string>> DigestUnloggedAsync(CancellationToken cancellation) =>
+        Task.FromResult(new Dictionary<string, string>());
+
+    /// <summary>
     /// Turns on what would act a second time on copied rows. It runs only if all else is fine, and some step has
     /// listed a difference for it.
     /// </summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
@@ -23,7 +25,12 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
     /// <summary>An application that has moved may have migrated the target, so its objects are only judged.</summary>
     private bool _mayBeInUse;
 
+    /// <summary>The ids of the findings of differing rows that are older than the cutover's own comparison.</summary>
+    private IReadOnlySet<string> _disproved = new HashSet<string>();
+
     private Activation Activation => new(pipeline, _report);
+
+    private UnloggedWrites Unlogged => field ??= new(pipeline, _report);
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -46,13 +53,13 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         await Activation.RollBackAsync(cancellation);
         await pipeline.CatchUpAsync(cancellation);
         var scope = new PipelineScope(pipeline);
-        if (await scope.ObstacleAsync(_report, cancellation) is { } leftOut)
+        if (await scope.ObstacleAsync(_report, scope.Differing, cancellation) is { } leftOut)
             return _report.Refused(leftOut);
 
         _mayBeInUse = await pipeline.MayBeInUseAsync(cancellation);
         if (_mayBeInUse)
             _report.Add("note: the target was called safe before, so its objects stay as they are. If that was a "
-                + $"rehearsal, first run 'millrace pipeline cutover {pipeline.Name} --undo'");
+                + $"rehearsal, first run {Remedy.UndoCutover(pipeline.Name)}");
         string? obstacle;
         var setup = request.Reverse ? new ReverseSetup(pipeline, request, _report) : null;
         try
@@ -69,6 +76,9 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
             if (setup is not null)
                 await setup.RemoveUnusedAsync();
         }
+        if (obstacle == Written && Unlogged.Written is [_, ..] names)
+            _report.Add($"written during the cutover, and in no log: {NameList.Of(names)}. If the application can do "
+                + $"without those writes, give --accept {string.Join(',', names.Select(NameList.Argument))}");
         return obstacle is null ? _report.Safe(scope.Conclusion) : _report.Refused(obstacle);
     }
 
@@ -80,6 +90,7 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         await rows.WatchAsync(cancellation);
         if (request.WaitMs is not null)
             await NotifyAsync("Comparing all rows. The application may keep writing.");
+        _disproved = new PipelineScope(pipeline).Differing;
         var obstacle = await rows.CompareAsync(cancellation) ? _report.Obstacle : Differs;
         if (request.WaitMs is { } waitMs)
             return obstacle ?? await AwaitPauseAsync(rows, waitMs, cancellation);
@@ -135,8 +146,9 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
     private async Task<string?> CompleteAsync(
         SourceWrites writes, SourceWrites.Tally quiet, CancellationToken cancellation)
     {
-        var obstacle = await new PipelineScope(pipeline).ObstacleAsync(_report, cancellation)
-            ?? await ActivateAsync(cancellation);
+        var obstacle = await new PipelineScope(pipeline).ObstacleAsync(_report, _disproved, cancellation)
+            ?? await ActivateAsync(cancellation)
+            ?? (await Unlogged.ConfirmAsync(cancellation) ? null : Written);
         if ((await writes.CountAsync(cancellation)).Entries != quiet.Entries)
             return Written;
         if (obstacle is not null)
@@ -167,6 +179,8 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
     {
         await using var phase = await CutoverPhase.OpenAsync(pipeline, _report, cancellation);
         await phase.RunAsync(step => step.CompleteAsync(cancellation));
+        if (!_mayBeInUse)
+            await Unlogged.NoteAsync(phase, cancellation);
         var differences = await phase.DifferencesAsync(cancellation);
         _report.Judge(differences, _mayBeInUse ? CutoverRepair.Activate : CutoverRepair.Complete);
         if (_mayBeInUse || _report.Obstacle is not null

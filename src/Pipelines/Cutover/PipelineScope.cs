@@ -1,6 +1,8 @@
+using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Cutover;
 
@@ -24,8 +26,19 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
         }
     }
 
+    /// <summary>The ids of the findings that a comparison of all rows proves or disproves.</summary>
+    public IReadOnlySet<string> Differing => _stored.Status.Findings
+        .Where(it => TableCheck.IsOfComparison(it) || TableCheck.IsSuspicion(it)).Select(it => it.Id).ToHashSet();
+
+    /// <summary>Why the pipeline as it is forbids a switch; null if it does not.</summary>
+    /// <param name="disproved">The ids of the findings that the cutover's own comparison decides.</param>
+    public async Task<string?> ObstacleAsync(
+        CutoverReport report, IReadOnlySet<string> disproved, CancellationToken cancellation) =>
+        await LeftOutAsync(report, cancellation) ?? report.Judge(
+            _stored.Status.Findings.Where(it => it.IsWrong && !IsRechecked(it) && !disproved.Contains(it.Id)));
+
     /// <summary>Why the target cannot have all of the source's values; null if it can.</summary>
-    public async Task<string?> ObstacleAsync(CutoverReport report, CancellationToken cancellation)
+    public async Task<string?> LeftOutAsync(CutoverReport report, CancellationToken cancellation)
     {
         if (_stored.Status.Tables.Where(table => table.State == PipelineTable.SetAside).ToList() is [_, ..] aside)
         {
@@ -66,10 +79,21 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
                 .NamesOf(table => table is { Phase: Core.TablePhase.Deselected, IsOwned: true });
         return
         [
-            .. _stored.Status.Warnings.Select(warning => $"warning: {warning}"),
+            .. _stored.Status.Findings.Where(it => !it.IsWrong && !IsRechecked(it)).Select(CutoverReport.WarningOf),
             .. outdated.Select(table => table.FullName).Order(StringComparer.Ordinal).Select(
                 table => $"warning: {table} is no longer followed, so its copy in the target may be outdated"),
             .. Uncompared(),
         ];
     }
+
+    /// <summary>
+    /// Whether the cutover removes a finding's cause, or compares its subject again and reports what it finds then.
+    /// </summary>
+    private static bool IsRechecked(Finding finding) => finding switch
+    {
+        { Name: "not_capturable", IsWrong: true } => true, // The completion copies unlogged tables.
+        { Name: HalfMigration.Code or PipelineStatus.Retrying } => true, // The cutover waits for the pipeline.
+        { Name: "object_not_copied" or "source_code_left_out" or "definition_left_out" } => true,
+        _ => finding.Name is "migration_incomplete" or "partition_index",
+    };
 }

@@ -64,7 +64,7 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
 
     private async Task CheckPausedAsync(OpenPipeline opposite, CancellationToken cancellation)
     {
-        var remedy = $"run 'millrace pipeline delete {opposite.Name}'";
+        var remedy = "run " + Remedy.Command("delete", opposite.Name);
         if (await opposite.ReadMarkAsync(cancellation) is not { Stage: CutoverStage.Reversed or CutoverStage.Standby })
             throw new ConnectorException($"pipeline {opposite.Name} copies in the other direction already", remedy);
         var survey = new SourceSurvey(_connectors.Plugins, opposite.Context.Capture);
@@ -116,8 +116,9 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
 
         // A cutover takes no cast rules for the way back.
         static string FixOf(PipelineFinding error) =>
-            !error.Fix.Contains("--cast", StringComparison.Ordinal) ? error.Fix
-            : "alter those columns in the old database so that they take the new one's values, or remove --reverse";
+            error.Name != "values_refused" ? error.Fix
+            : "correct those values in the new database, alter the old one's columns so that they take them, or "
+            + "remove --reverse";
     }
 
     private static PipelineException Impossible(params IEnumerable<string> reasons)

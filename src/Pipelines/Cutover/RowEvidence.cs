@@ -17,6 +17,9 @@ internal sealed class RowEvidence : IAsyncDisposable
     /// <summary>How many rows the pause compares in any case, and how many each table's queries count for.</summary>
     private const long RowsInPause = 50_000, RowsPerTable = 250;
 
+    /// <summary>The name with which a user says that only the pipeline writes the target.</summary>
+    private const string OtherWriters = "other-writers";
+
     private readonly OpenPipeline _pipeline;
     private readonly CutoverReport _report;
     private readonly List<JournalTable> _large = [];
@@ -75,11 +78,12 @@ internal sealed class RowEvidence : IAsyncDisposable
         var doubtful = seen[TableWriters.Others].Union(_changes.Suspected).Union(_changes.TakeUnchecked()).ToList();
         if (doubtful.Count > 0)
             await notify($"Comparing {NameList.Of(doubtful)} again, for changes that no key could confirm.");
-        if (seen[TableWriters.Unknown].Except(doubtful).ToList() is [_, ..] unwatched)
-            _report.Add($"warning: the target cannot show whether others have written {NameList.Of(unwatched)} since "
-                + "the comparison. If that is possible, run the cutover again without --wait");
+        var unwatched = _report.Accepts(OtherWriters) ? [] : seen[TableWriters.Unknown].Except(doubtful).ToList();
+        if (unwatched.Count > 0)
+            await notify($"Comparing {NameList.Of(unwatched)} again: the target cannot show whether others have "
+                + $"written them. If only the pipeline can, --accept {OtherWriters} spares the pause this.");
         var small = _pipeline.Reports.Run.Tables.Select(table => table.Name).Except(large);
-        return await CompareAgainAsync([.. small, .. doubtful], cancellation);
+        return await CompareAgainAsync([.. small, .. doubtful, .. unwatched], cancellation);
     }
 
     public async ValueTask DisposeAsync()

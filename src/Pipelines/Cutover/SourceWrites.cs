@@ -7,7 +7,7 @@ namespace Millrace.Pipelines.Cutover;
 internal sealed class SourceWrites : IAsyncDisposable
 {
     /// <summary>The limits of the time without a write that counts as the writers' end.</summary>
-    private const long MinQuietMs = 2000, MaxQuietMs = 30_000;
+    public const long MinQuietMs = 2000, MaxQuietMs = 30_000;
 
     private readonly CancellationTokenSource _stop = new();
     private readonly OpenPipeline _pipeline;

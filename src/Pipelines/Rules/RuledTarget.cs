@@ -27,6 +27,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
 
     public bool WritesAhead => target.WritesAhead;
 
+    public bool CopiesAtomically => target.CopiesAtomically;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;

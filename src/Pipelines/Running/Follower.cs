@@ -9,6 +9,7 @@ namespace Millrace.Pipelines.Running;
 /// Applies a journal to a target, several source transactions in each commit. Single use. Invariants:
 /// 1. It commits and returns only between source transactions.
 /// 2. A source transaction with anything but rows has a commit of its own.
+/// 3. One that leaves rows of a migration to a copy is deferred to that copy, or its tables count as half migrated.
 /// </summary>
 internal sealed class Follower(TargetCursor cursor)
 {
@@ -28,8 +29,17 @@ internal sealed class Follower(TargetCursor cursor)
 
     /// <summary>The orders of the open transaction, which precede its changes in the journal.</summary>
     private readonly List<CopyEntry> _orders = [];
+
+    /// <summary>The tables that the open transaction has migrated.</summary>
+    private readonly List<string> _migrated = [];
+
+    /// <summary>Those of them whose rows it leaves to a copy, until they count as half migrated.</summary>
+    private readonly List<string> _unfilled = [];
     private List<ChangeEntry> _changes = [];
     private bool _isWithinTransaction;
+
+    /// <summary>Whether the target gets anything of the open transaction.</summary>
+    private bool _hasChanges;
 
     /// <summary>Since when whole transactions have waited for their commit; null if none do.</summary>
     private long? _deferredAt;
@@ -120,11 +130,13 @@ internal sealed class Follower(TargetCursor cursor)
             _isWithinTransaction = entries[i] is not CommitEntry;
             if (entries[i] is not CommitEntry commit)
             {
+                var taken = _changes.Count;
                 Take(entries[i]);
+                Watch(entries[i], isWritten: _changes.Count > taken);
                 continue;
             }
 
-            _orders.Clear();
+            ForgetTransaction();
             if (_changes is [.., var last])
                 last.End = commit.Position;
             cursor.RequireSameEra(commit.Position);
@@ -189,6 +201,39 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.State = state.Deselect(left.Tables);
                 break;
         }
+    }
+
+    /// <summary>Notices when readers would see a part of the open transaction without the rows of a copy.</summary>
+    private void Watch(JournalEntry entry, bool isWritten)
+    {
+        _hasChanges |= isWritten && entry is ChangeEntry { Table: not null };
+        if (entry is ChangeEntry { Migration: { After: not null, IsDeparture: false } migration, Table: { } names })
+        {
+            _migrated.Add(names.FullName);
+            var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.ComparesRows);
+            if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
+                || (isWritten && changesRows && _target.NeedsRows(migration)))
+                _unfilled.Add(names.FullName);
+        }
+        if (entry is CopyEntry { Tables: { } ordered })
+            _unfilled.AddRange(_migrated.Intersect(ordered));
+        if (_unfilled.Count == 0 || !_hasChanges)
+            return;
+        var due = cursor.State.Due.Intersect(_unfilled).ToList();
+        _unfilled.Clear();
+        if (due.Count == 0 || !cursor.State.HasCopied || _target.KeepsHistory)
+            return;
+        if (!IsAtomic && cursor.Atomic?.MayTry(cursor) == true)
+            throw new MigrationDeferredException();
+        cursor.State = cursor.State.Change(due, table => table with { IsHalfMigrated = true });
+    }
+
+    private void ForgetTransaction()
+    {
+        _orders.Clear();
+        _migrated.Clear();
+        _unfilled.Clear();
+        _hasChanges = false;
     }
 
     /// <summary>In a swap, the drop or rename of the name's former table has removed the new table's order.</summary>

@@ -27,6 +27,9 @@ internal sealed class TargetCursor(
     /// <summary>The state of the last commit; null before the first.</summary>
     public TargetState? Stored { get; private set; }
 
+    /// <summary>Null if no copy is tried in the transaction of its migration.</summary>
+    public AtomicCopies? Atomic { get; set; }
+
     public bool MayRewind => policy.IsOfCapture || State.MayRewind;
 
     public ConnectorException Rewound(string reason) => new(
@@ -83,11 +86,16 @@ internal sealed class TargetCursor(
     {
         await RequireWritableAsync(changes, cancellation);
         var isNew = !ReferenceEquals(State, Stored);
+        List<string> half = isNew && !parts.Target.KeepsHistory ? [.. State.HalfMigrated] : [];
+        half.ForEach(table => progress.Find(HalfMigration.Of(table)));
         progress.Await("the target to commit");
         await parts.Target.CommitAsync(changes, Position, isNew ? StoredJson.Write(State) : null, cancellation);
         Stored = State;
         if (isNew)
+        {
+            progress.Forget(it => it is { Name: HalfMigration.Code, Table: { } table } && !half.Contains(table));
             progress.Show(State);
+        }
         progress.Count(changes);
 
         var isWhole = !isNew || !State.MustStandStill;

@@ -18,6 +18,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
     private static readonly ExponentialBackoff Retries = new(FirstMs: 100, MaxMs: 2000);
 
     private readonly KeptTables _kept = new();
+    private readonly AtomicCopies _atomic = new(progress);
     private TableRefusedException? _refused;
     private bool _hasStarted;
 
@@ -33,8 +34,25 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             var cursor = await new SessionStart(parts, policy, progress) { IsFirst = !_hasStarted }
                 .RunAsync(Interlocked.Exchange(ref _refused, null), cancellation);
             _hasStarted = true;
+            cursor.Atomic = _atomic;
+            _atomic.IsAwaited &= !cursor.State.MustStandStill;
+            if (_atomic.IsAwaited)
+                progress.Enter(RunPhase.Copying);
             while (await CopyUnlessPausedAsync(cursor, cancellation))
                 await FollowAsync(cursor, cancellation);
+        }
+        catch (MigrationDeferredException)
+        {
+            _atomic.IsAwaited = true;
+        }
+        catch (ConnectorException)
+        {
+            _atomic.Reset();
+            throw;
+        }
+        catch (OutdatedSessionException)
+        {
+            progress.Enter(RunPhase.Starting);
         }
         catch (JournalLostException lost) when (_hasStaged)
         {
@@ -80,7 +98,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
     /// <inheritdoc cref="CopyAsync"/>
     private async Task<bool> CopyUnlessPausedAsync(TargetCursor cursor, CancellationToken cancellation)
     {
-        if (policy.Pause is not { } pause || !cursor.State.NeedsCopy)
+        if (policy.Pause is not { } pause || !(cursor.State.NeedsCopy || _atomic.IsAwaited))
             return await CopyAsync(cursor, cancellation);
         await pause.AwaitEndAsync(cursor, cancellation);
         var isCopied = false;
@@ -92,16 +110,23 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
     /// <summary>Returns false if the copy needs a new session.</summary>
     private async Task<bool> CopyAsync(TargetCursor cursor, CancellationToken cancellation)
     {
-        for (var (rounds, mayFollow) = (0, true); cursor.State.NeedsCopy;)
+        for (var (rounds, mayFollow) = (0, true); cursor.State.NeedsCopy || _atomic.IsAwaited;)
         {
             if (await cursor.Parts.IsOutdated(cancellation))
                 return false;
             string? obstacle;
+            var start = cursor.Position;
             await using (var round = new CopyRound(cursor, _kept, mayFollow))
             {
                 try
                 {
                     obstacle = await round.RunAsync(cancellation);
+                }
+                catch (Exception e) when (round.IsAtomic)
+                {
+                    if (_atomic.Fail(start, e))
+                        throw;
+                    return false;
                 }
                 finally
                 {
@@ -110,6 +135,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
                 mayFollow &= !round.HasStaged;
             }
 
+            _atomic.IsAwaited &= obstacle is not null && cursor.Position.Offset == start.Offset;
             if (obstacle is not null && ++rounds == RoundsPerSession)
                 throw new TimeoutException($"a copy cannot begin: {obstacle}");
             if (obstacle is not null)

@@ -36,6 +36,12 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
     public int Jobs { get; init; } = 1;
 
+    /// <summary>
+    /// Whether the copy's DDL, its rows and its switch all join the target's open transaction, or a new one, and
+    /// commit nothing. The view has its rows in memory, so no lock waits for the source's.
+    /// </summary>
+    public bool IsAtomic { get; init; }
+
     /// <summary>The view's reads pass it by themselves. Whoever has a query read rows counts those here.</summary>
     public CopyPace? Pace { get; init; }
 

@@ -41,6 +41,9 @@ internal interface ITarget : IAsyncDisposable
     /// </summary>
     bool WritesAhead => false;
 
+    /// <summary>Whether it takes a copy that <see cref="CopyOrder.IsAtomic"/>.</summary>
+    bool CopiesAtomically => false;
+
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
 
@@ -91,7 +94,10 @@ internal interface ITarget : IAsyncDisposable
     Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         Task.FromResult<List<string>>([]);
 
-    /// <summary>Between transactions: creates or alters the tables, so that they can take the view's rows.</summary>
+    /// <summary>
+    /// Creates or alters the tables, so that they can take the view's rows. Only an atomic copy may meet an open
+    /// transaction.
+    /// </summary>
     Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation);
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.MySql.Binlog;
 using Millrace.Shared;
@@ -81,7 +82,7 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
     }
 
     [Fact(Explicit = true)]
-    public async Task MySqlShowsOtherWritersOnlyOfTablesThatThePipelineLeavesAlone()
+    public async Task MySqlsWrittenTablesAreComparedAgainInThePause()
     {
         await using var pipeline = await NewAsync("mysql", "mysql");
         await pipeline.Source.RunAsync("""
@@ -91,12 +92,70 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
             """);
         await pipeline.ReplicateAsync("--no-topics");
         await using var command = await StartAsync("--ask");
-        await WhileWritingAsync(pipeline, command, () => pipeline.Target.RunAsync("DELETE FROM past WHERE id = 9"));
+        await WhileWritingAsync(pipeline, command,
+            () => pipeline.Target.RunAsync("DELETE FROM past WHERE id = 9; DELETE FROM players WHERE id = 8"));
         await command.Input.WriteLineAsync();
 
         var report = await EndAsync(command, 1);
         Assert.Contains($"key 9 of table {_name}.past is missing", report);
-        Assert.Contains($"cannot show whether others have written {_name}.players since", report);
+        Assert.Contains($"key 8 of table {_name}.players is missing", report);
+    }
+
+    [Fact]
+    public async Task WritesThatNoLogHasAreNoticed()
+    {
+        const string Unlogged = "TABLE cache; SELECT md5(lo_get(7))";
+        await using var pipeline = await NewAsync("postgresql", "postgresql");
+        await pipeline.Source.RunAsync($"SET LOCAL ROLE {_name}; DROP TABLE players; SELECT lo_create(7); "
+            + "CREATE UNLOGGED TABLE cache (t int PRIMARY KEY); INSERT INTO cache VALUES (0)");
+        await pipeline.ReplicateAsync("--no-topics");
+        await pipeline.UntilStatusAsync("is outdated until the cutover");
+        Assert.Contains("--accept not_capturable:public.cache", await pipeline.CommandAsync(1, "status"));
+
+        var cutover = pipeline.CommandAsync(1, "cutover");
+        await Poll.Until(async () =>
+        {
+            await pipeline.Source.RunAsync("UPDATE cache SET t = t + 1; SELECT lo_put(7, 0, int4send(t)) FROM cache");
+            return cutover.IsCompleted;
+        }, () => "the cutover's end");
+        Assert.Contains("--accept public.cache,pg_largeobject", await cutover);
+
+        Assert.DoesNotContain("outdated", await pipeline.CommandAsync(0, "cutover"));
+        Assert.Equal(await pipeline.Source.LinesAsync(Unlogged), await pipeline.Target.LinesAsync(Unlogged));
+        await pipeline.CommandAsync(0, "cutover", "--undo");
+        await pipeline.Source.RunAsync("ALTER TABLE cache SET LOGGED");
+        await UntilHealthyAsync(pipeline);
+    }
+
+    [Fact]
+    public async Task OnlyWhatIsWrongOrDiffersNowIsPrinted()
+    {
+        await using var pipeline = await NewAsync("postgresql", "postgresql");
+        var (source, target) = (pipeline.Source, pipeline.Target);
+        await source.RunAsync($"""
+            SET LOCAL ROLE {_name}; CREATE VIEW names AS SELECT name FROM teams;
+            CREATE TABLE events (id int PRIMARY KEY, body text) PARTITION BY RANGE (id);
+            CREATE TABLE rest PARTITION OF events DEFAULT; CREATE INDEX only_rest ON rest (id, id);
+            INSERT INTO events VALUES (0)
+            """);
+        await pipeline.ReplicateAsync();
+        await pipeline.UntilStatusAsync("single partitions are not followed: only_rest");
+        Assert.DoesNotContain("not captured", await pipeline.CommandAsync(0, "status"));
+
+        // The update finds no row, and inserts it. A topic cannot have the large row.
+        await PipelineCommands.RunAsync(0, "topic", "alter", $"{_name}.public.events", "-c", "max.message.bytes=5000",
+            "--bootstrap", (await servers.MillraceAsync()).Bootstrap);
+        await target.RunAsync("DELETE FROM players WHERE id = 1");
+        await source.RunAsync("UPDATE players SET n = 1", "INSERT INTO events VALUES (1, repeat('x', 200000))");
+        await pipeline.UntilStatusAsync("row_too_large");
+        var refusal = await pipeline.CommandAsync(1, "cutover");
+        Assert.Contains("the pipeline is not healthy (row_too_large:public.events)", refusal);
+
+        var accepted = refusal.Split("--accept ")[^1].Split('\'')[0];
+        var report = await pipeline.CommandAsync(0, "cutover", "--accept", accepted);
+        Assert.Contains("accepted: row_too_large:public.events", report);
+        Assert.DoesNotContain("warning", report);
+        Assert.Single(await target.LinesAsync("SELECT 1 FROM pg_indexes WHERE indexname = 'only_rest'"));
     }
 
     [Fact]
@@ -168,6 +227,9 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         Assert.Empty(await back.Target.LinesAsync(
             "SELECT oid FROM pg_largeobject_metadata UNION SELECT oid FROM pg_proc WHERE proname = 'gone'"));
     }
+
+    private static Task<string> UntilHealthyAsync(TestPipeline pipeline) => pipeline.UntilAsync(
+        status => Task.FromResult((bool?)JsonNode.Parse(status)?["is_healthy"] == true), () => "a healthy status");
 
     /// <summary>Writes until the command asks for the pause, and once more after an action.</summary>
     private static async Task WhileWritingAsync(TestPipeline pipeline, ChildProcess command, Func<Task>? action)

@@ -30,6 +30,8 @@ public sealed class PipelineTests
     [InlineData("CopyReadsOutsideItsView", "differs")]
     [InlineData("GapBeforeViewIsMissed", "differs")]
     [InlineData("RewriteIsIgnored", "differs")]
+    [InlineData("AtomicCopyCommitsItsDdl", "differs")]
+    [InlineData("HalfMigrationIsNotReported", "half migrated")]
     [InlineData("RewindIsHidden", "without consent")]
     public async Task APlantedBugIsFound(string bug, string violation) => Assert.Contains(
         violation, await FirstViolationAsync(ShortForm, Enum.Parse<PipelineBug>(bug)), StringComparison.Ordinal);

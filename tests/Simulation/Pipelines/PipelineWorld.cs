@@ -17,6 +17,8 @@ internal enum PipelineBug
     GapBeforeViewIsMissed,
     RewriteIsIgnored,
     RewindIsHidden,
+    AtomicCopyCommitsItsDdl,
+    HalfMigrationIsNotReported,
 }
 
 /// <summary>
@@ -41,9 +43,14 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
 
     public SimDisk Disk { get; private set; } = new(ImmutableSortedDictionary<string, long>.Empty, null);
 
+    /// <summary>Whether the target has DDL in its transactions.</summary>
+    public bool CopiesAtomically => seed % 2 == 1;
+
     public int JournalStart { get; private set; }
 
     public override long TimestampFrequency => 1000;
+
+    private RunProgress Progress => field ??= new(this, _ => { });
 
     private TargetState State => Disk.Checkpoint is { } stored ? TargetState.Parse(stored.State) : new();
 
@@ -96,12 +103,13 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
             if (disk.Tables.GetValueOrDefault(name) != commit.Tables.GetValueOrDefault(name))
                 throw new ViolationException($"{name} is followed, and differs from the source at its position");
         }
+        RequireWholeMigration(disk, commit);
     }
 
     public void Run()
     {
         var policy = new RunPolicy(Name, () => [.. _requests]) { SetsAside = Below(2) == 0 };
-        var sessions = new TargetSessions(policy, new RunProgress(this, _ => { }));
+        var sessions = new TargetSessions(policy, Progress);
         for (var count = 0; count < 3; count++)
             Source.Migrate(null, $"s.t{count}");
         while (!IsOver)
@@ -114,6 +122,22 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
 
         if (State.NeedsCopy || Source.Tables.Except(Disk.Tables).Any())
             throw new ViolationException($"the target differs at the end, in the state {Disk.Checkpoint?.State}");
+    }
+
+    /// <summary>A reader that sees a migration without its rows must also see an unhealthy pipeline.</summary>
+    private void RequireWholeMigration(SimDisk disk, SimCommit commit)
+    {
+        if (bug == PipelineBug.HalfMigrationIsNotReported)
+            Progress.Forget(_ => true);
+        var rewritten = commit.Entries.OfType<ChangeEntry>().Where(it => it.Migration?.IsBackfilled == true);
+        foreach (var name in rewritten.Select(it => it.Table!.FullName))
+        {
+            var isRead = State is { HasCopied: true, CopiesAll: null }
+                && State.Tables.GetValueOrDefault(name) is { Phase: TablePhase.Stale, WasComplete: true };
+            if (isRead && disk.Tables.GetValueOrDefault(name) != commit.Tables[name]
+                && !Progress.Summary.Findings.Any(it => it.IsUnhealthy && it.Table == name))
+                throw new ViolationException($"{name} is half migrated, and the pipeline is healthy");
+        }
     }
 
     private async Task RunSessionAsync(TargetSessions sessions)

@@ -46,8 +46,8 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
         Commit(after is null ? others : others.Add(after, rows),
             ChangeOf(migration.Table.FullName) with { Migration = migration });
 
-        static TableDefinition? DefinitionOf(string? name) =>
-            name is null ? null : new("s", NamesOf(name).Name, [], []);
+        TableDefinition? DefinitionOf(string? name) => name is null ? null
+            : new("s", NamesOf(name).Name, [new ColumnDefinition(1, "v", "int") { IsRewritten = rewrites }], []);
     }
 
     /// <summary>Makes one transaction of all that an action commits.</summary>
@@ -93,7 +93,10 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
         public LogPosition Position => new Place(index);
 
-        public IReadOnlyList<ViewTable> Tables => [.. Rows.Keys.Select(name => new ViewTable(NamesOf(name), 1))];
+        public IReadOnlyList<ViewTable> Tables => [.. Rows.Keys.Select(name => new ViewTable(NamesOf(name), Size))];
+
+        /// <summary>Some views have too many rows for one transaction of the target.</summary>
+        private long Size => index % 5 == 0 ? 1_000_000 : 1;
 
         public Task<bool> AgreesAsync(
             string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
@@ -110,7 +113,8 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
             throw new NotSupportedException();
 
         public IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
-            ViewTable table, string? condition, CancellationToken cancellation) => throw new NotSupportedException();
+            ViewTable table, string? condition, CancellationToken cancellation) =>
+            AsyncEnumerable.Empty<IReadOnlyList<ChangeEntry>>();
 
         public Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation) =>
             throw new NotSupportedException();

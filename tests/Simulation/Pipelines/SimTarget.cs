@@ -22,6 +22,8 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
     public bool WritesAhead => true;
 
+    public bool CopiesAtomically => world.CopiesAtomically;
+
     public JournalPosition? Durable => _claimed.Checkpoint?.Position;
 
     public Task<Checkpoint?> ClaimAsync(CancellationToken cancellation) => world.Call(() => _claimed.Checkpoint);
@@ -51,7 +53,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
     public bool NeedsRows(Migration migration) => migration.IsBackfilled && world.Bug != PipelineBug.RewriteIsIgnored;
 
-    /// <summary>Like a real target, it commits its DDL before it loads rows.</summary>
+    /// <summary>Like a real target, it commits its DDL before it loads rows, unless the copy is atomic.</summary>
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         Assert.Null(_begun);
@@ -59,7 +61,8 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
         var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before!.FullName);
         _open = _open.RemoveRange(renamed.Except(order.Current).Concat(order.Dropped.Select(it => it.FullName)))
             .SetItems(names.Except(_open.Keys).Select(name => KeyValuePair.Create(name, -1L)));
-        await StoreAsync(_claimed with { Tables = _open });
+        if (!order.IsAtomic || world.Bug == PipelineBug.AtomicCopyCommitsItsDdl)
+            await StoreAsync(_claimed with { Tables = _open });
         return new Copy(this, world, names, order.View.Position);
     }
 

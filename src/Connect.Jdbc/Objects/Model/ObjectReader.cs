@@ -14,6 +14,7 @@ namespace Millrace.Connect.Jdbc.Objects.Model;
 /// <summary>Reads the objects of one product, on connections of its own. It changes nothing.</summary>
 internal abstract class ObjectReader(Database target, SourceScheme source, ConnectorConfig capture)
 {
+    public const string RunsAsSuperuser = "it would run with the rights of the target's superuser";
     protected const string LeftOut = "it uses a table that is left out or renamed, or a hidden column";
 
     private readonly Tables _names = new(target, _ => { });
@@ -33,8 +34,13 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
 
     protected TableSelection Selection { get; } = new(capture);
 
-    protected string NeedsConsent => "it would run with the rights of the target's superuser. Give the target a user "
-        + $"who is none, or run 'millrace pipeline alter {Settings.Connector} --allow-source-code'";
+    protected string NeedsConsent => NeedsConsentOf(Settings.Connector);
+
+    /// <summary>The obstacle of an object that <see cref="RunsAsSuperuser"/>, with its remedy.</summary>
+    public static string NeedsConsentOf(string pipeline) => $"{RunsAsSuperuser}; {ConsentOf(pipeline)}";
+
+    public static Remedy ConsentOf(string pipeline) =>
+        "give the target a user who is no superuser, or run " + Remedy.Alter(pipeline, "--allow-source-code");
 
     /// <summary>Whether a name is one of the pipelines' bookkeeping.</summary>
     public static bool IsOwn([NotNullWhen(true)] string? name) =>

@@ -1,7 +1,7 @@
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
-using Millrace.Pipelines.Products;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Checks.Io;
@@ -17,7 +17,15 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
         ORDER BY n.nspname COLLATE "C", c.relname COLLATE "C"
         """;
 
-    public static bool Reports(Finding finding) => finding.Name is "not_capturable" or "partition_not_excluded";
+    /// <summary>The indexes of partitions that are no part of an index of the partitioned table.</summary>
+    private const string PartitionIndexesSql = """
+        SELECT indrelid, i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid AND NOT i.relispartition
+          JOIN pg_class t ON t.oid = indrelid AND t.relispartition
+        ORDER BY i.relname COLLATE "C"
+        """;
+
+    public static bool Reports(Finding finding) =>
+        finding.Name is "not_capturable" or "partition_not_excluded" or "partition_index";
 
     public async Task<List<Finding>> RunAsync(IReadOnlyList<TableDescription> all, CancellationToken cancellation)
     {
@@ -30,17 +38,50 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
                     reader.GetString(2), reader.GetString(3)[0], 'n'));
         }
 
-        // Without table.include.list, the user does not expect views to be captured.
+        // Without table.include.list, the user does not expect views to be captured. Nor does that of a pipeline.
         var hasList = config.TextOf(CaptureProperties.TableIncludeList).Length > 0;
+        if (JournalProperties.HasJournal(config.All))
+            others.RemoveAll(t => t.Kind is 'v' or 'm');
         var chosen = (await Inheritance.WithLineageAsync(sql, others, cancellation))
             .Where(t => filter.Includes(t) && (hasList || t.Kind == 'r' || t.Lineage.Count > 0));
-        return [.. chosen.GroupBy(t => t.Kind).Select(NotCapturable), .. OfExclusions(all)];
+        var copied = chosen.ToLookup(t => t.Kind == 'r' && filter.HasUnlogged);
+        return
+        [
+            .. copied[true].Select(Outdated), .. copied[false].GroupBy(t => t.Kind).Select(NotCapturable),
+            .. OfExclusions(all), .. filter.HasUnlogged ? await OfPartitionIndexesAsync(all, cancellation) : [],
+        ];
     }
 
-    private Finding NotCapturable(IGrouping<char, TableDescription> tables)
+    /// <summary>A pipeline copies an unlogged table at its start and at the cutover.</summary>
+    private Finding Outdated(TableDescription table) => Finding.Wrong("not_capturable", table.FullName,
+        $"no log has the changes of the unlogged table {table.FullName}, so its copy is outdated until the cutover",
+        $"in the source, run ALTER TABLE {table.QuotedName} SET LOGGED. If nothing reads its copy before the cutover, "
+        + SourceRemedies.Accept(config, "not_capturable", table.FullName));
+
+    private async Task<List<Finding>> OfPartitionIndexesAsync(
+        IReadOnlyList<TableDescription> all, CancellationToken cancellation)
     {
-        if (tables.Key == 'r' && filter.HasUnlogged)
-            return TableCaveats.OfUnlogged(tables.Select(t => t.FullName)) with { Name = "not_capturable" };
+        var captured = filter.Captured(all).Select(t => t.Oid).ToHashSet();
+        var partitions = all.Where(t => t.Ancestors.Any(captured.Contains)).Select(t => t.Oid).ToHashSet();
+        if (partitions.Count == 0)
+            return [];
+        var names = new List<string>();
+        await using var command = new NpgsqlCommand(PartitionIndexesSql, sql);
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        while (await reader.ReadAsync(cancellation))
+        {
+            if (partitions.Contains(reader.GetFieldValue<uint>(0)))
+                names.Add(reader.GetString(1));
+        }
+        return names.Count == 0 ? [] :
+        [
+            Hint("partition_index", $"these indexes of single partitions are not followed: {TableChecks.Names(names)}",
+                "none is needed: the rows are not affected, and a cutover to PostgreSQL creates them"),
+        ];
+    }
+
+    private static Finding NotCapturable(IGrouping<char, TableDescription> tables)
+    {
         var (kind, remedy) = tables.Key switch
         {
             'r' => ("unlogged tables", string.Join(' ', tables.Select(t => $"ALTER TABLE {t.QuotedName} SET LOGGED;"))),

@@ -1,0 +1,66 @@
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>
+/// A view with the rows of some tables in memory. A target writes them while its DDL locks readers out, so the limits
+/// bound both the memory and that wait. Filled by one task, before any read.
+/// </summary>
+internal sealed class PrefetchedView(ICopyView whole, RunProgress progress) : DelegatingView(whole)
+{
+    public const int MaxRows = 200_000;
+    private const long MaxBytes = 64 << 20;
+
+    private readonly Dictionary<string, List<IReadOnlyList<ChangeEntry>>> _tables = [];
+    private long _rows, _bytes;
+
+    public override bool RunsQueries => false;
+
+    public override bool CanCopy(ViewTable table) => false;
+
+    public bool Has(ViewTable table) => _tables.ContainsKey(table.Names.FullName);
+
+    /// <summary>Returns false if the limits are exceeded.</summary>
+    /// <param name="between">The journal's entries up to the view, which the same transaction writes.</param>
+    public async Task<bool> TryFillAsync(
+        IReadOnlyList<ViewTable> tables, IAsyncEnumerable<List<JournalEntry>> between, CancellationToken cancellation)
+    {
+        if (tables.Sum(table => table.EstimatedRows) > MaxRows)
+            return false;
+        await foreach (var entries in between.WithCancellation(cancellation))
+        {
+            if (!TryCount(entries.OfType<ChangeEntry>()))
+                return false;
+        }
+        await DescribeAsync(tables, cancellation);
+        foreach (var table in tables)
+        {
+            var batches = _tables[table.Names.FullName] = [];
+            await foreach (var batch in base.ReadAsync(table, null, cancellation))
+            {
+                if (!TryCount(batch))
+                    return false;
+                batches.Add(batch);
+                progress.Await("the source to send the rows of a migration");
+            }
+        }
+        return true;
+    }
+
+    public override Task<IReadOnlyList<string?>> SplitAsync(
+        ViewTable table, int ranges, CancellationToken cancellation) => Task.FromResult<IReadOnlyList<string?>>([null]);
+
+    /// <summary>Only the source can apply a row filter. Its table is known to be within the limits.</summary>
+    public override IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
+        ViewTable table, string? condition, CancellationToken cancellation) => condition is null
+        ? _tables[table.Names.FullName].ToAsyncEnumerable()
+        : base.ReadAsync(table, condition, cancellation);
+
+    private bool TryCount(IEnumerable<ChangeEntry> changes)
+    {
+        foreach (var change in changes)
+            (_rows, _bytes) = (_rows + 1, _bytes + change.Bytes);
+        return _rows <= MaxRows && _bytes <= MaxBytes;
+    }
+}
