@@ -131,7 +131,7 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await CommandAsync(0, "resume");
         await RequireAsync(store, "t(a=a4 c=6 n=4) t(a=mine n=9)");
         await CommandAsync(1, "verify");
-        Assert.Contains("public.t has kept 1 row", await CommandAsync(0, "status"));
+        Assert.Matches("(?s)target_has_extra_rows:public.t.*public.t has kept 1 row", await CommandAsync(1, "status"));
 
         await SqlAsync("ALTER TABLE t RENAME c TO d; ALTER TABLE t ALTER d TYPE text USING 'd' || d");
         if (product is "redis" or "mongodb")
