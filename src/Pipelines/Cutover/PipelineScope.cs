@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -56,7 +57,7 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
             return $"--where leaves out rows of {NameList.Of(filtered)}";
 
         // The capture's properties count, since a user may have set more there than the definition has.
-        return (await pipeline.Connectors.ConfigAsync(_stored.Status.Capture, cancellation)).Given
+        return (await pipeline.Connectors.ConfigForAsync(_stored.Status.Capture, _stored.Name, cancellation)).Given
             .Where(property => property.Value is not ("" or "none"))
             .Select(property => property.Key.Split('.') switch
             {

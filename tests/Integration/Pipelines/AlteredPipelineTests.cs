@@ -190,7 +190,9 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         await server.RunAsync(0, ["replicate", pipeline.SourceUrl, UrlOf(second), .. options]);
         Assert.Equal(["id=1|mail=a"], await second.LinesAsync("TABLE accounts", withNames: true));
         Assert.Contains("also reads connector", await pipeline.CommandAsync(1, "alter", "--no-topics"));
-        await server.RunAsync(0, "pipeline", "alter", $"{_name}-2", "--exclude", "docs");
+        await server.RunAsync(0, "pipeline", "alter", $"{_name}-2", "--include-columns", "accounts.note");
+        await Poll.Until(
+            async () => (await second.TryContentsAsync(withDdl: false)).Contains("note=n"), () => server.Errors);
         Assert.Contains("lacks the excluded columns", await pipeline.CommandAsync(1, "cutover"));
         await server.RunAsync(0, "pipeline", "delete", $"{_name}-2");
 

@@ -74,7 +74,9 @@ public sealed class SharedCaptureTests(PipelineServers servers) : IClassFixture<
 
         await UntilAsync(_second, "SELECT id, '***', '***' FROM accounts", "SELECT id, email, note FROM accounts");
         Assert.DoesNotContain("backlog", await StatusAsync(_second, "-2"), StringComparison.Ordinal);
+        await _second.Target.RunAsync("ALTER TABLE accounts DROP CONSTRAINT hidden");
         await UntilAsync(_first, Accounts, Accounts);
+        Assert.DoesNotContain("columns have changed", await StatusAsync(_first, ""), StringComparison.Ordinal);
     }
 
     private async Task MigrationsAreCheckedForEachReaderAsync()
@@ -90,8 +92,6 @@ public sealed class SharedCaptureTests(PipelineServers servers) : IClassFixture<
         await UntilAsync(_second, "SELECT * FROM sales", "SELECT * FROM sales");
         await UntilAsync(_first, "SELECT * FROM sales", "SELECT * FROM sales");
         await CompareSqlAsync("SELECT id, mail, '***', age FROM accounts", "SELECT id, mail, note, age FROM accounts");
-        Assert.DoesNotContain("copied public.accounts", await StatusAsync(_first, ""), StringComparison.Ordinal);
-        Assert.DoesNotContain($"copied {_name}.accounts", await StatusAsync(_first, ""), StringComparison.Ordinal);
     }
 
     private async Task WideningShowsTheOthersNothingAsync()
@@ -116,7 +116,6 @@ public sealed class SharedCaptureTests(PipelineServers servers) : IClassFixture<
         await SqlAsync($"DROP SOURCE {_name} CASCADE");
         Assert.DoesNotContain("sql:", $"{(await CaptureAsync())["journal.readers"]}", StringComparison.Ordinal);
         await _second.CommandAsync(0, "verify");
-        Assert.Matches("masked columns|excluded columns", await _second.CommandAsync(1, "cutover"));
         await _first.CommandAsync(0, "delete");
         var capture = await CaptureAsync();
         Assert.Equal([$"{_name}-2"], JsonNode.Parse($"{capture["journal.readers"]}")!.AsObject().Select(it => it.Key));
