@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Model;
@@ -21,6 +22,9 @@ namespace Millrace.Pipelines.Control;
 internal sealed partial class PipelineSetup(
     IConnectors connectors, PipelineRequest request, CancellationToken cancellation)
 {
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(20);
+
     private readonly DatabaseUrl _source =
         DatabaseUrl.OfSource(connectors.Plugins, request.Source ?? "", request.SourcePassword);
 
@@ -123,7 +127,19 @@ internal sealed partial class PipelineSetup(
         if (shared is not null)
             await ReleasedPipelines.AddJournalAsync(connectors, shared.Name, CancellationToken.None);
         await StoreAsync(capture.Name, shared is null ? source.With(StartAt(checkpoint)) : null, name, sink);
+        if (!IsWayBack)
+            await AwaitReportAsync(name);
         return plan;
+    }
+
+    /// <summary>A pipeline counts as unhealthy until it has a report, which the caller's next request must not see.
+    /// </summary>
+    private async Task AwaitReportAsync(string name)
+    {
+        var waiting = Stopwatch.StartNew();
+        while (waiting.Elapsed < ReportTimeout
+            && !connectors.States.Any(it => it.Name == name && (RunReport.IsIn(it) || it.Trace is not null)))
+            await Task.Delay(ReportInterval, cancellation);
     }
 
     /// <summary>Stores the record and the new connectors at once.</summary>

@@ -36,7 +36,7 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
     public async Task<string?> ObstacleAsync(
         CutoverReport report, IReadOnlySet<string> disproved, CancellationToken cancellation) =>
         await LeftOutAsync(report, cancellation) ?? report.Judge(
-            _stored.Status.Findings.Where(it => it.IsWrong && !IsRechecked(it) && !disproved.Contains(it.Id)));
+            _stored.Status.Findings.Where(it => MayBeOfTarget(it) && !IsRechecked(it) && !disproved.Contains(it.Id)));
 
     /// <summary>Why the target cannot have all of the source's values; null if it can.</summary>
     public async Task<string?> LeftOutAsync(CutoverReport report, CancellationToken cancellation)
@@ -80,12 +80,16 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
                 .NamesOf(table => table is { Phase: Core.TablePhase.Deselected, IsOwned: true });
         return
         [
-            .. _stored.Status.Findings.Where(it => !it.IsWrong && !IsRechecked(it)).Select(CutoverReport.WarningOf),
+            .. _stored.Status.Findings.Where(it => !MayBeOfTarget(it) && !IsRechecked(it))
+                .Select(CutoverReport.WarningOf),
             .. outdated.Select(table => table.FullName).Order(StringComparer.Ordinal).Select(
                 table => $"warning: {table} is no longer followed, so its copy in the target may be outdated"),
             .. Uncompared(),
         ];
     }
+
+    /// <summary>The target has a row that is too large for its topic.</summary>
+    private static bool MayBeOfTarget(Finding finding) => finding.IsWrong && finding.Name != "row_too_large";
 
     /// <summary>
     /// Whether the cutover removes a finding's cause, or compares its subject again and reports what it finds then.

@@ -58,7 +58,7 @@ internal sealed class RowEvidence : IAsyncDisposable
     public async Task<bool> CompareAsync(CancellationToken cancellation)
     {
         var verdict = await VerifyAsync(only: null, cancellation);
-        _report.Add(verdict.Report);
+        _report.Add(verdict.Brief);
         if (!verdict.IsEqual || _large.Count == 0)
             return verdict.IsEqual;
         await Writes.CountAsync(cancellation);
@@ -97,7 +97,7 @@ internal sealed class RowEvidence : IAsyncDisposable
     {
         if (tables.Count == 0 || await VerifyAsync([.. tables], cancellation) is not { IsEqual: false } verdict)
             return true;
-        _report.Add(verdict.Report);
+        _report.Add(verdict.Brief);
         return false;
     }
 

@@ -1,5 +1,4 @@
 using Millrace.Connect;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;

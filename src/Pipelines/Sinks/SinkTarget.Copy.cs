@@ -1,6 +1,5 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;

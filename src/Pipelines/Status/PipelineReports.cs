@@ -12,6 +12,7 @@ namespace Millrace.Pipelines.Status;
 internal sealed class PipelineReports(ConnectorReport source, ConnectorReport sink, long nowMs)
 {
     private const long MaxEvidenceAgeMs = 8000;
+    private const string Connecting = "the pipeline is connecting to its databases";
 
     public required IReadOnlyDictionary<string, string> SourceProperties { get; init; }
 
@@ -103,13 +104,16 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
             return topics.Phase == RunPhase.Failed ? (Failed, FailureOf(problem, topics.Failure)) : RetryOf(problem);
         }
 
+        // A report that is not loaded yet may have a wrong result.
+        if (!RunReport.IsIn(sink) && JournalProperties.HasJournal(SourceProperties))
+            return RetryOf(Connecting);
         if (Run.Phase == RunPhase.Indexing)
             return (Indexing, null);
         if (IsCopying(Run) || (Capture.Topics is { CurrentAtMs: > 0 } written && IsCopying(written)))
             return (Copying, null);
         var isCaptureReady = Capture is { IsStreaming: true, Topics: null or { Phase: RunPhase.Following } };
         if (Run.Phase != RunPhase.Following || Run.EvidenceAtMs == 0 || !isCaptureReady)
-            return RetryOf(Run.Waiting ?? "the pipeline is connecting to its databases");
+            return RetryOf(Run.Waiting ?? Connecting);
 
         // The journal has no mark within a large transaction, which the capture may take long to read.
         var evidenceAtMs = Math.Max(Run.EvidenceAtMs, Run.Waiting is null ? Capture.ActiveAtMs : 0);

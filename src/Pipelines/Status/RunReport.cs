@@ -95,6 +95,9 @@ internal sealed record RunReport
     public static RunReport Of(ConnectorReport sink) =>
         (sink.Tasks is [{ Detail: { } live }] ? live : sink.Detail) is { } packed ? Unpack(packed) : new();
 
+    /// <summary>False from a sink's start until it has read its stored report.</summary>
+    public static bool IsIn(ConnectorReport sink) => sink.Tasks is [{ Detail: not null }] || sink.Detail is not null;
+
     public static RunReport Unpack(string packed) => Unpacked.GetValue(packed, StoredJson.ReadPacked<RunReport>);
 
     /// <summary>When the target last got a change or a copy.</summary>

@@ -2,7 +2,6 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Sinks;
-using Millrace.Schemas.Changes;
 
 namespace Millrace.Pipelines.Verifying;
 

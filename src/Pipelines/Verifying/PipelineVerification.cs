@@ -18,6 +18,9 @@ public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
     /// <summary>The rows, columns and tables that differ, or could not be compared.</summary>
     internal long Differences { get; init; }
 
+    /// <summary>The same report with one line for all equal tables.</summary>
+    internal IReadOnlyList<string> Brief { get; init; } = [];
+
     /// <summary>Whether the pipeline stood still, so that a difference proves nothing.</summary>
     internal bool IsStalled { get; init; }
 }
@@ -96,14 +99,18 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         VerificationPass last, IEnumerable<string> lines, IReadOnlyCollection<TableResult> tables)
     {
         var differences = tables.Sum(table => table.Wrong);
-        var summaries = tables.Where(table => table.Rows > 0 || table.Problems == 0)
-            .Select(table => table.Summary(isOfSource: true));
-        return new PipelineVerdict(differences == 0 && !last.IsStalled, [.. lines, .. summaries])
+        var counted = tables.Where(table => table.Rows > 0 || table.Problems == 0).ToList();
+        var equal = counted.FindAll(table => table is { Wrong: 0, Changing: 0 });
+        var total = $"equal tables: {equal.Count}, with {equal.Sum(table => table.Rows)} rows";
+        return new PipelineVerdict(differences == 0 && !last.IsStalled, [.. lines, .. counted.Select(SummaryOf)])
         {
+            Brief = [.. lines, .. counted.Except(equal).Select(SummaryOf), total],
             Differences = differences,
             IsStalled = last.IsStalled,
         };
     }
+
+    private static string SummaryOf(TableResult table) => table.Summary(isOfSource: true);
 
     private bool HasTakenRequest(long earlier) => new PipelineStates(connectors).ReportsOf(name).Run.RepairId > earlier;
 

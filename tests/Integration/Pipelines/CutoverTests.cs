@@ -156,6 +156,8 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         Assert.Contains("accepted: row_too_large:public.events", report);
         Assert.DoesNotContain("warning", report);
         Assert.Single(await target.LinesAsync("SELECT 1 FROM pg_indexes WHERE indexname = 'only_rest'"));
+        Assert.Contains("equal tables: 3, with 6 rows", report);
+        Assert.DoesNotContain("0 differ", report);
     }
 
     [Fact]
