@@ -217,7 +217,15 @@ internal sealed partial class Preflight(Server server)
         if (Engine().Match(sql) is { Success: true, Groups: [_, { Value: not ("InnoDB" or "ROCKSDB") } engine] })
             Hint("storage_engine", $"{name} uses {engine}, which has no snapshots, so changes during the initial "
                 + "snapshot may appear twice", $"ALTER TABLE {name.Quoted()} ENGINE=InnoDB;");
-        if (Cascade().IsMatch(sql))
+        var cascadesDeletes = sql.Contains(" ON DELETE CASCADE", StringComparison.Ordinal)
+            || sql.Contains(" ON DELETE SET NULL", StringComparison.Ordinal);
+        // Tools declare ON UPDATE CASCADE by default, also for keys that never change.
+        if (Cascade().IsMatch(sql) && !cascadesDeletes)
+            _found.Add(new Finding("foreign_key_cascade", "InnoDB does not log the changes that a foreign key's "
+                + $"CASCADE or SET NULL makes in {name}, so its topic misses them if a referenced key is updated",
+                "do not update the referenced keys, or remove the action")
+            { Severity = Severity.Hint, Table = name.ToString() });
+        else if (cascadesDeletes)
             WrongTopic("foreign_key_cascade", name, "InnoDB does not log the changes that a foreign key's CASCADE or "
                 + $"SET NULL makes in {name}, so its topic misses them",
                 "remove the action, and change those rows with statements of their own", "the sinks carry it out");

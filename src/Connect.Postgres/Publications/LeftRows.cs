@@ -33,13 +33,17 @@ internal static class LeftRows
             .ToHashSet();
         foreach (var (name, oid) in now.Owners.Where(owner => covered.Contains(owner.Value)))
         {
-            var cause = owners.GetValueOrDefault(name, oid) != oid ? $"{name} was replaced by a table of the same name"
-                : reduced.Contains(oid) ? $"a partition of {name} was dropped or detached" : null;
-            if (cause is not null)
-                yield return new TopicFault(TopicFault.RowsLeftBehind, $"{cause}, and the topic keeps its rows", [name])
+            if (owners.GetValueOrDefault(name, oid) != oid)
+                yield return Left(name, $"{name} was replaced by a table of the same name", FaultRepair.Sweep);
+            else if (reduced.Contains(oid))
+                // The topic may be the archive of old partitions, so no snapshot deletes their rows.
+                yield return Left(name, $"a partition of {name} was dropped or detached", FaultRepair.Emptying) with
                 {
-                    Repair = FaultRepair.Sweep,
+                    Advice = "accept this finding to keep those rows. Otherwise empty the topic",
                 };
         }
     }
+
+    private static TopicFault Left(string table, string cause, FaultRepair repair) =>
+        new(TopicFault.RowsLeftBehind, $"{cause}, and the topic keeps its rows", [table]) { Repair = repair };
 }

@@ -16,7 +16,8 @@ internal sealed class CopiedValues
     /// <summary>Every stored position has the columns.</summary>
     private const int MaxColumns = 32;
 
-    private const int MinBytes = 4;
+    /// <summary>Shorter texts, such as "unknown", are equal in two columns by chance.</summary>
+    private const int MinBytes = 8;
 
     private readonly HiddenColumns _hidden;
     private readonly MaskCheck _masks;

@@ -11,7 +11,7 @@ internal static class MissedChanges
         if (!context.Findings.StoresFaults)
             return;
         var names = captured.Select(table => table.FullName).ToList();
-        foreach (var same in found.GroupBy(finding => finding.Name))
+        foreach (var same in found.Where(it => it.IsWrong || it.Name != "foreign_key_cascade").GroupBy(it => it.Name))
         {
             if (RepairOf(same.Key) is not { } repair)
                 continue;

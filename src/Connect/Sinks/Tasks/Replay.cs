@@ -86,7 +86,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         {
             context.Log($"the replay leaves out {count.As("letters")} dead letters of topic {name.As("topic")}, which "
                 + $"was created again since, because they could replace newer rows");
-            (_total, _superseded) = (_total + count, _superseded + count);
+            (_total, _failed) = (_total + count, _failed + count);
         }
         return [.. isFormer[false]];
     }

@@ -97,7 +97,7 @@ public sealed class DeadLetterTests
         await rig.WrittenAsync(6);
 
         rig.Target.BeforeWrite = (_, _) => Task.CompletedTask;
-        Assert.Equal(new(new ReplayResult(0, 1, 0)), await rig.Worker.ReplayAsync(Name, null));
+        Assert.Equal(new(new ReplayResult(0, 0, 1)), await rig.Worker.ReplayAsync(Name, null));
         Assert.Equal("7", rig.Target.Rows["a"]["n"]);
     }
 

@@ -7,7 +7,7 @@ namespace Millrace.Integration.Connect.Source;
 public sealed class WrongTopicTests(Servers servers)
 {
     [Fact]
-    public async Task RowsThatLeaveWithoutEventsAreReportedUntilASnapshotRemovesThem()
+    public async Task RowsThatLeaveWithoutEventsAreReportedAndASnapshotKeepsThoseOfOldPartitions()
     {
         var scene = await CaptureScene.CreateAsync(servers, "wrong_left", """
             CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
@@ -29,15 +29,15 @@ public sealed class WrongTopicTests(Servers servers)
         {
             await UntilWrongAsync(second, "rows_left_behind:public.again", "rows_left_behind:public.parts");
             await RepairAsync(second);
-            await UntilWrongAsync(second);
+            await UntilWrongAsync(second, "rows_left_behind:public.parts");
             await scene.EventsAsync(second);
         }
 
-        await AssertEqualAsync(scene, "parts");
         await AssertEqualAsync(scene, "again");
+        Assert.DoesNotContain(TopicReader.Read(servers.Bootstrap, ["wrong_left.public.parts"]), it => it.Value is null);
         await using var third = scene.Start();
         await third.StreamingAsync();
-        Assert.DoesNotContain(third.Status.Findings, it => it.IsWrong);
+        await UntilWrongAsync(third, "rows_left_behind:public.parts");
     }
 
     [Fact]
