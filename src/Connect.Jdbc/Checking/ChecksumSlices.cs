@@ -45,6 +45,9 @@ internal sealed class ChecksumSlices(Database target, VerificationPass pass) : I
         // Unlike a query, a scan has the publication's row filter, and accepts policies that hide no row.
         if (_source.FiltersRowsOf(result.Name) || (table.Key.Count > 0 && table.Creation?.Table.HasRowSecurity == true))
             return new Slice(result, start.Begin(SliceStage.Rows));
+        if (table.Table.EstimatedRows > MaxKeylessRows && table.Creation?.Table is { } own
+            && own.Key.Any(column => own.Find(column)?.Type.Split('(')[0] is "enum" or "set"))
+            return Slice.Skipped("its key has an enum, so no index gives its ranges");
         var (known, needsRows) = await PairAsync(table, result, cancellation);
         if (known is null)
             return new Slice(result, needsRows ? start.Begin(SliceStage.Rows) : null);

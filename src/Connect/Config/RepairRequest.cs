@@ -25,6 +25,10 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool KeepsRows { get; init; }
 
+    /// <summary>Whether a pipeline's steady comparison has made it, so that it concerns no other reader.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOfComparison { get; init; }
+
     /// <summary>Whether a restore of the server has made it, and no user.</summary>
     [JsonIgnore]
     public bool IsOfRestore => Pipeline is "";
@@ -66,7 +70,7 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     {
         var kept = requests.TakeLast(MaxKept).ToList();
         if (requests.Count > MaxKept)
-            kept[0] = kept[0] with { Tables = null, IsResync = false, KeepsRows = false };
+            kept[0] = kept[0] with { Tables = null, IsResync = false, KeepsRows = false, IsOfComparison = false };
 
         // A dollar sign is escaped, so that no table's name is taken for a reference to a secret.
         return JsonSerializer.Serialize(kept).Replace("$", @"\u0024", StringComparison.Ordinal);

@@ -102,6 +102,9 @@ internal sealed class RowEvidence : IAsyncDisposable
     }
 
     private Task<PipelineVerdict> VerifyAsync(HashSet<string>? only, CancellationToken cancellation) =>
-        new PipelineVerification(_pipeline.Connectors, _pipeline.Name) { Only = only }
-            .RunAsync(repairs: false, cancellation);
+        new PipelineVerification(_pipeline.Connectors, _pipeline.Name)
+        {
+            Only = only,
+            Accepted = [.. _report.Accepted, .. _pipeline.Stored.Definition.Accept],
+        }.RunAsync(repairs: false, cancellation);
 }

@@ -48,9 +48,11 @@ internal sealed class ComparisonTurn(
             Next = open.Next with { Rows = Math.Max(MinRows, open.Next.Rows / 4) },
         };
 
+        if (open.Failures + 1 < MaxFailures)
+            return;
         // The error may quote a key, so the status does not have it.
-        if (open.Failures + 1 >= MaxFailures)
-            Skip(Table, "reading it fails again and again. The command pipeline verify shows the error");
+        Skip(Table, "reading it fails again and again. The command pipeline verify shows the error");
+        cursor.Passes[Table] = open with { Failures = 0 }; // A pass may have taken days, so it continues at its key.
     }
 
     private void Begin(string table, Exemptions exemptions)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
@@ -44,6 +45,10 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
 
     /// <summary>The full names of the tables to compare; null for all.</summary>
     public HashSet<string>? Only { get; init; }
+
+    /// <summary>The names of findings. The rows that only the target has do not count for the tables named so.
+    /// </summary>
+    public IReadOnlyList<string> Accepted { get; init; } = [];
 
     private PipelineStatus Status => new PipelineStates(connectors).Of(name);
 
@@ -140,6 +145,12 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
                 + $"{NameList.Of(table.Uncaptured)}. 'millrace pipeline status {name}' has the fix");
         foreach (var table in Status.Tables.Where(table => table.State == PipelineTable.SetAside))
             pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
+        foreach (var (table, result) in pass.Tables)
+        {
+            if (Finding.Wrong(TableCheck.ExtraRows, table, problem: "", remedy: "").Accepting(Accepted).IsAccepted)
+                (result.Different, result.Surplus, result.Extra) = (result.Different - result.Surplus, 0, 0);
+        }
+
         pass.Unlogged.UnionWith(
             described.Where(it => it.Creation?.Table.IsUnlogged == true).Select(it => it.Table.Names.FullName));
         pass.EndedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

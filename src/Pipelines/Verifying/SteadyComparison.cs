@@ -23,9 +23,11 @@ internal sealed class SteadyComparison(
     private const double SuspicionShare = 0.1, MaxLagSeconds = 10;
     private const int MaxTablesOfTurn = 50;
 
-    /// <summary>Ends a turn whose connection is frozen. Such a turn has not kept the source busy for that long.
-    /// </summary>
-    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(60), MaxFailedWork = TimeSpan.FromSeconds(10);
+    /// <summary>After this time a suspected table has only the steady share, however large it is.</summary>
+    private const long MaxUrgentMs = 10 * TimeSpan.MillisecondsPerMinute;
+
+    /// <summary>Ends a turn whose connection is frozen.</summary>
+    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(60);
 
     private readonly CompareMode? _chosen = new PipelineSettings(config.Given).Compare;
     private readonly double _share = new PipelineSettings(config.Given).CompareShare;
@@ -71,7 +73,7 @@ internal sealed class SteadyComparison(
         }
         var repairs = mode == CompareMode.Repair && Unrepaired().Count > 0;
         var isSteadyDue = Steady.IsDue;
-        var isUrgentDue = Urgent.IsDue && progress.Summary.Checks.Values.Any(check => check.SuspectedAtMs > 0);
+        var isUrgentDue = Urgent.IsDue && progress.Summary.Checks.Values.Any(IsUrgent);
         if (!(repairs || isSteadyDue || isUrgentDue || _hasReconnected)
             || await Exemptions.IsCutOverAsync(notes, cancellation))
             return;
@@ -103,8 +105,12 @@ internal sealed class SteadyComparison(
     private List<string> Followed() =>
         [.. Reports.Status.Tables.Where(it => it.State == PipelineStatus.Following).Select(it => it.Name)];
 
+    /// <summary>A copy can take in further tables, so none is requested while any has rows of the user's.</summary>
     private List<string> Unrepaired() =>
-        verdicts.WrongTables().FindAll(table => !progress.Summary.CheckOf(table).IsRepairRequested);
+        verdicts.WrongTables().FindAll(table => !progress.Summary.CheckOf(table).IsRepairRequested) is [_, ..] tables
+        && !Followed().Exists(verdicts.AcceptsExtraRows) ? tables : [];
+
+    private bool IsUrgent(TableCheck check) => check.SuspectedAtMs > progress.NowMs - MaxUrgentMs;
 
     /// <summary>A session that was not closed may have left a write on its way to a target that cannot fence it.
     /// </summary>
@@ -145,7 +151,7 @@ internal sealed class SteadyComparison(
 
     private async Task CompareSuspectsAsync(ITargetNotes notes, CancellationToken cancellation)
     {
-        var suspects = Followed().FindAll(table => progress.Summary.CheckOf(table).SuspectedAtMs > 0);
+        var suspects = Followed().FindAll(table => IsUrgent(progress.Summary.CheckOf(table)));
         var inTurn = After(suspects, _lastSuspect).Union(suspects);
         if (suspects.Count == 0)
             Urgent.Rest(ShortRest);
@@ -185,7 +191,7 @@ internal sealed class SteadyComparison(
         catch (Exception) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
         {
             turn.Fail();
-            pace.Charge(pass.Work < MaxFailedWork ? pass.Work : MaxFailedWork);
+            pace.Charge(pass.Work);
             pace.Rest(ShortRest);
         }
         return turn.Table;
@@ -195,15 +201,26 @@ internal sealed class SteadyComparison(
         await connectors.ConfigForAsync(config.Given[PipelineSettings.CaptureProperty], config.Name, cancellation),
         await connectors.ConfigAsync(config.Name, cancellation), timeShare: 1);
 
-    /// <summary>The tables whose extra rows are the user's get a request of their own, which leaves those.</summary>
-    private Task RepairAsync(CancellationToken cancellation)
+    private async Task RepairAsync(CancellationToken cancellation)
     {
-        var tables = Unrepaired().GroupBy(verdicts.AcceptsExtraRows).First();
-        progress.Check(tables, check => check with { IsRepairRequested = true });
+        var tables = Unrepaired();
+        var request = new RepairRequest(progress.NowMs, config.Name, tables) { IsOfComparison = true };
+        MarkRequested(true);
+        try
+        {
+            await PipelineRepairs.AppendAsync(
+                    connectors, config.Given[PipelineSettings.CaptureProperty], RepairRequest.Encode([request]))
+                .WaitAsync(cancellation);
+        }
+        catch (PipelineException)
+        {
+            MarkRequested(false);
+            throw;
+        }
+
         progress.Note("verification", $"requesting a copy of {NameList.Of(tables)}, as --compare repair allows");
-        var request = new RepairRequest(progress.NowMs, config.Name, [.. tables]) { KeepsRows = tables.Key };
-        return PipelineRepairs.AppendAsync(
-                connectors, config.Given[PipelineSettings.CaptureProperty], RepairRequest.Encode([request]))
-            .WaitAsync(cancellation);
+
+        void MarkRequested(bool isRequested) =>
+            progress.Check(tables, check => check with { IsRepairRequested = isRequested });
     }
 }

@@ -87,15 +87,18 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
         await pipeline.CommandAsync(0, "alter", "--accept", "target_has_extra_rows:public.a");
         await UntilWrongAsync(pipeline, "target_differs:public.large");
 
-        // Its own repair leaves the rows that the user has accepted.
-        await pipeline.Target.RunAsync("DELETE FROM a WHERE id = 2");
+        // Its own repair waits while the user accepts extra rows, because a copy would delete them.
         await pipeline.CommandAsync(0, "alter", "--compare", "repair");
+        await pipeline.Target.RunAsync("DELETE FROM a WHERE id = 2");
+        await UntilWrongAsync(pipeline, "target_differs:public.a", "target_differs:public.large");
+        Assert.Equal(["11099"], await pipeline.Target.LinesAsync("SELECT count(*) FROM a"));
+
+        await pipeline.CommandAsync(0, "alter", "--unaccept", "target_has_extra_rows:public.a");
         const string Sums = "SELECT sum(n) FROM large UNION ALL SELECT sum(n) FROM a UNION ALL SELECT sum(n) FROM few";
         var expected = await pipeline.Source.LinesAsync(Sums);
         await pipeline.UntilAsync(
             async _ => expected.SequenceEqual(await pipeline.Target.LinesAsync(Sums)), () => Sums);
         await UntilWrongAsync(pipeline);
-        Assert.Equal(["11100"], await pipeline.Target.LinesAsync("SELECT count(*) FROM a"));
     }
 
     [Fact]
