@@ -152,6 +152,8 @@ public sealed class StoredSecrets(MasterKeys? keys, Action<Notice> log)
         {
             if (node is JsonObject inner)
                 hasSecret |= Mask(inner);
+            foreach (var item in (node as JsonArray)?.OfType<JsonObject>() ?? [])
+                hasSecret |= Mask(item);
             if (node?.GetValueKind() != JsonValueKind.String || name == Encrypted)
                 continue;
             var (key, text) = (Secrets.ShownKey(name), Secrets.Shown(name, (string)node!));

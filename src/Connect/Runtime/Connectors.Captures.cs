@@ -29,6 +29,8 @@ public sealed partial class Connectors
             || change.Edits.Any(edit => edit.NewIn is not null && _all.ContainsKey(edit.Connector)))
             return Outdated(change.Capture);
         if (stored is { Pending: [_, ..] })
+            await SettleAsync(change.Capture, stored);
+        if (_all.GetValueOrDefault(change.Capture)?.Record is { Pending: [_, ..] })
             return new(RefusalKind.Conflict, $"The last change of connector {change.Capture} has not ended. Restart "
                 + "its failed pipeline, and try again");
         var successors = new Dictionary<string, HostedConnector>();

@@ -110,30 +110,18 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     /// <summary>The connectors that it derives: the pipelines' sinks, and then the capture.</summary>
     public IEnumerable<string> Connectors() => Readers.Keys.Where(reader => !IsOfSql(reader)).Append(Name);
 
-    /// <summary>Adds or changes a reader. All readers get its source.</summary>
+    /// <summary>Adds or changes a reader. The capture's policies stay, because all its readers rely on them.</summary>
     /// <param name="reader">Null removes it.</param>
     public CaptureRecord With(string name, ReaderRecord? reader)
     {
-        var readers = reader is null ? Readers.Remove(name) : Readers.SetItem(name, reader);
-        var hasMoved = reader is not null && Readers.GetValueOrDefault(name) is { } before
-            && before.Definition.Source.Address.Length > 0
-            && !IsSame(before.Definition.Source, reader.Definition.Source);
-        foreach (var (other, record) in hasMoved ? readers : readers.Clear())
-        {
-            var definition = record.Definition with { Source = reader!.Definition.Source };
-            readers = readers.SetItem(other, record with { Definition = definition });
-        }
-
-        var changed = this with { Readers = readers };
-        var (old, now) = (Derived(), changed.Derived());
-        return changed with
-        {
-            Overrides = Overrides.RemoveRange(Overrides.Keys.Where(key => old[key] != now.GetValueOrDefault(key))),
-        };
-
-        static bool IsSame(KnownDatabase one, KnownDatabase other) =>
-            one.HasUrlOf(other) && one.Identity == other.Identity;
+        var changed = With(reader is null ? Readers.Remove(name) : Readers.SetItem(name, reader));
+        var policies = SourceProperties.OfCheckedPolicies(Source, new PipelineRequest());
+        return changed.Setting(Name, PropertiesOf(Name).Where(it => policies.ContainsKey(it.Key)).ToDictionary());
     }
+
+    /// <summary>Gives all readers another source.</summary>
+    public CaptureRecord With(KnownDatabase source) => With(Readers.SetItems(Readers.Select(it => KeyValuePair.Create(
+        it.Key, it.Value with { Definition = it.Value.Definition with { Source = source } }))));
 
     /// <summary>Puts sources in SQL in the place of the reader that has stood for them all.</summary>
     public CaptureRecord Separating(IEnumerable<string> sources) =>
@@ -161,6 +149,16 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     private static Dictionary<string, PipelineDefinition> Unpack(string packed) =>
         (JsonSerializer.Deserialize<Dictionary<string, string>>(StoredJson.Unpack(packed)) ?? [])
             .ToDictionary(it => it.Key, it => PipelineDefinition.Parse(it.Value));
+
+    private CaptureRecord With(ImmutableSortedDictionary<string, ReaderRecord> readers)
+    {
+        var changed = this with { Readers = readers };
+        var (old, now) = (Derived(), changed.Derived());
+        return changed with
+        {
+            Overrides = Overrides.RemoveRange(Overrides.Keys.Where(key => old[key] != now.GetValueOrDefault(key))),
+        };
+    }
 
     private Dictionary<PropertyKey, string> Derived() => new(
         from connector in Connectors()

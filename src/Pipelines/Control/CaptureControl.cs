@@ -155,7 +155,11 @@ internal sealed class CaptureControl(IConnectors connectors)
     /// </summary>
     private static Dictionary<string, string?> PropertiesForSql(SourceScheme scheme)
     {
-        var properties = new Dictionary<string, string?> { [CaptureProperties.UsedBySql.Name] = "true" };
+        var properties = new Dictionary<string, string?>
+        {
+            [CaptureProperties.UsedBySql.Name] = "true",
+            [Finding.AcceptedProperty] = null, // The new reader has accepted nothing yet.
+        };
         if (scheme.HasDefinitions)
         {
             properties[MigrationProperties.Provide.Name] = "true";

@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
+using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Repairs;
@@ -32,7 +33,16 @@ internal sealed partial class PipelineChange
 
         // The row filters come first, because they apply to the copies that the capture then orders.
         await store((_wanted with { Source = stored.Definition.Source }).Encode());
-        await StoreAsync(capture, sink: null);
+        try
+        {
+            await StoreAsync(capture, sink: null);
+        }
+        catch (PipelineException refused) when (refused.Refusal.Kind != RefusalKind.Failed)
+        {
+            await store(stored.Definition.Encode());
+            throw;
+        }
+
         await PipelineRepairs.RestartFailedCaptureAsync(connectors, stored.Status.Capture);
         await store(_wanted.Encode());
         return plan;

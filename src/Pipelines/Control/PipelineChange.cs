@@ -179,6 +179,8 @@ internal sealed partial class PipelineChange(
         };
         var separate = _leavesSiblings ? record.Separating([stored.Name, .. stored.SqlSiblings]) : record;
         var changed = separate.With(Reader, reader);
+        if (definition.Source != stored.Definition.Source)
+            changed = changed.With(definition.Source);
         return _hasOtherTables ? changed.Resetting(record.Name, [TableSelection.PropertyOf(_source)]) : changed;
     }
 

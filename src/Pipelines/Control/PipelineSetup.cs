@@ -61,12 +61,12 @@ internal sealed partial class PipelineSetup(
             AllowDrops = request.AllowDrops == true ? true : null,
             IgnoreCascades = request.IgnoreCascades == true ? true : null,
         };
-        var stored = new StoredPipeline(connectors, existing);
-        return await new PipelineChange(connectors, stored, change, cancellation)
-        {
-            IsRepeated = true,
-            SqlReaderOf = SqlReaderOf,
-        }.RunAsync(isDryRun);
+        return await CaptureStore.RetryAsync(() =>
+            new PipelineChange(connectors, new StoredPipeline(connectors, existing), change, cancellation)
+            {
+                IsRepeated = true,
+                SqlReaderOf = SqlReaderOf,
+            }.RunAsync(isDryRun));
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun)
@@ -166,8 +166,9 @@ internal sealed partial class PipelineSetup(
     /// <summary>The lost pipeline may have hidden more than the request says. Null if it has not.</summary>
     private PipelineRequest? WithListsOf(Checkpoint checkpoint)
     {
-        if (Core.TargetState.Parse(checkpoint.State).SourceState is not { } state
-            || CaptureState.ListsIn(Core.StoredJson.Unpack(state)) is not { } lists)
+        var stored = Core.TargetState.Parse(checkpoint.State);
+        var ofCapture = stored.SourceState is { } state ? CaptureState.ListsIn(Core.StoredJson.Unpack(state)) : null;
+        if ((stored.OwnLists ?? ofCapture) is not { } lists)
             return null;
         var kept = PipelineDefinition.Of(sink: new Dictionary<string, string>(), lists).With(request);
         return !kept.KeptBeside(request).Any() ? null : request with

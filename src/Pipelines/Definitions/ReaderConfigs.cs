@@ -18,7 +18,13 @@ internal static class ReaderConfigs
     public static ConnectorConfig For(this ConnectorConfig capture, string reader, ConnectorPlugins plugins)
     {
         if (ReaderLists.Of(capture.Given, reader) is not { } lists)
-            return capture;
+        {
+            // Such a capture has values that the reader's definition may hide.
+            return reader == capture.Name || !ReaderLists.ReadersIn(capture.Given).Any() ? capture
+                : throw new ConnectorException($"connector {capture.Name} has no tables and masks for {reader}",
+                    "delete it, and create it with replicate or CREATE SOURCE");
+        }
+
         var scheme = plugins.SourceOf(capture);
         var obstacle = MaskObstacleOf(scheme, capture);
         if (obstacle is not null && ReaderLists.HiddenOnlyBy(capture.Given, reader).Any())

@@ -186,7 +186,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             ? await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation)
             : await SinkTarget.OpenAsync(sink, context, cancellation);
 
-    private ILookup<string, string> PlainSinks() => host.Connectors.States.Select(it => it.Name)
+    private ILookup<string, string> PlainSinks() => host.Connectors.States
+        .Where(it => it.State != "STOPPED").Select(it => it.Name)
         .Where(it => host.Connectors.Properties(it)?.ContainsKey(PipelineSettings.CaptureProperty) == false)
         .ToLookup(it => Connect.Sinks.SinkProperties.GroupOf(it, host.Connectors.Properties(it)));
 

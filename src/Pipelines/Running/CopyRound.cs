@@ -120,8 +120,11 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         if (!await AgreesAsync(view, plan, at, cancellation))
             return false;
         var listed = view.Tables.Select(table => table.Names.FullName);
-        var prefetched = new PrefetchedView(new PacedView(view, NewPace()), _progress);
-        if (await prefetched.TryFillAsync([.. plan.Tables.IntersectBy(listed, table => table.Names.FullName)],
+        var prefetched = new PrefetchedView(view, new PacedView(view, NewPace()), _progress);
+        // An archive can be much larger than its source.
+        var isArchive = _parts.Deletions.SkipsDeletes || plan.Names.Any(it => _parts.Kept?.Of(it)?.HasRows == true);
+        if (!isArchive && await prefetched.TryFillAsync(
+            [.. plan.Tables.IntersectBy(listed, table => table.Names.FullName)],
             _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation), cancellation))
             _prefetched = prefetched;
         else

@@ -7,7 +7,8 @@ namespace Millrace.Pipelines.Running;
 /// A view with the rows of some tables in memory. A target writes them while its DDL locks readers out, so the limits
 /// bound both the memory and that wait. Filled by one task, before any read.
 /// </summary>
-internal sealed class PrefetchedView(ICopyView whole, RunProgress progress) : DelegatingView(whole)
+/// <param name="paced">The same view at the copy's rate, which applies only while the target holds no lock.</param>
+internal sealed class PrefetchedView(ICopyView whole, ICopyView paced, RunProgress progress) : DelegatingView(whole)
 {
     public const int MaxRows = 200_000;
     private const long MaxBytes = 64 << 20;
@@ -37,7 +38,7 @@ internal sealed class PrefetchedView(ICopyView whole, RunProgress progress) : De
         foreach (var table in tables)
         {
             var batches = _tables[table.Names.FullName] = [];
-            await foreach (var batch in base.ReadAsync(table, null, cancellation))
+            await foreach (var batch in paced.ReadAsync(table, null, cancellation))
             {
                 if (!TryCount(batch))
                     return false;

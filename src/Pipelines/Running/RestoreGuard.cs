@@ -15,7 +15,7 @@ internal static class RestoreGuard
     public static async Task PassAsync(TargetCursor cursor, CancellationToken cancellation)
     {
         var (parts, state, name) = (cursor.Parts, cursor.State, cursor.Policy.Pipeline);
-        var requests = cursor.Policy.Repairs().Where(request => request.Id > state.RepairId).ToList();
+        var requests = cursor.Policy.Repairs().Where(it => it.Id > state.RepairId && !it.IsOfComparison).ToList();
         await NoteCutoverAsync(cursor, cancellation);
         if (requests.Exists(request => request.IsOfRestore) && parts.Cutover is null
             && (state.CutoverId ?? cursor.State.CutoverId) is { } id && id != cursor.Progress.Summary.CutoverId)

@@ -64,7 +64,9 @@ internal sealed class TargetCursor(
             // A target from the past takes old requests again, but a consent holds only once.
             var isNew = request.Id > progress.Summary.RepairId;
             var keepsRows = request.IsResync && !parts.Deletions.Defaults.CopyDeletesExtraRows;
-            State = State.Take(request, isOwn: isNew && request.Pipeline == policy.Pipeline, keepsRows);
+            var isOwn = request.Pipeline == policy.Pipeline;
+            State = request.IsOfComparison && !isOwn ? State with { RepairId = request.Id }
+                : State.Take(request, isOwn: isNew && isOwn, keepsRows);
         }
 
         return !ReferenceEquals(before, State);

@@ -35,13 +35,17 @@ internal sealed class HealthReader(IConnectors connectors, Func<IReadOnlyList<Sq
             [.. connectors.States.Select(
                 it => shown.GetValueOrDefault(it.Name) ?? it with { Findings = Withheld(it.Findings) })],
             new PipelineStates(permitted).All(),
-            [.. objects.Select(it => it.QuotedTopics.All(MayRead) ? it : it with { Findings = Withheld(it.Findings) })],
+            [.. objects.Select(it => MayQuote(it.QuotedTopics) ? it : it with { Findings = Withheld(it.Findings) })],
             connectors.Properties);
         var described = objects.Where(it => it.Topics.Count > 0 ? it.Topics.All(MayDescribe) : caller.IsAdministrator)
             .Select(it => it.Id).ToHashSet();
         var results = lineage.WrongResults().Where(it => IsVisible(it.Object))
             .Select(it => it.Origin is { } origin && IsVisible(origin) ? it : WithoutOrigin(it));
         return new HealthReport([.. results], lineage.LagsOfTopics());
+
+        // A view that cannot be planned has no known inputs.
+        bool MayQuote(IReadOnlyCollection<string> topics) =>
+            topics.Count > 0 ? topics.All(MayRead) : caller.IsAdministrator;
 
         bool MayRead(string topic) => caller.May(new Permission(AclOperation.Read, ResourceType.Topic, topic));
 

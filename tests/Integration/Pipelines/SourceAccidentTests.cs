@@ -259,7 +259,7 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
     public async Task MaskedTextThatIsCopiedIntoANewColumnStopsTheCapture()
     {
         await CreateAsync();
-        await Source.RunAsync("ALTER TABLE accounts ADD secret text; UPDATE accounts SET secret = 'secret' || id");
+        await Source.RunAsync("ALTER TABLE accounts ADD secret text; UPDATE accounts SET secret = 'secret-' || id");
         await _pipeline.ReplicateAsync("--mask", "public.accounts.secret", "--no-topics");
 
         await Source.RunAsync("ALTER TABLE accounts ADD twin text", "UPDATE accounts SET twin = secret WHERE id < 9");

@@ -233,6 +233,8 @@ internal sealed class CaptureWorld(int seed, CaptureBug bug)
         definition = definition.With(request);
         var policies = new TargetProperties(Source, Target).OfPolicies(request).Given();
         var after = before.With(name, new(definition, Target)).Setting(name, policies) with { Repairs = repairs };
+        if (facts.HasOtherSource)
+            after = after.With(database);
         return (after, facts, wishes with
         {
             Source = definition.Source,

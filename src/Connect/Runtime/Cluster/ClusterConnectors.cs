@@ -124,11 +124,12 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
             return Unanswered(command, "no node responded in time").Refusal;
         }
 
-        // A reader that runs on release 0.5.0 would go on, and take all that the others want.
-        if (change.Edits.Any(edit => edit.Given().ContainsKey(JournalProperties.Readers.Name))
+        // Release 0.5.0 refuses these properties, and a reader that runs there would take all that the others want.
+        string[] later = [JournalProperties.Readers.Name, Finding.AcceptedProperty, "pipeline.compare"];
+        if (change.Edits.SelectMany(edit => edit.Given().Keys).Intersect(later).FirstOrDefault() is { } property
             && _channel.Alive.Any(worker => worker.JournalVersion is null))
-            return new(RefusalKind.Conflict, $"The readers of connector {change.Capture} cannot have their own tables "
-                + "and masks while a node of an earlier release runs. Finish the upgrade, and try again");
+            return new(RefusalKind.Conflict, $"The change needs the property {property}, which a node of an earlier "
+                + "release does not know. Finish the upgrade, and try again");
 
         // A file's capture has no record, but its pipelines may be stored.
         var keepsRecord = _channel.Reports[Stored].Records is not null && !IsInFile(change.Capture);
