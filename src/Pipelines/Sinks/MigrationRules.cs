@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;

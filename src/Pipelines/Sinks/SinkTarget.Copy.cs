@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;

@@ -2,6 +2,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Sinks;
+
 namespace Millrace.Pipelines.Verifying;
 
 /// <summary>Tells a comparison which keys have changed since the position that its pass has read last. Single use.
