@@ -13,11 +13,14 @@ namespace Millrace.Pipelines.Running;
 /// </summary>
 internal sealed class AtomicCopies(RunProgress progress)
 {
-    private const int MaxFailures = 3;
+    private const int MaxFailures = 3, MaxWaits = 6;
 
     /// <summary>The position from which the failed attempts began.</summary>
     private JournalPosition? _start;
     private int _failures;
+
+    /// <summary>The journal's offset at which views have lacked a table, and their number.</summary>
+    private (long Offset, int Count) _waits;
 
     /// <summary>Whether the target stands still before a transaction that its next copy is to apply.</summary>
     public bool IsAwaited { get; set; }
@@ -43,6 +46,16 @@ internal sealed class AtomicCopies(RunProgress progress)
         if (needsUser || _failures == MaxFailures)
             GiveUp(start, error.Message);
         return !needsUser;
+    }
+
+    /// <summary>Counts a view that lacks a table of the migration. Returns false once the attempts have ended.
+    /// </summary>
+    public bool WaitsForTable(JournalPosition start)
+    {
+        _waits = (start.Offset, _waits.Offset == start.Offset ? _waits.Count + 1 : 1);
+        if (_waits.Count > MaxWaits)
+            GiveUp(start, "the capture does not follow one of its tables");
+        return _waits.Count <= MaxWaits;
     }
 
     /// <summary>After a stop, the user may have removed the cause of the failures.</summary>

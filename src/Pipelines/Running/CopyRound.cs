@@ -117,9 +117,14 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         var plan = await PlanAsync(view, at, (it, entry) => it.Foresee(entry, _parts.Target.NeedsRows), cancellation);
         if (!atomic.IsAwaited && !plan.Reshaped.Any())
             return true;
+        var existing = view.Tables.Select(table => table.Names.FullName).Concat(view.Unfollowed).ToList();
         if (!await AgreesAsync(view, plan, at, cancellation))
             return false;
         var listed = view.Tables.Select(table => table.Names.FullName);
+
+        // A table that the migration has created has no rows in the view until the capture follows it.
+        if (existing.Except(listed).Intersect(plan.AtView.Due).Any())
+            return !atomic.WaitsForTable(cursor.Position);
         var prefetched = new PrefetchedView(view, new PacedView(view, NewPace()), _progress);
         // An archive can be much larger than its source.
         var isArchive = _parts.Deletions.SkipsDeletes || plan.Names.Any(it => _parts.Kept?.Of(it)?.HasRows == true);
