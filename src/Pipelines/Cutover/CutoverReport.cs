@@ -74,6 +74,13 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         return given.Count > 0;
     }
 
+    /// <summary>Whether the user has accepted a finding that the cutover itself has made.</summary>
+    public bool Accepts(Finding finding)
+    {
+        _used.UnionWith(request.Accept.Where(finding.IsNamedBy));
+        return request.Accept.Any(finding.IsNamedBy);
+    }
+
     public PipelineVerdict Safe(string conclusion) => new(true, [.. _lines, .. Judgement(), conclusion]);
 
     public PipelineVerdict Refused(string obstacle) =>

@@ -105,6 +105,6 @@ internal sealed class RowEvidence : IAsyncDisposable
         new PipelineVerification(_pipeline.Connectors, _pipeline.Name)
         {
             Only = only,
-            Accepted = [.. _report.Accepted, .. _pipeline.Stored.Definition.Accept],
+            Accepts = finding => _report.Accepts(finding) || _pipeline.Stored.Definition.Accept.Any(finding.IsNamedBy),
         }.RunAsync(repairs: false, cancellation);
 }

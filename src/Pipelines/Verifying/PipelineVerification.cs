@@ -46,9 +46,8 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
     /// <summary>The full names of the tables to compare; null for all.</summary>
     public HashSet<string>? Only { get; init; }
 
-    /// <summary>The names of findings. The rows that only the target has do not count for the tables named so.
-    /// </summary>
-    public IReadOnlyList<string> Accepted { get; init; } = [];
+    /// <summary>Whether the user accepts a table's finding of extra rows, which then do not count.</summary>
+    public Func<Finding, bool> Accepts { get; init; } = _ => false;
 
     private PipelineStatus Status => new PipelineStates(connectors).Of(name);
 
@@ -147,7 +146,8 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
         foreach (var (table, result) in pass.Tables)
         {
-            if (Finding.Wrong(TableCheck.ExtraRows, table, problem: "", remedy: "").Accepting(Accepted).IsAccepted)
+            var hasExtraRows = result.Surplus + result.Extra > 0;
+            if (hasExtraRows && Accepts(Finding.Wrong(TableCheck.ExtraRows, table, problem: "", remedy: "")))
                 (result.Different, result.Surplus, result.Extra) = (result.Different - result.Surplus, 0, 0);
         }
 

@@ -178,6 +178,7 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
         // The row stands for an insert of the former owner that arrives after a truncate.
         await pipeline.Source.RunAsync("TRUNCATE b");
         await pipeline.UntilAsync(async _ => await CountAsync("b") == "0", () => "the truncate");
+        await pipeline.CommandAsync(0, "verify"); // It waits for the position, so the truncate is not repeated.
         await server.Kill();
         await store.QueryAsync("INSERT INTO b (id, n) VALUES (1, 1)");
         await server.StartAgain();

@@ -148,13 +148,13 @@ public sealed class CutoverTests(PipelineServers servers, BinlogServers binlogs)
         await target.RunAsync("DELETE FROM players WHERE id = 1");
         await source.RunAsync("UPDATE players SET n = 1", "INSERT INTO events VALUES (1, repeat('x', 200000))");
         await pipeline.UntilStatusAsync("row_too_large");
-        var refusal = await pipeline.CommandAsync(1, "cutover");
-        Assert.Contains("the pipeline is not healthy (row_too_large:public.events)", refusal);
+        await target.RunAsync("INSERT INTO events VALUES (9)");
+        Assert.Contains("the target differs", await pipeline.CommandAsync(1, "cutover"));
 
-        var accepted = refusal.Split("--accept ")[^1].Split('\'')[0];
-        var report = await pipeline.CommandAsync(0, "cutover", "--accept", accepted);
-        Assert.Contains("accepted: row_too_large:public.events", report);
-        Assert.DoesNotContain("warning", report);
+        // The target has the large row, so only the topic's readers are warned.
+        var report = await pipeline.CommandAsync(0, "cutover", "--accept", "target_has_extra_rows:public.events");
+        var warning = Assert.Single(report.Split('\n'), line => line.StartsWith("warning", StringComparison.Ordinal));
+        Assert.Contains("Only readers of the topic are affected", warning);
         Assert.Single(await target.LinesAsync("SELECT 1 FROM pg_indexes WHERE indexname = 'only_rest'"));
         Assert.Contains("equal tables: 3, with 6 rows", report);
         Assert.DoesNotContain("0 differ", report);
