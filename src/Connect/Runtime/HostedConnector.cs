@@ -99,7 +99,7 @@ internal sealed class HostedConnector(
             IsFromOlderVersion = stored.IsFromOlderVersion,
             Unreadable = stored.Unreadable,
             Target = stored.Target,
-        Record = stored.Record,
+            Record = stored.Record,
         };
 
     /// <summary>

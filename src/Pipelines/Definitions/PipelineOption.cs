@@ -129,7 +129,8 @@ public sealed partial class PipelineOption
         };
         var possible = Kind == OptionKind.Choice ? string.Join(" or ", Choices) : $"{Declared.Min} to {Declared.Max}";
         if (!isPossible)
-            throw new ConnectorException($"the value of {Name} is not possible", $"give {Declared.Possible ?? possible}");
+            throw new ConnectorException(
+                $"the value of {Name} is not possible", $"give {Declared.Possible ?? possible}");
     }
 
     private static OptionKind KindOf(Type type) => type switch

@@ -33,7 +33,7 @@ public abstract record PipelineOptions
     public IReadOnlyList<string> ExcludeColumns { get; init; } = [];
 
     [Option(15, "Between products: \"type NAME\" or \"column TABLE.COLUMN\", with \"to TYPE\" or \"using FUNCTION\". "
-        + "\"defaults\" converts zero dates, tinyint(1) and NUL for PostgreSQL, and \"none\" removes all rules.",
+        + "\"defaults\" converts zero dates, tinyint(1) and NUL where needed, and \"none\" removes all rules.",
         Value = "RULE", Kind = OptionKind.Texts, Label = "Add a cast rule", Example = "type tinyint(1) to boolean")]
     public IReadOnlyList<string> Cast { get; init; } = [];
 
@@ -46,7 +46,7 @@ public abstract record PipelineOptions
         Value = FindingList, InSql = true)]
     public IReadOnlyList<string> Accept { get; init; } = [];
 
-    [Option(8, "Accept a MySQL source with cascading foreign keys, although the copy cannot follow them.",
+    [Option(8, "Accept cascading foreign keys whose effects the binlog lacks, although the copy cannot follow them.",
         Label = "The foreign keys' actions never run in the source", InSql = true)]
     public bool? IgnoreCascades { get; init; }
 
@@ -63,7 +63,7 @@ public abstract record PipelineOptions
         Label = "Let the source's functions run as the target's user")]
     public bool? AllowSourceCode { get; init; }
 
-    [Option(9, "Create an event trigger in a PostgreSQL source, so that migrations arrive within their transactions.",
+    [Option(9, "Create an event trigger in the source, so that its WAL has migrations within their transactions.",
         Label = "Mark migrations with a trigger in the source", InSql = true,
         CaptureProperty = MigrationProperties.EventTrigger)]
     public bool? EventTrigger { get; init; }
@@ -79,7 +79,7 @@ public abstract record PipelineOptions
     [Option(21, "Write no topics of change events for the tables.", Label = "Write no topics")]
     public bool? NoTopics { get; init; }
 
-    [Option(10, "Give a replica identity to the tables of a PostgreSQL source that lack one, also to later tables.",
+    [Option(10, "Give a REPLICA IDENTITY to the tables of the source that lack one, also to later tables.",
         Label = "Give the source's keyless tables a replica identity", InSql = true,
         CaptureProperty = SourceProperties.SetsIdentities)]
     public bool? SetReplicaIdentity { get; init; }
@@ -89,8 +89,9 @@ public abstract record PipelineOptions
         SinkProperty = PipelineSettings.JobsProperty)]
     public int? Jobs { get; init; }
 
-    [Option(24, "How many sessions of a PostgreSQL target write a backlog at once; 1 by default.", Value = "N",
-        Label = "Sessions for a backlog", Default = 1, Min = 1, Max = PipelineSettings.MaxApplySessions,
+    [Option(24, "How many sessions write a backlog at once, if the target can use several; 1 by default.",
+        Value = "N", Label = "Sessions for a backlog",
+        Default = 1, Min = 1, Max = PipelineSettings.MaxApplySessions,
         SinkProperty = PipelineSettings.ApplySessionsProperty)]
     public int? ApplySessions { get; init; }
 
@@ -115,7 +116,7 @@ public abstract record PipelineOptions
         Possible = "6 or 7")]
     public int? TimeDigits { get; init; }
 
-    [Option(7, "Give up PostgreSQL's slot when it retains this much WAL; 0 for no limit.", Name = "--max-source-wal",
+    [Option(7, "Give up the replication slot when it retains this much WAL; 0 for no limit.", Name = "--max-source-wal",
         Value = "SIZE", Kind = OptionKind.Size, Label = "WAL limit in MiB", Example = "no limit", InSql = true,
         Possible = "a size, or 0 for no limit", CaptureProperty = "journal.source.wal.max.bytes")]
     public long? MaxSourceWalBytes { get; init; }

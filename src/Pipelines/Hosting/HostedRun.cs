@@ -31,8 +31,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private volatile bool _isLoaded;
     private StateTopic? _state;
 
-    public RunProgress Progress { get; } =
-        new(TimeProvider.System, LogOf(output, name))
+    public RunProgress Progress { get; } = new(TimeProvider.System, LogOf(output, name))
     {
         Redact = output.Redact,
         Render = output.Render,

@@ -18,7 +18,8 @@ internal sealed partial class SinkTarget
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         if (order.Jobs > MaxLoads && _context.Config.Given.ContainsKey(PipelineSettings.JobsProperty))
-            Warn("jobs_ignored", table: null, $"--jobs has no effect above {MaxLoads} for this target", "none is needed");
+            Warn("jobs_ignored", table: null, $"--jobs has no effect above {MaxLoads} for this target",
+                "none is needed");
         if (!KeepsHistory)
         {
             await Rules.RequireKeysAsync(order, cancellation);

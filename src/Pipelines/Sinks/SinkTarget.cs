@@ -246,8 +246,10 @@ internal sealed partial class SinkTarget : ITarget
 
     /// <summary>Reports rows that the source has removed. They are wrong unless the target is an archive.</summary>
     private void ReportKeptRows(string name, string table, string problem, string fix) => _context.Found(
-        Finding.Wrong(name, table, problem, $"{fix}, and run " + Remedy.Resync(_context.Config.Name, table))
-            with { IsWrong = !_context.Deletions.SkipsDeletes });
+        Finding.Wrong(name, table, problem, $"{fix}, and run " + Remedy.Resync(_context.Config.Name, table)) with
+        {
+            IsWrong = !_context.Deletions.SkipsDeletes,
+        });
 
     /// <summary>Call it when a copy has left a table only the source's rows.</summary>
     private void WithdrawKeptRows(string table) => _context.Withdraw(

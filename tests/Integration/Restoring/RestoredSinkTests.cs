@@ -14,6 +14,7 @@ public sealed class RestoredSinkTests
     private const string IsIncomplete = "backup of the topic was incomplete";
     private const string IsOld = "turned off for older sinks";
     private const string OnlyWrites = "restore.repair=write keeps them";
+    private const string Removed = "millrace-removed-";
 
     [Theory]
     [InlineData("redis", IsIncomplete)]
@@ -35,11 +36,7 @@ public sealed class RestoredSinkTests
         var topic = await scene.CreateTopicAsync("orders", partitions: 2);
         var properties = await target.ConfigureAsync([topic.Name]);
         (properties["topics"], properties["tasks.max"]) = (topic.Name, "2");
-        if (obstacle == OnlyWrites)
-            properties["restore.repair"] = "write";
-        if (obstacle == IsOld)
-            await AddHistoryAsync(server);
-        await ConfigureAsync(server, properties);
+        await CreateSinkAsync(server, properties, obstacle);
         await WriteAsync("kept", "changed", "deleted");
         var saved = await RowsAsync();
         await InProcess.Run("", "backup", "now", "--http", server.Http);
@@ -71,16 +68,9 @@ public sealed class RestoredSinkTests
 
         await UntilVerifiedAsync(server);
         Assert.Equal(saved, await RowsAsync());
-        var removed = $"millrace-removed-{topic.Name}";
-        Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [removed])).Value);
+        Assert.Contains("lost", Assert.Single(TopicReader.Read(server.Bootstrap, [$"{Removed}{topic.Name}"])).Value);
         if (obstacle is null)
-        {
-            // Nothing shows that the removed row was the sink's, so the user confirms that.
-            await UntilFindingsAsync(server, "rows_removed");
-            properties["restore.repair"] = "own";
-            await ConfigureAsync(server, properties);
-        }
-
+            await ConfirmRemovalAsync(server, properties);
         await UntilFindingsAsync(server);
 
         async Task WriteAsync(params string[] ids)
@@ -94,6 +84,24 @@ public sealed class RestoredSinkTests
         async Task<List<string>> RowsAsync() =>
             [.. (await target.ReadAsync(topic.Name))
                 .Select(row => $"{row.Fields["id"]} {row.Fields["seq"]}").Order()];
+    }
+
+    private static async Task CreateSinkAsync(
+        MillraceServer server, Dictionary<string, string> properties, string? obstacle)
+    {
+        if (obstacle == OnlyWrites)
+            properties["restore.repair"] = "write";
+        if (obstacle == IsOld)
+            await AddHistoryAsync(server);
+        await ConfigureAsync(server, properties);
+    }
+
+    /// <summary>Nothing shows that the removed row was the sink's, so the user confirms that.</summary>
+    private static async Task ConfirmRemovalAsync(MillraceServer server, Dictionary<string, string> properties)
+    {
+        await UntilFindingsAsync(server, "rows_removed");
+        properties["restore.repair"] = "own";
+        await ConfigureAsync(server, properties);
     }
 
     /// <summary>Release 0.3.0 has stored the topics that a sink has read, and nothing about repairs.</summary>

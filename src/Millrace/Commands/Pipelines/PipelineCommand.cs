@@ -96,7 +96,8 @@ internal static class PipelineCommand
         return Named("resync", "Make the target's tables equal to the source's again, also after a failure.",
             async (call, name) =>
             {
-                var query = PipelineOption.Items(call.Rest.Value(tables)).Select(table => $"table={Uri.EscapeDataString(table)}")
+                var query = PipelineOption.Items(call.Rest.Value(tables))
+                    .Select(table => $"table={Uri.EscapeDataString(table)}")
                     .Append($"overwrite_target={call.Rest.Value(overwrite)}");
                 await DidAsync(call, HttpMethod.Post, name, $"/resync?{string.Join('&', query)}", "resyncing");
                 var code = await call.FinishAsync(name, call.Rest.Value(wait));
