@@ -111,7 +111,7 @@ public abstract record PipelineOptions
         SinkProperty = PipelineSettings.OnErrorProperty)]
     public string? OnError { get; init; }
 
-    [Option(22, "From SQL Server: 6 cuts the seventh digit off the seconds of times, and 7 keeps it.", Value = "N",
+    [Option(22, "For times with seven digits after the seconds: 6 cuts the last, and 7 keeps it.", Value = "N",
         Label = "Digits of a second", Example = "6 or 7", HasDefault = false, Default = 7, Min = 6, Max = 7,
         Possible = "6 or 7")]
     public int? TimeDigits { get; init; }
