@@ -39,7 +39,7 @@ internal sealed class FaultReport(ConnectorConfig config, ConnectorFindings find
         || !queue.FaultsOf(read.Table).Any(fault => fault.Repair == FaultRepair.Emptying
             || (fault.Repair == FaultRepair.Sweep && IsAccepted(fault, read.Table)));
 
-    /// <summary>Returns the queue without the faults that its first read, which has succeeded, repairs.</summary>
+    /// <summary>Returns the queue without the faults that the finished snapshot at its head repairs.</summary>
     /// <param name="hasExtraKeys">Whether the topic may still have keys that the table lacks.</param>
     /// <param name="obstacle">Why these keys cannot be found; null if they can, or were not searched.</param>
     public SnapshotQueue Finish(SnapshotQueue queue, bool hasExtraKeys, string? obstacle)
