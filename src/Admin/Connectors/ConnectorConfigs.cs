@@ -101,22 +101,27 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
     }
 
     /// <summary>Writes all in one record batch, which a log has whole or not at all.</summary>
+    /// <param name="connectors">Null deletes a connector.</param>
     public async Task WriteAsync(
-        string capture, StoredCapture record, IReadOnlyDictionary<string, StoredConnector> connectors)
+        IReadOnlyDictionary<string, StoredCapture> records, IReadOnlyDictionary<string, StoredConnector?> connectors)
     {
         await EnsureTopicAsync();
-        var value = JsonSerializer.SerializeToUtf8Bytes(
-            new CaptureValue(record, record.Former ?? new Dictionary<string, string>()), JsonSerializerOptions.Web);
         List<(string Key, byte[] Value)> rows =
-        [
-            (Capture + capture, _secrets.Encrypt(capture, value)),
-            .. connectors.Select(it => (Connector + it.Key, _secrets.Encrypt(it.Key, it.Value.ToJson()))),
-            .. connectors.Select(it => RecordOf(it.Key, it.Value.Target)),
-        ];
+            [.. records.Select(it => (Capture + it.Key, _secrets.Encrypt(it.Key, JsonOf(it.Value))))];
+        foreach (var (name, connector) in connectors)
+        {
+            if (connector is null)
+                continue;
+            rows.Add((Connector + name, _secrets.Encrypt(name, connector.ToJson())));
+            rows.Add(RecordOf(name, connector.Target));
+        }
+
         var isLarge = rows.Sum(row => row.Value.Length) > MaxPlainBatchBytes;
         using var batch = new RecordBatchBuilder { Compression = isLarge ? CompressionType.Gzip : default };
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         rows.ForEach(row => batch.Append(now, System.Text.Encoding.UTF8.GetBytes(row.Key), row.Value));
+        foreach (var key in connectors.Where(it => it.Value is null).SelectMany(it => KeysOf(it.Key)))
+            batch.AppendTombstone(now, System.Text.Encoding.UTF8.GetBytes(key));
         await cluster.Records.AppendAsync(new TopicPartition(Topic, 0), batch.BuildMemory());
     }
 
@@ -136,10 +141,14 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
 
     public async Task DeleteAsync(string name)
     {
-        await AppendAsync(Connector + name, null);
-        await AppendAsync(Target + name, null);
-        await AppendAsync(Capture + name, null);
+        foreach (var key in KeysOf(name))
+            await AppendAsync(key, null);
     }
+
+    private static string[] KeysOf(string name) => [Connector + name, Target + name, Capture + name];
+
+    private static byte[] JsonOf(StoredCapture record) => JsonSerializer.SerializeToUtf8Bytes(
+        new CaptureValue(record, record.Former ?? new Dictionary<string, string>()), JsonSerializerOptions.Web);
 
     /// <summary>Without its key, the record lacks only the former login.</summary>
     private StoredCapture? CaptureOf(string name, byte[] json)

@@ -38,8 +38,8 @@ public sealed class TopicConnectorStore(string bootstrapServers, IReadOnlyDictio
     public Task WriteAsync(string name, TargetState target) => RunAsync(configs => configs.WriteAsync(name, target));
 
     public Task WriteAsync(
-        string capture, StoredCapture record, IReadOnlyDictionary<string, StoredConnector> connectors) =>
-        RunAsync(configs => configs.WriteAsync(capture, record, connectors));
+        IReadOnlyDictionary<string, StoredCapture> records, IReadOnlyDictionary<string, StoredConnector?> connectors) =>
+        RunAsync(configs => configs.WriteAsync(records, connectors));
 
     public Task DeleteAsync(string name) => RunAsync(configs => configs.DeleteAsync(name));
 

@@ -3,9 +3,10 @@ using System.Text.Json.Serialization;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>A capture's record, as the worker stores it beside the connectors that are derived from it.</summary>
-/// <param name="Version">Grows by one with each change.</param>
+/// <param name="Version">Grows by one with each change, also with a write or deletion of one of its connectors.</param>
 /// <param name="ChangeId">Tells a change that is sent again from another of the same version.</param>
-/// <param name="Readers">The readers' definitions, in a form that only pipelines read.</param>
+/// <param name="Readers">The readers' definitions, in a form that only pipelines read. Empty if only single
+/// connectors have been written.</param>
 public sealed record StoredCapture(long Version, Guid ChangeId, string Readers)
 {
     /// <summary>The steps of its change that may not have run. They run before their connectors next start.</summary>
@@ -25,6 +26,9 @@ public sealed record CaptureRows(StoredCapture? Record, IReadOnlyDictionary<stri
 {
     /// <summary>The property of a pipeline's sink that names its capture.</summary>
     public const string CaptureProperty = "pipeline.source";
+
+    /// <summary>0 until the record is first stored.</summary>
+    public long Version => Record?.Version ?? 0;
 
     /// <summary>Returns null if there is no such connector.</summary>
     internal static CaptureRows? Of(IConnectors connectors, string capture, StoredCapture? record)

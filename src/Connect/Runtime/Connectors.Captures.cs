@@ -7,6 +7,9 @@ namespace Millrace.Connect.Runtime;
 /// Runs the steps of a capture's change. Invariants:
 /// 1. The record and the connectors of one change are stored at once, and appear at once.
 /// 2. A reader does not start while a pending step would still remove its notes.
+/// 3. A write or deletion of one connector advances its capture's version in the same write, unless it only requests
+///    a repair.
+/// 4. A version appears after its connectors, so a caller that reads it first never plans from older connectors.
 /// </summary>
 public sealed partial class Connectors
 {
@@ -59,17 +62,49 @@ public sealed partial class Connectors
         IsOutdated = true,
     };
 
+    /// <param name="version">The version that the connector's capture must have; null for any.</param>
+    private ConnectorRefusal? RefuseOutdated(string connector, long? version)
+    {
+        var capture = _all[connector].Properties.GetValueOrDefault(CaptureRows.CaptureProperty, connector);
+        var stored = _all.GetValueOrDefault(capture)?.Record?.Version ?? 0;
+        return version is null || version == stored ? null : Outdated(capture);
+    }
+
+    /// <summary>Stores one connector, and returns the records that were advanced with it.</summary>
+    /// <param name="stored">Null deletes it.</param>
+    private async Task<Dictionary<string, StoredCapture>> WriteAsync(string connector, StoredConnector? stored)
+    {
+        var before = _all.GetValueOrDefault(connector)?.Properties;
+        var records = SingleWrites.CapturesOf(connector, before, stored?.Properties).Where(_all.ContainsKey)
+            .ToDictionary(capture => capture, capture => SingleWrites.Next(_all[capture].Record));
+        if (records.Count > 0)
+            await _store.WriteAsync(records, new Dictionary<string, StoredConnector?> { [connector] = stored });
+        else
+            await (stored is null ? _store.DeleteAsync(connector) : _store.WriteAsync(connector, stored));
+        return records;
+    }
+
+    private void Show(Dictionary<string, StoredCapture> records)
+    {
+        foreach (var (capture, record) in records)
+        {
+            _all[capture].Record = record;
+            _recordChanges++;
+        }
+    }
+
     private async Task RunAsync(CaptureChange change, Dictionary<string, HostedConnector> successors)
     {
         var before = _all;
         var releases = change.Record.Pending.Any(step => step.Kind == StepKind.ReleaseFormerSource);
         var record = change.Record with { Former = releases ? before[change.Capture].Properties : null };
+        var records = new Dictionary<string, StoredCapture> { [change.Capture] = record };
         foreach (var step in change.Steps)
         {
             if (step.Kind == StepKind.Store)
             {
-                await _store.WriteAsync(change.Capture, record, successors.ToDictionary(
-                    it => it.Key, it => new StoredConnector(it.Value.Properties, it.Value.Target)));
+                await _store.WriteAsync(records, successors.ToDictionary(
+                    it => it.Key, StoredConnector? (it) => new StoredConnector(it.Value.Properties, it.Value.Target)));
             }
             else if (step.Kind == StepKind.Stop)
             {
@@ -89,9 +124,8 @@ public sealed partial class Connectors
             var capture = successors.GetValueOrDefault(change.Capture) ?? before[change.Capture];
             if (capture.Record?.ChangeId == record.ChangeId)
                 return;
-            capture.Record = record;
             _all = _all.SetItems(successors);
-            _recordChanges++;
+            Show(records);
             foreach (var name in successors.Keys)
                 NoteStored(name, isNew: !before.ContainsKey(name));
         }
@@ -138,10 +172,12 @@ public sealed partial class Connectors
             return;
         try
         {
-            var settled = record with { Pending = [], Former = null };
-            await _store.WriteAsync(capture, settled, new Dictionary<string, StoredConnector>());
-            _all[capture].Record = settled;
-            _recordChanges++;
+            var settled = new Dictionary<string, StoredCapture>
+            {
+                [capture] = record with { Pending = [], Former = null },
+            };
+            await _store.WriteAsync(settled, new Dictionary<string, StoredConnector?>());
+            Show(settled);
         }
         catch (IOException unavailable)
         {

@@ -85,9 +85,10 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
         Secrets.Restore(_all.GetValueOrDefault(connector)?.Properties, properties), target, warnings ?? []));
 
     public Task<ConnectorRefusal?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
-        IReadOnlyList<string> warnings) => ChangeAsync(async () =>
+        IReadOnlyList<string> warnings, long? version = null) => ChangeAsync(async () =>
         _all.GetValueOrDefault(connector)?.Properties is { } before
-            ? await StoreAsync(connector, Patched(before, changes), null, warnings)
+            ? RefuseOutdated(connector, version)
+                ?? await StoreAsync(connector, Patched(before, changes), null, warnings)
             : NotFound(connector));
 
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) => _providers.Resolve(properties);
@@ -158,10 +159,11 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
         if (before is not null && JournalProperties.ChangedListOf(before.Properties, given) is { } list)
             return new(RefusalKind.Conflict, $"{list}: each reader of connector {connector} has its own lists. Change "
                 + "them with 'millrace pipeline alter' or ALTER SOURCE");
-        await _store.WriteAsync(connector, new StoredConnector(given, after.Target));
+        var records = await WriteAsync(connector, new StoredConnector(given, after.Target));
         if (before is not null)
             await before.StopAsync();
         _all = _all.SetItem(connector, after);
+        Show(records);
         after.Start();
         NoteStored(connector, isNew: before is null);
         foreach (var warning in warnings)
@@ -169,12 +171,15 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
         return null;
     }
 
-    public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) => ChangeAsync(async () =>
+    public Task<ConnectorRefusal?> DeleteAsync(
+        string connector, bool dropSlot, long? version = null) => ChangeAsync(async () =>
     {
         if (_all.GetValueOrDefault(connector) is not { } found)
             return NotFound(connector);
         if (!found.IsStored)
             return IsInFile(connector);
+        if (RefuseOutdated(connector, version) is { } outdated)
+            return outdated;
         await found.StopAsync();
         if (dropSlot)
         {
@@ -192,8 +197,9 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
             }
         }
 
-        await _store.DeleteAsync(connector);
+        var records = await WriteAsync(connector, stored: null);
         _all = _all.Remove(connector);
+        Show(records);
         _host.NodeLog.Resolve(UnreadableProblem, connector);
         _log(Notice.Audit($"connector {connector.As("connector")} was deleted"));
         return null;

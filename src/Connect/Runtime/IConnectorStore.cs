@@ -12,8 +12,10 @@ public interface IConnectorStore
 
     Task WriteAsync(string name, TargetState target);
 
-    /// <summary>Writes a capture's record and some connectors, so that a crash leaves all of them or none.</summary>
-    Task WriteAsync(string capture, StoredCapture record, IReadOnlyDictionary<string, StoredConnector> connectors);
+    /// <summary>Writes captures' records and some connectors, so that a crash leaves all of them or none.</summary>
+    /// <param name="connectors">Null deletes a connector.</param>
+    Task WriteAsync(
+        IReadOnlyDictionary<string, StoredCapture> records, IReadOnlyDictionary<string, StoredConnector?> connectors);
 
     Task DeleteAsync(string name);
 }

@@ -53,8 +53,10 @@ public interface IConnectors
         TargetState? target, IReadOnlyList<string>? warnings = null);
 
     /// <summary>Changes some of a connector's properties; null removes one.</summary>
-    Task<ConnectorRefusal?> PatchAsync(
-        string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings);
+    /// <param name="version">The <see cref="CaptureRows.Version"/> that the connector's capture must still have; null
+    /// for any.</param>
+    Task<ConnectorRefusal?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
+        IReadOnlyList<string> warnings, long? version = null);
 
     /// <summary>Returns null if the capture does not exist.</summary>
     CaptureRows? RowsOf(string capture);
@@ -75,7 +77,8 @@ public interface IConnectors
 
     /// <param name="connector">The connector's name.</param>
     /// <param name="dropSlot">Also drops the replication slot and the stored position.</param>
-    Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot);
+    /// <param name="version">As in <see cref="PatchAsync"/>.</param>
+    Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot, long? version = null);
 
     Task<ConnectorRefusal?> TargetAsync(string connector, TargetState target);
 

@@ -55,14 +55,14 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     {
         var empty = new CaptureRecord(name, source)
         {
-            Version = rows.Record?.Version ?? 0,
+            Version = rows.Version,
             HasOwnLists = ReaderLists.ReadersIn(rows.Capture).Any(),
             Repairs = [.. RepairRequest.AllOf(rows.Capture)],
             ColumnExpressions = DerivedProperties.ColumnLists.ToImmutableDictionary(it => it, ExpressionsOf),
         };
         var ofSql = rows.Capture.ContainsKey(CaptureProperties.UsedBySql.Name)
             ? ReaderLists.ReadersIn(rows.Capture).Where(IsOfSql).DefaultIfEmpty(ReaderLists.Sql) : [];
-        var stored = rows.Record is { } kept ? Unpack(kept.Readers) : [];
+        var stored = rows.Record is { Readers.Length: > 0 } kept ? Unpack(kept.Readers) : [];
         var names = rows.Sinks.Keys.Concat(ofSql).ToList();
         if (names.TrueForAll(stored.ContainsKey) && Adopted(reader => stored[reader]) is { Overrides.IsEmpty: true } it)
             return it;

@@ -22,12 +22,17 @@ internal sealed class CaptureStore(IConnectors connectors, string capture, Sourc
         PipelineException.ThrowIf(await connectors.ChangeAsync(Plan(before, after, facts)));
 
     /// <summary>Makes a change that any other may precede, such as adding or removing a reader.</summary>
-    public Task ChangeAsync(Func<CaptureRecord, CaptureRecord> change, CaptureFacts facts) => RetryAsync(async () =>
+    public Task ChangeAsync(Func<CaptureRecord, CaptureRecord> change, CaptureFacts facts) => RetryAsync(() =>
     {
         var before = RecordOf(connectors.Plugins, capture, source, connectors.RowsOf(capture));
-        var after = change(before);
-        await ChangeAsync(before, after, facts);
-        return after;
+        return ChangeAsync(before, change(before), facts);
+    });
+
+    /// <inheritdoc cref="RetryAsync{T}"/>
+    public static Task RetryAsync(Func<Task> change) => RetryAsync<bool>(async () =>
+    {
+        await change();
+        return true;
     });
 
     /// <summary>Repeats a change, from its reading of the record on, while other changes come first.</summary>

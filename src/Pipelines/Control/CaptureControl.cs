@@ -2,6 +2,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
@@ -107,14 +108,10 @@ internal sealed class CaptureControl(IConnectors connectors)
             Warnings = [.. found, .. GeneratedColumnsOf(tables)],
         };
 
-        async Task CreateAsync() =>
-            PipelineException.ThrowIf(await connectors.PutAsync(config.Name, properties, TargetState.Started));
+        Task CreateAsync() => new CaptureStore(connectors, config.Name, scheme).ChangeAsync(
+            record => record, new CaptureFacts(Guid.NewGuid()).Creating(config.Name, properties, TargetState.Started));
 
-        async Task ShareAsync()
-        {
-            await ReleasedPipelines.AddJournalAsync(connectors, config.Name, CancellationToken.None);
-            await PatchAsync(config.Name, PropertiesForSql(scheme));
-        }
+        Task ShareAsync() => JoinAsync(config.Name, setup, scheme);
     }
 
     /// <summary>
@@ -123,16 +120,17 @@ internal sealed class CaptureControl(IConnectors connectors)
     /// </summary>
     /// <param name="capture">The source connector.</param>
     /// <param name="isRead">Whether a sink reads it, even one that the caller may not see.</param>
-    public async Task ReleaseAsync(string capture, bool isRead)
+    /// <param name="version">That of the capture's record, from before the sinks were looked for.</param>
+    public async Task ReleaseAsync(string capture, bool isRead, long? version)
     {
         if (isRead)
         {
-            await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null });
+            await PatchAsync(capture, new() { [CaptureProperties.UsedBySql.Name] = null }, version);
             await new PipelineRemoval(connectors).NarrowAsync(capture);
             return;
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
-        await new PipelineRemoval(connectors).DeleteCaptureAsync(source, pipeline: null);
+        await new PipelineRemoval(connectors).DeleteCaptureAsync(source, pipeline: null, version);
     }
 
     private static void RequireNoError(List<Finding> found)
@@ -179,10 +177,24 @@ internal sealed class CaptureControl(IConnectors connectors)
             : TopicSuffixes.For(tables.Select(table => (table.Schema, table.Name)));
     }
 
-    private async Task PatchAsync(string capture, Dictionary<string, string?> change)
+    /// <summary>Marks a capture as used by SQL, unless it has got other tables since the checks.</summary>
+    private async Task JoinAsync(string capture, CaptureSetup setup, SourceScheme scheme)
+    {
+        await ReleasedPipelines.AddJournalAsync(connectors, capture, CancellationToken.None);
+        await CaptureStore.RetryAsync(() =>
+        {
+            var rows = connectors.RowsOf(capture);
+            if (rows is not null && !setup.HasSelection(rows.Capture))
+                throw new PipelineException(RefusalKind.Conflict,
+                    $"another request has just changed the tables or masks of connector {capture}", "try again");
+            return PatchAsync(capture, PropertiesForSql(scheme), rows?.Version);
+        });
+    }
+
+    private async Task PatchAsync(string capture, Dictionary<string, string?> change, long? version)
     {
         var present = connectors.Properties(capture);
         if (change.Any(property => present?.GetValueOrDefault(property.Key) != property.Value))
-            PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, []));
+            PipelineException.ThrowIf(await connectors.PatchAsync(capture, change, [], version));
     }
 }

@@ -65,7 +65,7 @@ internal sealed class CaptureSetup(
     }
 
     /// <summary>A new source in SQL has no name yet under which it could have its own lists.</summary>
-    private bool HasSelection(IReadOnlyDictionary<string, string> capture) =>
+    public bool HasSelection(IReadOnlyDictionary<string, string> capture) =>
         (reader == CaptureReader.Pipeline || !ReaderLists.ReadersIn(capture).Any())
         && SourceProperties.TablesIn(capture) is var (tables, excluded)
         && PipelineDefinition.AreSame(tables, request.Tables is ["*"] ? [] : request.Tables)

@@ -123,14 +123,17 @@ public sealed class PipelineControl(IConnectors connectors)
     /// connector, its topics and what the source keeps for it. The target keeps its tables.
     /// </summary>
     /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
-    public async Task<RemovalOutcome> DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
+    public Task<RemovalOutcome> DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation) =>
+        CaptureStore.RetryAsync(() => DeleteOnceAsync(name, keepsCapture, cancellation));
+
+    private async Task<RemovalOutcome> DeleteOnceAsync(string name, bool keepsCapture, CancellationToken cancellation)
     {
         var stored = new StoredPipeline(connectors, name);
         var capture = stored.Status.Capture;
         var removal = new PipelineRemoval(connectors);
         if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
-            await removal.DeleteReaderAsync(name, capture);
+            await removal.DeleteReaderAsync(name, capture, stored.Version);
             return removal.Outcome;
         }
         if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
@@ -139,7 +142,7 @@ public sealed class PipelineControl(IConnectors connectors)
         if (SqlReaderOf is not null && await SqlReaderOf(capture, cancellation) is { } relation)
             throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
                 "drop it first, or give --keep-capture");
-        await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name);
+        await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name, stored.Version);
         return removal.Outcome;
     }
 

@@ -27,10 +27,11 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     public RemovalOutcome Outcome => new(Warnings, LeavesWork: Warnings.Count > _advice);
 
     /// <summary>Deletes a pipeline whose capture stays.</summary>
-    public async Task DeleteReaderAsync(string pipeline, string capture)
+    /// <param name="version">That of the capture's record in which it has another reader; null for any.</param>
+    public async Task DeleteReaderAsync(string pipeline, string capture, long? version)
     {
         var config = connectors.Properties(capture) is null ? null : await ConfigOrNullAsync(capture);
-        await DeleteSinkAsync(pipeline, config);
+        await DeleteSinkAsync(pipeline, config, version);
         if (config is null || !JournalProperties.HasJournal(config.Given))
             return;
         using var notes = new StateTopic(config, connectors.BootstrapServers);
@@ -67,17 +68,18 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     /// so up to there a failure changes nothing.
     /// </summary>
     /// <param name="pipeline">Its last pipeline; null if it has none.</param>
-    public async Task DeleteCaptureAsync(ConnectorConfig capture, string? pipeline)
+    /// <param name="version">That of the capture's record in which it has no other reader; null for any.</param>
+    public async Task DeleteCaptureAsync(ConnectorConfig capture, string? pipeline, long? version)
     {
         var scheme = connectors.Plugins.SourceOf(capture);
         using var topics = new PipelineTopics(capture, connectors.BootstrapServers);
         var schemas = await RehearseAsync(scheme, capture, pipeline);
         var written = connectors.States.Where(it => it.Name == capture.Name).SelectMany(it => it.ActiveTopics).ToList();
-        PipelineException.ThrowIf(await connectors.DeleteAsync(capture.Name, dropSlot: true));
+        PipelineException.ThrowIf(await connectors.DeleteAsync(capture.Name, dropSlot: true, version));
         try
         {
             if (pipeline is not null)
-                await DeleteSinkAsync(pipeline, capture);
+                await DeleteSinkAsync(pipeline, capture, version: null);
             await topics.DeleteAsync(
                 await topics.OwnAsync(schemas, written, Warnings, CancellationToken.None), CancellationToken.None);
         }
@@ -111,10 +113,10 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     }
 
     /// <summary>A target that is gone must not keep its pipeline alive.</summary>
-    private async Task DeleteSinkAsync(string pipeline, ConnectorConfig? capture)
+    private async Task DeleteSinkAsync(string pipeline, ConnectorConfig? capture, long? version)
     {
         var sink = await ConfigOrNullAsync(pipeline);
-        PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false));
+        PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false, version));
         if (sink is not null)
             await PipelineGroup.DeleteAsync(sink, connectors.BootstrapServers);
         using var timeout = new CancellationTokenSource(TargetTimeout);

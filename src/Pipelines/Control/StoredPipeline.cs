@@ -71,6 +71,9 @@ internal sealed class StoredPipeline
     public CaptureRecord Record => field ??= CaptureStore.RecordOf(
         _connectors.Plugins, Status.Capture, _connectors.Plugins.SourceOf(Status.Source), _rows);
 
+    /// <summary>The version of that record; null if the capture is deleted, or hidden from the caller.</summary>
+    public long? Version => _rows?.Version;
+
     public TargetProperties Pair =>
         new(_connectors.Plugins.SourceOf(Status.Source), _connectors.Plugins.TargetOf(Status.Target));
 

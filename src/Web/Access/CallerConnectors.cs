@@ -67,12 +67,12 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
             put.Detail);
     }
 
-    public Task<ConnectorRefusal?> PatchAsync(
-        string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings)
+    public Task<ConnectorRefusal?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
+        IReadOnlyList<string> warnings, long? version = null)
     {
         var patch = OfPatch(connector, changes);
-        return ChangeAsync(patch.Action, connector, patch.Needs,
-            async () => await RefuseLateAsync(patch) ?? await all.PatchAsync(connector, patch.Changes, warnings),
+        return ChangeAsync(patch.Action, connector, patch.Needs, async () =>
+            await RefuseLateAsync(patch) ?? await all.PatchAsync(connector, patch.Changes, warnings, version),
             patch.Detail);
     }
 
@@ -96,8 +96,8 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         return refusal;
     }
 
-    public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) => ChangeAsync(
-        "DeleteConnector", connector, Needs(Delete, connector), () => all.DeleteAsync(connector, dropSlot),
+    public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot, long? version = null) => ChangeAsync(
+        "DeleteConnector", connector, Needs(Delete, connector), () => all.DeleteAsync(connector, dropSlot, version),
         dropSlot ? "with its position" : "");
 
     public Task<ConnectorRefusal?> TargetAsync(string connector, TargetState target) => ChangeAsync(

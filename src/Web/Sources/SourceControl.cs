@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Released;
@@ -46,10 +47,10 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
         AlterSource statement, Catalog catalog, Func<string?, Task>? store, CancellationToken cancellation)
     {
         var request = SourceOptions.Of(statement);
+        if (statement.Verb == SourceVerb.Set)
+            return await CaptureStore.RetryAsync(() => ChangeAsync(StoredIn(catalog), request, store, cancellation));
         var stored = StoredIn(catalog);
         var capture = stored.Status.Capture;
-        if (statement.Verb == SourceVerb.Set)
-            return await ChangeAsync(stored, request, store, cancellation);
         if (statement.Verb == SourceVerb.Resync)
         {
             await ReleasedPipelines.AddJournalAsync(permitted, capture, cancellation);

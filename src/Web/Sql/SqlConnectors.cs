@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
@@ -65,17 +66,23 @@ internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : IS
 
     public async Task<string?> ReleaseCaptureAsync(string connector)
     {
-        if (all.Properties(connector) is null)
-            return null;
-        var sink = CaptureControl.SinksOf(all, connector).FirstOrDefault();
-        await SqlCaptures.TranslatedAsync(
-            () => new CaptureControl(permitted).ReleaseAsync(connector, isRead: sink is not null));
+        var sink = await SqlCaptures.TranslatedAsync(() => CaptureStore.RetryAsync(() => ReleaseOnceAsync(connector)));
         var isPipeline = new PipelineStates(all).All().Exists(pipeline => pipeline.Name == sink);
         return sink is null ? null : $"{(isPipeline ? "pipeline" : "connector")} {sink}";
     }
 
     public Task ForgetAsync(CatalogEntry source) =>
         SqlCaptures.TranslatedAsync(() => SourceFeed.ForgetAsync(all, source));
+
+    /// <summary>Returns a sink that keeps the capture; null if there is none.</summary>
+    private async Task<string?> ReleaseOnceAsync(string capture)
+    {
+        if (all.RowsOf(capture) is not { } rows)
+            return null;
+        var sink = CaptureControl.SinksOf(all, capture).FirstOrDefault();
+        await new CaptureControl(permitted).ReleaseAsync(capture, isRead: sink is not null, rows.Version);
+        return sink;
+    }
 
     private SourceControl ControlOf(Name source) => new(permitted, all, source.Text);
 

@@ -163,8 +163,8 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         {
             Pending = [new(StepKind.ForgetNotes, _name), new(StepKind.Settle, capture)],
         };
-        await store.WriteAsync(
-            capture, record, new Dictionary<string, StoredConnector> { [_name] = new(sink, TargetState.Started) });
+        await store.WriteAsync(new Dictionary<string, StoredCapture> { [capture] = record },
+            new Dictionary<string, StoredConnector?> { [_name] = new(sink, TargetState.Started) });
         await server.Kill();
         await pipeline.Source.RunAsync("UPDATE orders SET total = 6");
         await server.StartAgain();
@@ -177,6 +177,26 @@ public sealed class AlteredPipelineTests(PipelineServers servers) : IClassFixtur
         // A record with pending steps takes no further change.
         await pipeline.CommandAsync(0, "alter", "--unmask", "accounts.note");
         await Poll.Until(async () => await moved.LinesAsync("TABLE accounts") is ["1|***|n"], () => server.Errors);
+    }
+
+    [Fact]
+    public async Task APatchAndADeletionAreStoredWithTheNextVersionOfTheRecord()
+    {
+        await using var pipeline = await PipelineAsync();
+        var (server, capture) = (await servers.MillraceAsync(), $"{_name}-source");
+        await pipeline.ReplicateAsync("--no-topics");
+        using var cluster = new KafkaCluster(server.Bootstrap);
+        var store = new ConnectorConfigs(cluster);
+        var before = await store.ReadAsync(TestContext.Current.CancellationToken);
+
+        await pipeline.SendAsync(
+            HttpMethod.Patch, $"connectors/{_name}/config", new JsonObject { ["pipeline.jobs"] = "7" });
+        await pipeline.CommandAsync(0, "delete", "--keep-capture", "--execute");
+        var after = await store.ReadAsync(TestContext.Current.CancellationToken);
+        await pipeline.SendAsync(HttpMethod.Delete, $"connectors/{capture}?purge=true");
+
+        Assert.False(after.ContainsKey(_name));
+        Assert.Equal(before[capture].Record!.Version + 2, after[capture].Record!.Version);
     }
 
     [Fact]

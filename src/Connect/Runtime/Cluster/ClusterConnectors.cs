@@ -102,9 +102,9 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         TargetState? target, IReadOnlyList<string>? warnings = null) => AskOwnerAsync(
         new(ConnectorVerb.Put, connector) { Properties = properties, Target = target, Warnings = warnings });
 
-    public Task<ConnectorRefusal?> PatchAsync(
-        string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings) =>
-        AskOwnerAsync(new(ConnectorVerb.Patch, connector) { Changes = changes, Warnings = warnings });
+    public Task<ConnectorRefusal?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
+        IReadOnlyList<string> warnings, long? version = null) => AskOwnerAsync(
+        new(ConnectorVerb.Patch, connector) { Changes = changes, Warnings = warnings, Version = version });
 
     public CaptureRows? RowsOf(string capture) => CaptureRows.Of(
         this, capture, _channel.Reports.GetValueOrDefault(Stored)?.Records?.GetValueOrDefault(capture));
@@ -136,8 +136,8 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         return await (keepsRecord ? AskOwnerAsync(command) : SingleEdits.RunAsync(this, change));
     }
 
-    public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot) =>
-        AskOwnerAsync(new(ConnectorVerb.Delete, connector) { DropsSlot = dropSlot });
+    public Task<ConnectorRefusal?> DeleteAsync(string connector, bool dropSlot, long? version = null) =>
+        AskOwnerAsync(new(ConnectorVerb.Delete, connector) { DropsSlot = dropSlot, Version = version });
 
     public Task<ConnectorRefusal?> TargetAsync(string connector, TargetState target) =>
         AskOwnerAsync(new(ConnectorVerb.Target, connector) { Target = target });

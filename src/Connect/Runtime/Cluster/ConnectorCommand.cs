@@ -27,6 +27,9 @@ internal sealed record ConnectorCommand(ConnectorVerb Verb, string Connector)
 
     public bool DropsSlot { get; init; }
 
+    /// <summary>The version that the connector's capture must have. An owner of release 0.5.0 ignores it.</summary>
+    public long? Version { get; init; }
+
     public string? Signal { get; init; }
 
     public int Task { get; init; }
@@ -47,8 +50,8 @@ internal sealed record ConnectorCommand(ConnectorVerb Verb, string Connector)
     private Task<ConnectorRefusal?> ChangeAsync(Connectors connectors) => Verb switch
     {
         ConnectorVerb.Put => connectors.PutAsync(Connector, Properties!, Target, Warnings),
-        ConnectorVerb.Patch => connectors.PatchAsync(Connector, Changes!, Warnings ?? []),
-        ConnectorVerb.Delete => connectors.DeleteAsync(Connector, DropsSlot),
+        ConnectorVerb.Patch => connectors.PatchAsync(Connector, Changes!, Warnings ?? [], Version),
+        ConnectorVerb.Delete => connectors.DeleteAsync(Connector, DropsSlot, Version),
         ConnectorVerb.Target => connectors.TargetAsync(Connector, Target!.Value),
         ConnectorVerb.Restart => connectors.RestartAsync(Connector),
         ConnectorVerb.RestartTask => connectors.RestartTaskAsync(Connector, Task),

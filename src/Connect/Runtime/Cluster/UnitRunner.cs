@@ -51,12 +51,13 @@ internal sealed class UnitRunner(
             if (_running is not { } connectors || channel.Placement.Mine(unit) is not { } held)
                 return;
             var version = connectors.Version;
+            var records = connectors.Records; // First, so that no record is newer than the reported connectors.
             var states = connectors.States;
             if (!version.Equals(_reported))
             {
                 var properties = states.Select(state => state.Name).ToDictionary(
                     name => name, name => connectors.Properties(name) ?? new Dictionary<string, string>());
-                var message = Message(WorkerMessageKind.Properties) with { Records = connectors.Records };
+                var message = Message(WorkerMessageKind.Properties) with { Records = records };
                 await channel.WriteAsync(message with { Properties = properties }, cancellation);
                 await channel.EraseExposedAsync(unit, cancellation);
                 _reported = version;
