@@ -13,7 +13,11 @@ namespace Millrace.Streams.Sessions;
 /// </summary>
 internal sealed class ViewPositions(SessionContext session, Catalog catalog)
 {
-    /// <summary>Returns the rows of a plan, and then warns if they may be of different moments.</summary>
+    /// <summary>
+    /// Returns the rows of a plan, and warns if they may be of different moments. It checks before the first rows,
+    /// because HTTP has no place for a later warning and the console may read no further. It checks again at the end,
+    /// because a result that is streamed continues to read.
+    /// </summary>
     /// <param name="rows">Reads nothing before it is enumerated.</param>
     public async IAsyncEnumerable<SqlBatch> CheckAsync(
         QueryPlan plan, IAsyncEnumerable<SqlBatch> rows, [EnumeratorCancellation] CancellationToken cancellation)
@@ -28,19 +32,35 @@ internal sealed class ViewPositions(SessionContext session, Catalog catalog)
             foreach (var input in view.Plan!.Inputs.Where(IsOverTopics))
                 open.Enqueue(input);
         }
+        var isFirst = true;
+        var hasWarned = false;
         await foreach (var batch in rows.WithCancellation(cancellation))
+        {
+            if (isFirst)
+                hasWarned = await WarnIfBehindAsync(before.Values, cancellation);
+            isFirst = false;
             yield return batch;
-        foreach (var (view, status) in before.Values)
+        }
+        if (!hasWarned)
+            await WarnIfBehindAsync(before.Values, cancellation);
+    }
+
+    private static bool IsOverTopics(Relation view) => view is { Plan: not null, Source: null, IsExternal: false };
+
+    /// <summary>Returns whether it has warned.</summary>
+    private async Task<bool> WarnIfBehindAsync(
+        IEnumerable<(Relation View, QueryStatus Status)> views, CancellationToken cancellation)
+    {
+        foreach (var (view, status) in views)
         {
             if (await WasCurrentAsync(view, status, cancellation))
                 continue;
             session.Notice("the result can mix different moments, because a view that it reads was behind its inputs. "
                 + "A materialized view of this query has one moment");
-            break;
+            return true;
         }
+        return false;
     }
-
-    private static bool IsOverTopics(Relation view) => view is { Plan: not null, Source: null, IsExternal: false };
 
     private async Task<bool> WasCurrentAsync(Relation view, QueryStatus status, CancellationToken cancellation)
     {
