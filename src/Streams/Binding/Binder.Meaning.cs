@@ -87,6 +87,8 @@ public sealed partial class Binder
             NoteMoney(value);
         if (to.Leaf.Kind == TypeKind.Text)
             NoteText(value);
+        if (to.Kind == TypeKind.Json)
+            value = Functions.IgnoringJsonForm(value);
         if (value.Type == to)
             value = value.As(to.Leaf.Variant);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
@@ -103,6 +105,8 @@ public sealed partial class Binder
             or "count";
         if (!onlyTests)
             Array.ForEach(args, NoteMoney);
+        if (name == "is null")
+            return Array.ConvertAll(args, Functions.IgnoringJsonForm);
 
         var makesText =
             name is "concat" or "concat_ws" or "format" or "quote_literal" or "quote_nullable" or "array_to_string";
@@ -143,8 +147,8 @@ public sealed partial class Binder
 
     /// <summary>A part of a json value is json too, and keeps its text in the source.</summary>
     private static Expr WithVariantOf(Expr[] args, string name, Expr result) =>
-        name is "->" or "#>" or "json_extract_path" && args[0].Type.Variant == TypeVariant.Json
-            ? result.As(TypeVariant.Json) : result;
+        name is "->" or "#>" or "json_extract_path" && args[0].Type.IsWrittenJson
+            ? result.As(args[0].Type.Variant) : result;
 
     /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>
     private static Expr? OwnOrderOf(Term call, Expr value) => call switch

@@ -123,10 +123,8 @@ public static partial class Functions
         [
             Of("->", json, text, json, Member),
             Of("->", json, SqlType.Integer, json, Member),
-            Of("->>", json, text, text, (a, key) => Jsonb.AsText(Member(a, key))),
-            Of("->>", json, SqlType.Integer, text, (a, index) => Jsonb.AsText(Member(a, index))),
-            Of("#>", json, path, json, (a, keys) => keys.Items.Aggregate(a, Step)),
-            Of("#>>", json, path, text, (a, keys) => Jsonb.AsText(keys.Items.Aggregate(a, Step))),
+            Of("#>", json, path, json, MemberAtPath),
+            .. JsonTextFunctions(Jsonb.AsText),
             Of("@> jsonb_contains", json, json, SqlType.Boolean, Contains),
             Of("<@ jsonb_contained", json, json, SqlType.Boolean, (a, b) => Contains(b, a)),
             Of("? jsonb_exists", json, text, SqlType.Boolean, (a, key) => Datum.Of(Exists(a, key))),
@@ -140,11 +138,24 @@ public static partial class Functions
             Of("jsonb_typeof json_typeof", json, text, a => Datum.Of(Jsonb.TypeOf(a))),
         ];
 
-        static Datum Step(Datum value, Datum key) => value.IsNull || key.IsNull ? default
-            : Member(value, value.Bytes[0] == '[' && int.TryParse(key.Bytes, out var index) ? Datum.Of(index) : key);
-
         static bool Exists(Datum value, Datum key) => Jsonb.IsObject(value) ? !Member(value, key).IsNull
             : Contains(value, JsonValues.ToJson(key, SqlType.Text)).IsTrue;
+    }
+
+    private static Overload[] JsonTextFunctions(Func<Datum, Datum> asText) =>
+    [
+        Of("->>", SqlType.Json, SqlType.Text, SqlType.Text, (a, key) => asText(Member(a, key))),
+        Of("->>", SqlType.Json, SqlType.Integer, SqlType.Text, (a, index) => asText(Member(a, index))),
+        Of("#>>", SqlType.Json, SqlType.ArrayOf(SqlType.Text), SqlType.Text,
+            (a, keys) => asText(MemberAtPath(a, keys))),
+    ];
+
+    private static Datum MemberAtPath(Datum json, Datum keys)
+    {
+        return keys.Items.Aggregate(json, Step);
+
+        static Datum Step(Datum value, Datum key) => value.IsNull || key.IsNull ? default
+            : Member(value, value.Bytes[0] == '[' && int.TryParse(key.Bytes, out var index) ? Datum.Of(index) : key);
     }
 
     /// <summary>Writes timestamps in ISO 8601, as PostgreSQL does. In a topic they have Flink's form.</summary>

@@ -16,6 +16,7 @@ public static partial class Functions
         var type = SqlType.ArrayOf(columns is [var only] ? only.Type : record);
         var types = columns.Select(column => InZone(column.Type)).ToArray();
         var keys = columns.Select(column => Datum.Of(column.Name)).ToArray();
+        Func<Datum, Datum> asText = argument.Type.IsWrittenJson ? NotedText : Jsonb.AsText;
         return name.EndsWith("set", StringComparison.Ordinal)
             ? Expr.Call(name, type, [json], Strict(Rows))
             : Expr.Call(name, type, [json], all => row => Datum.Of([RowOf(all[0](row))]));
@@ -31,18 +32,18 @@ public static partial class Functions
                 throw Invalid($"{name} needs an object for a row, not a value of type {Jsonb.TypeOf(value)}");
             var fields = new Datum[keys.Length];
             for (var i = 0; i < fields.Length; i++)
-                fields[i] = ColumnOf(Member(value, keys[i]), types[i]);
+                fields[i] = ColumnOf(Member(value, keys[i]), types[i], asText);
             return fields is [var field] ? field : Datum.Of(fields);
         }
     }
 
     /// <summary>Unlike a cast of jsonb, it reads a value's text as a constant of the type is read.</summary>
-    private static Datum ColumnOf(Datum json, SqlType type) => type.Kind switch
+    private static Datum ColumnOf(Datum json, SqlType type, Func<Datum, Datum> asText) => type.Kind switch
     {
         _ when json.IsNull || Jsonb.IsNull(json) => default,
         TypeKind.Json => json,
         TypeKind.Array when Jsonb.IsArray(json) =>
-            Datum.Of([.. Jsonb.Elements(json).Select(element => ColumnOf(element, type.Element!))]),
-        _ => SqlText.Parse(Jsonb.AsText(json).Bytes, type),
+            Datum.Of([.. Jsonb.Elements(json).Select(element => ColumnOf(element, type.Element!, asText))]),
+        _ => SqlText.Parse(asText(json).Bytes, type),
     };
 }

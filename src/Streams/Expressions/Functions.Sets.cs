@@ -6,7 +6,10 @@ namespace Millrace.Streams.Expressions;
 public static partial class Functions
 {
     private static ILookup<string, Overload> Sets => field ??= Indexed(
-        [.. SeriesFunctions(), .. JsonSetFunctions(SqlType.Json, SqlType.Text), .. JsonPathSets(), .. MatchSets()]);
+    [
+        .. SeriesFunctions(), .. JsonSetFunctions(SqlType.Json, SqlType.Text, Jsonb.AsText), .. JsonPathSets(),
+        .. MatchSets(),
+    ]);
 
     private static IEnumerable<string> SetNames => Sets.Select(group => group.Key)
         .Concat(["unnest", "generate_subscripts", "string_to_table", "regexp_split_to_table"]);
@@ -38,7 +41,8 @@ public static partial class Functions
             Set(name, array, dimension)),
         ("generate_series", [{ Type.Kind: TypeKind.Date } start, var end, _]) when !end.Type.IsTimestamp =>
             Set(name, [start.Cast(SqlType.TimestampTz), .. args[1..]]),
-        _ => CitextCall(name, args) ?? Overloaded(Sets, name, args) ?? throw Undefined(name, args),
+        _ => CitextCall(name, args) ?? WrittenJsonCall(name, args) ?? Overloaded(Sets, name, args)
+            ?? throw Undefined(name, args),
     };
 
     /// <summary>The members of a json constant keep their order and repeated keys, unlike those of jsonb.</summary>
@@ -101,15 +105,15 @@ public static partial class Functions
 
     private static SqlException ZeroStep() => Invalid("step size cannot equal zero");
 
-    private static Overload[] JsonSetFunctions(SqlType json, SqlType text)
+    private static Overload[] JsonSetFunctions(SqlType json, SqlType text, Func<Datum, Datum> asText)
     {
         return
         [
             Rows("array_elements", '[', json, it => it.Value),
-            Rows("array_elements_text", '[', text, it => Jsonb.AsText(it.Value)),
+            Rows("array_elements_text", '[', text, it => asText(it.Value)),
             Rows("object_keys", '{', text, it => it.Key),
             Rows("each", '{', Pair(json), it => Datum.Of([it.Key, it.Value])),
-            Rows("each_text", '{', Pair(text), it => Datum.Of([it.Key, Jsonb.AsText(it.Value)])),
+            Rows("each_text", '{', Pair(text), it => Datum.Of([it.Key, asText(it.Value)])),
         ];
 
         SqlType Pair(SqlType value) => SqlType.StructOf([new("key", text), new("value", value)]);

@@ -39,7 +39,7 @@ public static partial class Functions
         foreach (var arg in Table.Contains(name) ? args : [])
             Collations.NoteOtherType(arg.Type);
         var special = CitextCall(name, args) ?? ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args)
-            ?? JsonCall(name, args) ?? TimeCall(name, args);
+            ?? JsonCall(name, args) ?? TimeCall(name, args) ?? WrittenJsonCall(name, args);
         if (special is not null)
             return special;
         if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
@@ -54,8 +54,12 @@ public static partial class Functions
         var all => Call("and", all),
     };
 
-    /// <summary>Starts the count of text bytes for the next row or statement on this thread.</summary>
-    internal static void BeginRow() => _textBytes = 0;
+    /// <summary>Resets what functions count and note on this thread, for the next row or statement.</summary>
+    internal static void BeginRow()
+    {
+        _textBytes = 0;
+        _hasMadeJsonText = false;
+    }
 
     internal static Func<Eval[], Eval> Strict(Func<Datum, Datum> function) => args =>
     {

@@ -117,6 +117,8 @@ internal sealed partial class JsonRow(RowFields fields)
             return;
         }
         var (index, column) = fields.Columns[found];
+        if (reader.TokenType == JsonTokenType.Number)
+            fields.NoteNumber(found);
         try
         {
             row[index] = JsonValues.Read(ref reader, column.Type);

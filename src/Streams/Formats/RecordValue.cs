@@ -1,8 +1,10 @@
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
+using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
+using Change = Millrace.Schemas.Changes.Change;
 
 namespace Millrace.Streams.Formats;
 
@@ -38,6 +40,9 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     /// <summary>A change event's source.ts_ms.</summary>
     public long? SourceTime { get; private set; }
 
+    /// <summary>Set for each event of a stream, without regard to the record's key.</summary>
+    public RowArrival Arrival { get; private set; }
+
     /// <summary>The fields of the row, if the record says which there are; null if it may omit some.</summary>
     public FieldMatch? Fields { get; protected set; }
 
@@ -69,6 +74,8 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
                 SqlState.InvalidText, "the value is not a Debezium change event: it has no valid field op");
         IsEvent = true;
         ReadOrigin(change);
+        if (relation.IsStreamOfChanges)
+            Arrival = RowHashes.Of(change);
         if (change.Row is { } after)
         {
             IsOfConnector = change.Source?.Schema.IndexOf("connector") >= 0;

@@ -76,6 +76,9 @@ internal sealed class RowDecoder
     /// <summary>How the last record differs from the declaration, also if its row could not be decoded.</summary>
     public Mismatch? Mismatch { get; private set; }
 
+    /// <summary>The <see cref="RowFields.CountedTimes"/> of the last row.</summary>
+    public ulong CountedTimes => _fields.CountedTimes;
+
     private Mismatch MissingKey => field ??= Mismatch.OfMissingKey(_relation);
 
     private RowDecoder KeyOnly => field ??= new RowDecoder(_relation, _keyColumns);
@@ -111,6 +114,10 @@ internal sealed class RowDecoder
             throw Invalid(e is JsonException ? $"invalid JSON: {e.Message}" : e.Message);
         }
     }
+
+    /// <summary>Identifies the row of the record that has just been decoded.</summary>
+    public RowArrival ArrivalOf(in Record record) => _value.Arrival.Kind != ArrivalKind.None && record.HasKey
+        ? RowHashes.WithKey(_value.Arrival, record.Key) : _value.Arrival;
 
     /// <summary>Reads the key of a record that cannot be decoded as a whole. Returns whether that was possible.
     /// </summary>
@@ -175,6 +182,7 @@ internal sealed class RowDecoder
     private ChangeOperation ReadFields(in Record record, Datum[] row)
     {
         _fields.Overrides.Clear();
+        _fields.CountedTimes = 0;
         if (!record.HeaderBytes.IsEmpty)
             ReadOverrides(record);
         var placeholders = _fields.Placeholders;

@@ -48,6 +48,23 @@ internal sealed class RowFields
     /// </summary>
     public Dictionary<string, string?> Overrides { get; } = [];
 
+    /// <summary>The <see cref="BitOf"/> each column whose time was a number without a schema, and so without a unit.
+    /// </summary>
+    public ulong CountedTimes { get; set; }
+
+    public static bool HasTimeUnit(SqlType type) => type.IsTimestamp || type.Kind == TypeKind.Time;
+
+    /// <summary>Columns after the 64th share the bits, so that a few more values are checked than need to be.</summary>
+    public static ulong BitOf(int column) => 1UL << (column % 64);
+
+    /// <summary>Notes that a field is a number without a schema.</summary>
+    /// <param name="found">An index into <see cref="Columns"/>.</param>
+    public void NoteNumber(int found)
+    {
+        if (HasTimeUnit(Columns[found].Column.Type))
+            CountedTimes |= BitOf(Columns[found].Index);
+    }
+
     /// <exception cref="SqlException">Several fields match a column.</exception>
     public FieldMatch Match(IReadOnlyList<string> names)
     {
@@ -100,6 +117,8 @@ internal sealed class RowFields
     public void Read(int found, string field, Schema? schema, Value value, Datum[] row)
     {
         var (index, column) = Columns[found];
+        if (schema is null && value.Kind == DataKind.Integer)
+            NoteNumber(found);
         try
         {
             if (Overrides.Count > 0 && Overrides.TryGetValue(field, out var text))

@@ -17,6 +17,7 @@ internal sealed class Feed : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeProvider _time;
     private bool _areLookupsLoaded;
+    private long _jsonTexts;
 
     /// <param name="from">Where to start. Relations that it lacks start at their beginning.</param>
     /// <param name="until">Where a bounded feed ends. Relations that it lacks end where their topics end now.</param>
@@ -32,11 +33,14 @@ internal sealed class Feed : IDisposable
             input.Relation.RequireRowsInTopic();
         Watermarks = new(from.Watermarks);
         LostRecords = from.LostRecords;
+        RepeatedRows = new(from.RepeatedRows);
+        _jsonTexts = from.JsonTexts;
         MissingEvents = new(from.MissingEvents);
         foreach (var input in Inputs)
         {
             var name = input.Relation.Name;
             input.FutureTimes.FollowsClock = from.FollowClock.Contains(name);
+            input.Units.Restore(from.UnitDoubts.GetValueOrDefault(name) ?? []);
             _readings.Add(new Reading(
                 open(input.Relation.Topic!, from.Offsets.GetValueOrDefault(name) ?? [], IsBounded,
                     until?.Offsets.GetValueOrDefault(name)),
@@ -76,6 +80,13 @@ internal sealed class Feed : IDisposable
 
     /// <summary>How often a stream's record has failed, or was unreadable or deleted. None can be corrected.</summary>
     public long LostRecords { get; private set; }
+
+    /// <summary>For each stream, how many rows a snapshot has repeated. Of a large table only some are counted.
+    /// </summary>
+    public Dictionary<string, long> RepeatedRows { get; }
+
+    /// <summary>The rows for which the query has made text of an object or array in json.</summary>
+    public long JsonTexts => Interlocked.Read(ref _jsonTexts);
 
     /// <summary>How many events each source transaction still lacks that was released after its timeout.</summary>
     public Dictionary<string, long> MissingEvents { get; }
@@ -135,10 +146,19 @@ internal sealed class Feed : IDisposable
             .UnionBy(_restored.TopicIds, it => it.Key).ToDictionary(),
         Watermarks = new(Watermarks),
         LostRecords = LostRecords,
+        RepeatedRows = new(RepeatedRows),
+        UnitDoubts = Inputs.Select(input => KeyValuePair.Create(input.Relation.Name, input.Units.Save()))
+            .Where(it => it.Value.Count > 0).ToDictionary(),
+        JsonTexts = JsonTexts,
         MissingEvents = new(MissingEvents),
     };
 
     public void CountLost() => LostRecords++;
+
+    public void CountRepeated(string stream) => RepeatedRows[stream] = RepeatedRows.GetValueOrDefault(stream) + 1;
+
+    /// <summary>Thread-safe. A retracted row has a negative count.</summary>
+    public void CountJsonTexts(long count) => Interlocked.Add(ref _jsonTexts, count);
 
     /// <summary>Completes when a fetch has; at once if there is nothing to wait for.</summary>
     public Task WaitAsync(CancellationToken cancellation)

@@ -23,6 +23,12 @@ internal readonly record struct Held(long Offset, ChangeKind Kind, Datum[] Row, 
 
     public Mismatch? Mismatch { get; init; }
 
+    /// <summary>Set only in a stream of change events.</summary>
+    public RowArrival Arrival { get; init; }
+
+    /// <inheritdoc cref="RowFields.CountedTimes"/>
+    public ulong CountedTimes { get; init; }
+
     /// <summary>The memory that it takes while it is held.</summary>
     public long Bytes { get; init; }
 }
@@ -98,6 +104,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
 
     public FutureTimes FutureTimes { get; } = new(source.Relation);
 
+    public TimeUnitCheck Units { get; } = new(source.Relation);
+
     /// <summary>Null if the query has one thread.</summary>
     public DecodeAhead? Ahead => feed.Shards is not { Parallelism: var parallelism } shards ? null : field ??= new(
         shards.Workers, parallelism, () => new DecodeJob(_decoder.Another(), _holds, parallelism.BufferBytes));
@@ -134,6 +142,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         _decoder.Refresh();
         var isFirst = !IsDescribed;
         IsDescribed = true;
+        if (isFirst && Relation.IsStreamOfChanges)
+            source.History.Begin(continues: HasRead(restored));
         TopicId = fetched.TopicId;
         _takenAt = feed.Now;
         foreach (var (index, end) in fetched.Ends)
@@ -231,6 +241,10 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         }
         if (held.Kind != ChangeKind.None)
             source.Apply(held.Kind, held.Row);
+        if (held.Arrival.Kind != ArrivalKind.None && source.History.Add(held.Arrival, partition.Index))
+            feed.CountRepeated(Relation.Name);
+        if (held.CountedTimes != 0)
+            Units.Add(held.Row, held.CountedTimes);
         _check.Add(held, isNew: held.Offset >= partition.FirstEnd);
         if (!_hasWarned && source.UnknownColumn is not null)
         {
@@ -247,6 +261,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         if (_check.IsContradicted)
             _check.Require(isAtEnd: IsDescribed && Partitions.Values.All(it => it.Position >= it.End));
     }
+
+    private bool HasRead(Positions positions) =>
+        positions.Offsets.GetValueOrDefault(Relation.Name)?.Values.Any(offset => offset > 0) == true;
 
     /// <summary>While the server's connector is behind, a quiet topic does not show that nothing has happened.
     /// </summary>

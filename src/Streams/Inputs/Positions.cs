@@ -25,6 +25,15 @@ internal sealed record Positions
     /// <inheritdoc cref="Feed.LostRecords"/>
     public long LostRecords { get; init; }
 
+    /// <inheritdoc cref="Feed.RepeatedRows"/>
+    public Dictionary<string, long> RepeatedRows { get; init; } = [];
+
+    /// <summary>The state of each relation's <see cref="TimeUnitCheck"/>.</summary>
+    public Dictionary<string, Dictionary<string, int>> UnitDoubts { get; init; } = [];
+
+    /// <inheritdoc cref="Feed.JsonTexts"/>
+    public long JsonTexts { get; init; }
+
     /// <inheritdoc cref="Feed.MissingEvents"/>
     public Dictionary<string, long> MissingEvents { get; init; } = [];
 

@@ -13,7 +13,12 @@ internal static class RecordDecoding
         try
         {
             var kind = decoder.Decode(partition, record, row);
-            return new Held(record.Offset, kind, row, null) { Mismatch = decoder.Mismatch };
+            return new Held(record.Offset, kind, row, null)
+            {
+                Mismatch = decoder.Mismatch,
+                Arrival = kind == ChangeKind.Put ? decoder.ArrivalOf(record) : default,
+                CountedTimes = kind == ChangeKind.Put ? decoder.CountedTimes : 0,
+            };
         }
         catch (SqlException e)
         {

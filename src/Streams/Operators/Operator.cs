@@ -44,6 +44,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>The table of <see cref="StaleRows"/>, far above the operators' numbers.</summary>
     private const int StaleTable = 1 << 20;
 
+    /// <summary>The table of each <see cref="StreamHistory"/>.</summary>
+    private const int HistoryTable = FailuresTable + 1;
+
     private readonly List<Func<TableLayout>> _layouts = [];
     private int _firstTable = ResultTable + 1;
 
@@ -68,6 +71,10 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
 
     /// <summary>Is called for each failed row that no later record can correct.</summary>
     public Action CountLost { get; init; } = () => { };
+
+    /// <summary>Gets the copies of each row with <see cref="Functions.HasMadeJsonText"/>, also on a shard's thread.
+    /// </summary>
+    public Action<long> CountJsonTexts { get; init; } = _ => { };
 
     /// <summary>The watermark of each relation that has one. They rise only just before a flush.</summary>
     public Dictionary<string, long> Watermarks { get; private init; } = [];
@@ -112,6 +119,8 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
 
     public StateTable NewScratch() => store.Scratch();
 
+    public StreamHistory NewHistory(string stream) => new(store.Table(HistoryTable), stream);
+
     /// <summary>The context for steps without state that compute rows again, whose failures are known.</summary>
     public OperatorContext IgnoringFailures() => new(store, dropped, cancellation) { _ignoresFailures = true };
 
@@ -122,6 +131,7 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
         new(shard, drop, cancellation)
         {
             Watermarks = Watermarks,
+            CountJsonTexts = CountJsonTexts,
             _firstTable = firstTable,
             _emitsAt = emitsAt,
             _viewsFailedRows = FailedRows,
@@ -193,6 +203,8 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
             Functions.BeginRow();
             for (var i = 0; i < exprs.Length; i++)
                 into[i] = exprs[i](row);
+            if (Functions.HasMadeJsonText)
+                CountJsonTexts(count);
             return true;
         }
         catch (SqlException e)

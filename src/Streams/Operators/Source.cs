@@ -64,6 +64,9 @@ internal sealed class Source
     /// <summary>The first column that had to be NULL, because its unchanged value was never read.</summary>
     public string? UnknownColumn { get; private set; }
 
+    /// <summary>Only a stream of change events uses it.</summary>
+    public StreamHistory History => field ??= _context.NewHistory(Relation.Name);
+
     public static bool IsUnchanged(Datum value) => value.Kind == DatumKind.List && value.Items == Unchanged.Items;
 
     public static int WidthOf(Relation relation) => relation.Columns.Count + Relation.Metadata.Count + 1;

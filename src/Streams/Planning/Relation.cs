@@ -95,6 +95,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>Whether the records are change events, or rows that the server's connector has made of them.</summary>
     internal bool HasChangeEvents => IsDebezium || Modes is not null;
 
+    /// <summary>Whether each insertion and each read of a snapshot appends a row.</summary>
+    internal bool IsStreamOfChanges => IsDebezium && Key is null;
+
     /// <summary>Returns the server's connector that writes the topic now; null if there is none.</summary>
     internal Func<TopicSource?> Connector { get; init; } = () => null;
 

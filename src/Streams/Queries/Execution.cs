@@ -43,6 +43,7 @@ internal sealed class Execution : IDisposable
             Model = model,
             Place = () => _feed?.Place,
             CountLost = () => _feed?.CountLost(),
+            CountJsonTexts = count => _feed?.CountJsonTexts(count),
         };
         SetWatermarks(watermarks);
         _output = new Output(plan, _context) { Appended = appended };

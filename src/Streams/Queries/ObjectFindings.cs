@@ -13,8 +13,10 @@ internal static class ObjectFindings
     private const string Replace = "CREATE OR REPLACE MATERIALIZED VIEW";
 
     /// <summary>What only the node that runs a view knows; null if there is nothing.</summary>
+    /// <param name="jsonTexts">The rows for which it has made text of an object or array in json.</param>
     /// <param name="feed">Null for a source's view, which reads no topics.</param>
-    public static List<SqlFinding>? OfRun(Relation view, StaleRows stale, LastingFailures failures, Feed? feed)
+    public static List<SqlFinding>? OfRun(
+        Relation view, StaleRows stale, LastingFailures failures, long jsonTexts, Feed? feed)
     {
         var found = OfMeaning(view.Plan!, isOfNode: true);
         if (failures.Warning is { } failed)
@@ -32,7 +34,29 @@ internal static class ObjectFindings
                 $"it has applied source transaction {feed.MissingEvents.Keys.First()} without some of its events",
                 "see why the connector has not written them. If it filters events on purpose, declare the tables "
                 + "with transaction_topic = ''"));
+        if (feed is not null)
+            found.AddRange(OfRecords(feed));
+
+        // The count is negative after the retraction of rows that an earlier release has not counted.
+        if (jsonTexts != 0 && !view.Plan!.Meaning.Codes.ContainsValue(SqlFinding.TypeDiffers))
+            found.Add(new(SqlFinding.TypeDiffers,
+                "its result can differ from the source's: it takes an object or array from json as text, which here is "
+                + "that of jsonb, with sorted keys and other spaces",
+                $"cast the column to jsonb first, as in j::jsonb ->> 'a'; {Replace} changes the query"));
         return found.Count > 0 ? found : null;
+    }
+
+    /// <summary>What the records that a view or a statement has read show about its result.</summary>
+    public static IEnumerable<SqlFinding> OfRecords(Feed feed)
+    {
+        if (feed.RepeatedRows.Count > 0)
+            yield return new SqlFinding(SqlFinding.RowsRepeated,
+                $"a snapshot has read the table of stream \"{feed.RepeatedRows.Keys.First()}\" again, so its rows can "
+                + "count twice",
+                $"declare the topic with CREATE TABLE, and read that table with {Replace} or in a new view. If "
+                + "repeated rows do not matter, accept this finding");
+        if (feed.Inputs.FirstOrDefault(it => it.Units.Suspect is not null) is { Units.Suspect: { } column } input)
+            yield return OfTimeUnit(input.Relation, column);
     }
 
     /// <summary>All findings of a materialized view or a continuous INSERT.</summary>
@@ -70,7 +94,7 @@ internal static class ObjectFindings
             {
                 Table = entry.CapturedTable,
             };
-        var numeric = table.Columns.FirstOrDefault(it => it is { Computed: null, Type.Kind: TypeKind.Numeric });
+        var numeric = table.Columns.FirstOrDefault(it => it is { Computed: null, Type.Leaf.Kind: TypeKind.Numeric });
         if (numeric is null || entry.CapturedTable is not null || table.Encoding != Encoding.Json
             || table.Connector() is not { LacksSchemas: true, Modes.Decimals: "precise" } connector)
             return null;
@@ -91,6 +115,20 @@ internal static class ObjectFindings
         return !context.ReadsWatermarks ? null : new(SqlFinding.LateRowsUnreported,
             "Flink drops late rows and rows without a time, and does not list them",
             "choose a watermark's delay that no row exceeds and accept this finding, or set engine = 'millrace'");
+    }
+
+    private static SqlFinding OfTimeUnit(Relation input, Column column)
+    {
+        var isTimeOfDay = column.Type.Kind == TypeKind.Time;
+        var range = isTimeOfDay ? "the first 87 seconds of the day" : "the first weeks of 1970";
+        var declaration = input.HasChangeEvents
+            ? $"with the database's precision, such as {(isTimeOfDay ? "time" : "timestamp")}(3) for milliseconds"
+            : "as bigint if it has seconds, and convert it, as to_timestamp does";
+        return new(SqlFinding.TimeUnitSuspect,
+            $"the numbers in column \"{column.Name}\" of \"{input.Name}\" have no schema and fall into {range}, so "
+            + "they are probably read in the wrong unit",
+            $"drop the view, declare the column {declaration}, and create the view again. If the values are right, "
+            + "accept this finding");
     }
 
     private static string DroppedTopicOf(Relation view) => view.OutputTopic + ViewWriter.DroppedSuffix;

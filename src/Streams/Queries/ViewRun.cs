@@ -215,6 +215,7 @@ internal sealed class ViewRun : IDisposable
             {
                 Watermarks = new(feed.Watermarks),
                 LostRecords = feed.LostRecords,
+                JsonTexts = feed.JsonTexts,
                 IsLive = _writer.IsLive,
                 Rebuilds = _writer.IsLive ? null : positions.Rebuilds,
             };
@@ -230,7 +231,7 @@ internal sealed class ViewRun : IDisposable
             IsLive = _writer.IsLive,
             Message = feed.Wait ?? warning,
             Warning = warning,
-            Findings = ObjectFindings.OfRun(_view, _execution.StaleRows, _execution.Failures, feed),
+            Findings = ObjectFindings.OfRun(_view, _execution.StaleRows, _execution.Failures, feed.JsonTexts, feed),
             Lag = feed.Lag,
             StateBytes = _state.Stores.Bytes,
             MemoryBytes = _state.Stores.MemoryBytes,

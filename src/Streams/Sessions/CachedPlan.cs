@@ -69,7 +69,8 @@ internal sealed class CachedPlan(
         if (statuses == _quiet.Statuses && time.GetElapsedTime(_quiet.At) < QuietTime)
             return true;
         if (query.Plan.Meaning.Differences.Count > 0 || session.Health.ImportWarningOf(query.Plan) is not null
-            || Inputs.Any(input => planned.IsInDoubt(input) || session.Health.IsInDoubt(input, catalog)))
+            || Inputs.Any(input => planned.IsInDoubt(input) || session.Health.IsInDoubt(input, catalog)
+                || session.Health.HasFindingWithoutWarning(input, catalog)))
             return false;
         _quiet = (statuses, time.GetTimestamp());
         return true;

@@ -45,6 +45,9 @@ internal sealed class QueryHealth(SessionContext session)
         ? TableWarningOf(input) is not null
         : WarningOf(input, StatusOf(catalog.Entries[input.Name], input)) is not null;
 
+    public bool HasFindingWithoutWarning(Relation input, Catalog catalog) =>
+        FindingWithoutWarning(input, catalog, []) is not null;
+
     /// <summary>The warning of the imported views and functions that a query computes itself; null for none.</summary>
     public string? ImportWarningOf(QueryPlan plan) => OutdatedImports.WarningOf(
         plan.Uses.Except(plan.Inputs.Select(input => input.Name)), session.Engine.Catalog.Current);
@@ -136,7 +139,7 @@ internal sealed class QueryHealth(SessionContext session)
     /// <param name="seen">The relations that have been checked.</param>
     private string? FindingWithoutWarning(Relation relation, Catalog catalog, HashSet<string> seen)
     {
-        if (relation.Source is not null || !seen.Add(relation.Name)
+        if (relation is { Source: not null, Plan: null } || !seen.Add(relation.Name)
             || catalog.Entries.GetValueOrDefault(relation.Name) is not { } entry)
             return null;
         SqlFinding?[] own = relation.Plan is null ? [ObjectFindings.OfTable(entry, relation)]
@@ -144,7 +147,8 @@ internal sealed class QueryHealth(SessionContext session)
             : [.. session.Engine.Supervisor.StatusOf(entry).Findings ?? []];
         var inherited = (relation.Plan?.Inputs ?? []).Select(input => FindingWithoutWarning(input, catalog, seen));
         return own.Select(it => it?.Name).Where(code => code is SqlFinding.RecordsDropped or SqlFinding.ScaleUnchecked
-                or SqlFinding.TransactionIncomplete or SqlFinding.LateRowsUnreported)
+                or SqlFinding.TransactionIncomplete or SqlFinding.LateRowsUnreported or SqlFinding.RowsRepeated
+                or SqlFinding.TimeUnitSuspect or SqlFinding.TypeDiffers)
             .Concat(inherited).FirstOrDefault(code => code is not null && entry.Accepted?.Contains(code) != true);
     }
 

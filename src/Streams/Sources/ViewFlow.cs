@@ -25,6 +25,7 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
     private readonly Output _output;
     private readonly Dataflow _dataflow;
     private long _recordsIn;
+    private long _jsonTexts;
 
     /// <param name="peers">The views of its fill, whose rows are in the fill's store until they join the run.</param>
     public ViewFlow(RunContext run, PlannedView view, IReadOnlySet<string> peers, CancellationToken cancellation)
@@ -35,7 +36,11 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         _stored = new MomentInputs(cancellation);
         _peers = new MomentInputs(cancellation);
         Outbox = new Outbox(run, view, _state, cancellation);
-        _context = new OperatorContext(_state, Outbox.Drop, cancellation) { Stored = this };
+        _context = new OperatorContext(_state, Outbox.Drop, cancellation)
+        {
+            Stored = this,
+            CountJsonTexts = count => _jsonTexts += count,
+        };
         _output = new Output(view.Plan, _context);
         _dataflow = new Dataflow(view.Plan.Root, _context, _output.Push);
     }
@@ -75,7 +80,7 @@ internal sealed class ViewFlow : IStoredInputs, IDisposable
         _context.Time = now;
         _dataflow.Flush();
         Warning = DroppedTopics.WarningOf(View.Relation, _context.StaleRows, _context.Failures);
-        Findings = ObjectFindings.OfRun(View.Relation, _context.StaleRows, _context.Failures, feed: null);
+        Findings = ObjectFindings.OfRun(View.Relation, _context.StaleRows, _context.Failures, _jsonTexts, feed: null);
         return _output.Drain();
     }
 

@@ -8,6 +8,7 @@ namespace Millrace.Streams.Values;
 public sealed record SqlFinding(string Name, string Problem, string Cure)
 {
     public const string FailedRows = "failed_rows", StaleRows = "stale_rows", RecordsDropped = "records_dropped";
+    public const string RowsRepeated = "rows_repeated", TimeUnitSuspect = "time_unit_suspect";
     public const string ViewFailed = "view_failed", TableDiffers = "table_differs", ImportOutdated = "import_outdated";
     public const string TopicIncomplete = "topic_incomplete", TransactionIncomplete = "transaction_incomplete";
     public const string ScaleUnchecked = "scale_unchecked", DomainUnchecked = "domain_unchecked";

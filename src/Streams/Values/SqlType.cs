@@ -36,6 +36,10 @@ internal enum TypeVariant
 
     /// <summary>PostgreSQL's json, which keeps its text.</summary>
     Json,
+
+    /// <summary>What a function that returns rows has taken from such a value. It is mostly a scalar or is taken apart.
+    /// </summary>
+    JsonPart,
 }
 
 /// <summary>A field of a struct.</summary>
@@ -107,6 +111,9 @@ public sealed record SqlType(TypeKind Kind)
     internal bool HasCitext => Has(static type => type == Citext);
 
     internal bool HasMoney => Has(static type => type.Variant == TypeVariant.Money);
+
+    /// <summary>Whether the source has its values as they were written, and not in jsonb's form.</summary>
+    internal bool IsWrittenJson => Kind == TypeKind.Json && Variant is TypeVariant.Json or TypeVariant.JsonPart;
 
     public bool HasJson => Has(static type => type.Kind == TypeKind.Json);
 

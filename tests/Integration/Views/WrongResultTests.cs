@@ -9,7 +9,7 @@ using static System.StringComparison;
 namespace Millrace.Integration.Views;
 
 /// <summary>A wrong result in SQL makes everything downstream unhealthy, until it is repaired or accepted.</summary>
-public sealed class WrongResultTests(Servers servers)
+public sealed partial class WrongResultTests(Servers servers)
 {
     private const string Lacks = "publication_lacks_operations";
     private const string Parts = "SELECT id % 2 AS odd, count(*), sum(100 / v) FROM t GROUP BY 1";
