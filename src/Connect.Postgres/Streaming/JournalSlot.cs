@@ -53,7 +53,7 @@ internal sealed class JournalSlot(
         }
         context.Output.Publication = await publication.EnsureAsync(cancellation);
         var byNovelty = publication.Unread.ToLookup(unread => unread.IsNew, unread => unread.Table.FullName);
-        journal.Copy([.. byNovelty[true]], Selection.AddedReason);
+        journal.Copy(Selection.CopyOfAdded([.. byNovelty[true]]));
         var doubted = publication.InDoubt.Select(table => table.FullName);
         journal.Copy([.. kept.Resync, .. byNovelty[false], .. doubted], JournalStart.UnloggedReason);
         return (kept with { Resync = [], Mark = HistoryMark.At(kept, context.Config) }).With(queue);

@@ -30,7 +30,7 @@ internal sealed class SelectionChanges(
         if (filter.Captured(all).Where(table => table.IsUnlogged).Select(table => table.Oid).ToArray() is [_, ..] oids)
             captured = [.. captured, .. await tables.TablesAsync(oids, cancellation)];
         var changed = captured.Where(table => selection.Changes(table, table.Columns.Select(column => column.Name)));
-        journal.Copy([.. changed.Select(table => table.FullName)], Selection.ChangedReason);
+        journal.Copy(Selection.CopyOfChanged([.. changed.Select(table => table.FullName)]));
         if (selection.Former is not { } former)
             return tracked;
 
@@ -48,7 +48,7 @@ internal sealed class SelectionChanges(
         }
         var added = captured.ExceptBy(chosenBefore.Select(it => it.Oid), it => it.Oid).ToList();
         journal.Deselect([.. removed.Values]);
-        journal.Copy(added.ConvertAll(table => table.FullName), Selection.AddedReason);
+        journal.Copy(Selection.CopyOfAdded(added.ConvertAll(table => table.FullName)));
         if (tracked is null)
             return null;
 

@@ -81,7 +81,22 @@ internal sealed record ChangeEntry : JournalEntry
 /// <summary>Says that the journal lacks rows of some tables, so that each reader must copy them.</summary>
 /// <param name="Tables">Full names; null for all tables, also unknown ones.</param>
 /// <param name="Reason">A clause for the pipeline's history.</param>
-internal sealed record CopyEntry(IReadOnlyList<string>? Tables, string Reason) : JournalEntry;
+internal sealed record CopyEntry(IReadOnlyList<string>? Tables, string Reason) : JournalEntry
+{
+    public CopyCause Cause { get; init; }
+}
+
+/// <summary>The causes of a copy that readers treat specially. Journals store the numbers.</summary>
+internal enum CopyCause
+{
+    Other = 0,
+
+    /// <summary>The capture selects tables that it has not selected before.</summary>
+    NewTables = 1,
+
+    /// <summary>The capture masks or excludes other columns.</summary>
+    ChangedColumns = 2,
+}
 
 /// <summary>Says that the capture no longer selects these tables. Their copies stay as they are.</summary>
 internal sealed record DeselectEntry(IReadOnlyList<string> Tables) : JournalEntry;

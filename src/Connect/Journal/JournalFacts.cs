@@ -25,19 +25,28 @@ internal sealed record JournalFacts(Guid Id, long Origin)
 }
 
 /// <summary>A <see cref="CopyEntry"/> or, without a reason, a <see cref="DeselectEntry"/> as it is stored.</summary>
-internal sealed record StoredNote(IReadOnlyList<string>? Tables, string? Reason)
+/// <param name="Cause">Null in a deselection, and in the notes of release 0.5.0.</param>
+internal sealed record StoredNote(IReadOnlyList<string>? Tables, string? Reason, CopyCause? Cause)
 {
     public static byte[] Encode(JournalEntry entry) => JsonSerializer.SerializeToUtf8Bytes(
-        entry is CopyEntry copy ? new StoredNote(copy.Tables, copy.Reason) : new(((DeselectEntry)entry).Tables, null),
+        entry is CopyEntry copy ? new StoredNote(copy.Tables, copy.Reason, copy.Cause)
+            : new StoredNote(((DeselectEntry)entry).Tables, Reason: null, Cause: null),
         JournalJson.Default.StoredNote);
 
     public static JournalEntry Decode(byte[] json) =>
         JsonSerializer.Deserialize(json, JournalJson.Default.StoredNote) switch
         {
-            { Reason: { } reason } copy => new CopyEntry(copy.Tables, reason),
+            { Reason: { } reason } copy => new CopyEntry(copy.Tables, reason) { Cause = copy.Cause ?? CauseOf(reason) },
             { Tables: { } tables } => new DeselectEntry(tables),
             _ => throw new FormatException("a note has neither tables nor a reason"),
         };
+
+    private static CopyCause CauseOf(string releasedReason) => releasedReason switch
+    {
+        ReleasedTexts.NewTablesReason => CopyCause.NewTables,
+        ReleasedTexts.ChangedColumnsReason => CopyCause.ChangedColumns,
+        _ => CopyCause.Other,
+    };
 }
 
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,

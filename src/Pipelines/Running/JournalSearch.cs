@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 
@@ -56,7 +55,7 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
         {
             foreach (var entry in await reader.ReadAsync(cancellation))
             {
-                if (entry is CopyEntry { Tables: null } or CopyEntry { Reason: Selection.AddedReason })
+                if (entry is CopyEntry { Tables: null } or CopyEntry { Cause: CopyCause.NewTables })
                     return null;
                 if (entry is not CommitEntry { Position: var commit } || commit.Source == last.Source)
                 {

@@ -145,12 +145,14 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
 
     /// <param name="tables">Full names; null for all.</param>
     /// <param name="reason">A clause for the pipeline's history.</param>
-    public void Copy(IReadOnlyList<string>? tables, string reason)
+    public void Copy(IReadOnlyList<string>? tables, string reason) => Copy(new CopyEntry(tables, reason));
+
+    public void Copy(CopyEntry order)
     {
         var ordered = _notes.OfType<CopyEntry>().SelectMany(copy => copy.Tables ?? []);
-        tables = tables?.Except(ordered).ToList();
+        var tables = order.Tables?.Except(ordered).ToList();
         if (tables is not [])
-            _notes.Add(new CopyEntry(tables, reason));
+            _notes.Add(order with { Tables = tables });
     }
 
     public void Deselect(IReadOnlyList<string> tables)

@@ -1,7 +1,6 @@
 using System.Text;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Migrations;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
@@ -55,7 +54,7 @@ internal sealed class ReaderEntries(
                         kept.Add(_masks is null ? change : table.Apply(change));
                     break;
                 case CopyEntry { Tables: { } tables } copy:
-                    if (await CopiedOfAsync(tables, copy.Reason, cancellation) is [_, ..] copied)
+                    if (await CopiedOfAsync(tables, copy.Cause, cancellation) is [_, ..] copied)
                         kept.Add(copy with { Tables = copied });
                     break;
                 case DeselectEntry left:
@@ -92,8 +91,8 @@ internal sealed class ReaderEntries(
     }
 
     private async Task<List<string>> CopiedOfAsync(
-        IReadOnlyList<string> tables, string reason, CancellationToken cancellation) =>
-        reason == Selection.ChangedReason && own.HidesColumns
+        IReadOnlyList<string> tables, CopyCause cause, CancellationToken cancellation) =>
+        cause == CopyCause.ChangedColumns && own.HidesColumns
             ? [.. tables.Intersect(_columns.LackingIn(await journal.StateAtAsync(_committed, cancellation)))]
             : [.. tables.Where(own.Selects)];
 

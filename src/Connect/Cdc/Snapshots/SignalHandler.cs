@@ -5,7 +5,6 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
-using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 
@@ -119,7 +118,7 @@ internal sealed class SignalHandler(CaptureContext context, SourceSession sessio
         }
         else
         {
-            context.Writer.Note(new CopyEntry(tables, Selection.AddedReason));
+            context.Writer.Note(Selection.CopyOfAdded(tables));
         }
         head.Queue = head.Queue with { AddedTables = [.. head.Queue.AddedTables.Union(added.Names)] };
         await session.CaptureAsync(head, tables, cancellation);

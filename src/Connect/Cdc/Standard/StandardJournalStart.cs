@@ -61,9 +61,9 @@ internal sealed class StandardJournalStart(
         var before = selection.Former is { } former ? source.Kind.ContextOf(former, stored).Tables : now;
         before.IgnoresCase = now.IgnoresCase;
         journal.Deselect(NamesOf(table => before.Includes(table) && !now.Includes(table)));
-        journal.Copy(NamesOf(table => !before.Includes(table) && now.Includes(table)), Selection.AddedReason);
-        journal.Copy(NamesOf(table => selection.Changes(table, table.Columns) && now.Includes(table)),
-            Selection.ChangedReason);
+        journal.Copy(Selection.CopyOfAdded(NamesOf(table => !before.Includes(table) && now.Includes(table))));
+        journal.Copy(
+            Selection.CopyOfChanged(NamesOf(table => selection.Changes(table, table.Columns) && now.Includes(table))));
 
         List<string> NamesOf(Func<SourceTable, bool> isMeant) => [.. Tables.Where(isMeant).Select(it => it.FullName)];
     }
